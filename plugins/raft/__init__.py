@@ -127,5 +127,6 @@ def quartet_commands() -> Iterable[Command]:
     yield member_commands.RECOVER
     yield backup_commands.BACKUP
     yield backup_commands.RESTORE
+    yield backup_commands.IMPORT
     yield lab_commands.LAB
     yield from commands.COMMANDS

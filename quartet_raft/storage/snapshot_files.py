@@ -202,19 +202,19 @@ def read_snapshot(folder: Path, index: int, term: int) -> Snapshot:
         raise StorageDamaged(f"{path} cannot be read: {error} — delete the folder, and the group refills it") from None
 
 
-def read_file(path: Path) -> tuple[Snapshot, int]:
-    """The snapshot in any file, such as a backup, and its checksum. Raises StorageDamaged."""
+def read_file(path: Path, size_bytes: int = 0) -> tuple[Snapshot, int]:
+    """The snapshot in any file, or in its first `size_bytes`, and its checksum. Raises StorageDamaged."""
     try:
-        return _read(path)
+        return _read(path, size_bytes)
     except (OSError, struct.error, Malformed) as error:
         raise StorageDamaged(f"{path} cannot be read: {error}") from None
 
 
-def _read(path: Path) -> tuple[Snapshot, int]:
+def _read(path: Path, size_bytes: int = 0) -> tuple[Snapshot, int]:
     with path.open("rb") as file:
         if file.read(len(OLD_MAGIC)) == OLD_MAGIC:
             return _read_old(path.read_bytes())
-        end = file.seek(0, os.SEEK_END) - _CRC.size
+        end = (size_bytes or file.seek(0, os.SEEK_END)) - _CRC.size
         file.seek(0)
         magic, index, term, size = _HEAD.unpack(head := file.read(_HEAD.size))
         configuration = file.read(min(size, PART_BYTES))

@@ -1,5 +1,6 @@
-"""`quartet raft backup` and `quartet raft restore`."""
+"""`quartet raft backup`, `restore` and `import`."""
 
+import ssl
 import sys
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
@@ -8,12 +9,14 @@ from typing import Final
 import httpx
 import trio
 
-from host.api import Command, PluginContext, print_result, sync_file
-from plugins.raft.process.command import peers_of
+from host.api import Command, HostError, PluginContext, print_result, sync_file
+from plugins.raft.process.command import peers_of, users_of
 from plugins.raft.process.member_commands import (
     HOPS_MAX,
+    REQUEST_TIMEOUT_S,
     add_bump_option,
     add_node_options,
+    authority_of,
     document_of,
     number,
     open_node_client,
@@ -92,3 +95,46 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
 
 
 RESTORE: Final = Command("restore", "Create a new group from a backup.", _restore, _restore_arguments)
+
+
+def _import_arguments(parser: ArgumentParser) -> None:
+    parser.add_argument("url", help="the client URL of one member of etcd")
+    parser.add_argument("--peers", type=peers_of, required=True, help="all members of the new group, as for `node`")
+    parser.add_argument("--data-dir", type=Path, required=True, help="gets a folder for each member: n1, n2, …")
+    parser.add_argument("--group", default="", help="as for `node`")
+    parser.add_argument("--users-file", type=users_of, default={}, help="log in to etcd as its first name:password")
+    parser.add_argument("--cacert", type=authority_of, help="trust this authority for https (PEM)")
+    parser.add_argument("--cert", type=Path, help="a client certificate for etcd (PEM)")
+    parser.add_argument("--key", type=Path, help="its key (PEM)")
+    add_bump_option(parser)
+    parser.epilog = "Stop etcd's writers first. Afterwards, move each folder to its member's machine and start it."
+
+
+async def _import(ctx: PluginContext, given: Namespace) -> int:
+    """Make the folders of a new group from a running etcd. Exit code 1, with the reason, when that fails."""
+    from plugins.raft.process.etcd.copying import import_etcd  # only this command needs it
+
+    url = given.url if "://" in given.url else f"{'https' if given.cacert or given.cert else 'http'}://{given.url}"
+    trust, login = given.cacert or ssl.create_default_context(), next(iter(given.users_file.items()), None)
+    try:
+        if given.cert or given.key:
+            trust.load_cert_chain(given.cert or given.key, given.key)
+    except OSError as error:
+        sys.stderr.write(f"--cert and --key cannot be used: {error}\n")
+        return 2
+    try:
+        transport = httpx.HTTPTransport(verify=trust, http1=False, http2=True)
+        with httpx.Client(base_url=url, transport=transport, timeout=REQUEST_TIMEOUT_S) as client:
+            report = await trio.to_thread.run_sync(
+                import_etcd, client, login, given.data_dir, given.peers, given.group, given.bump_revision
+            )
+    except (httpx.HTTPError, httpx.InvalidURL, HostError, OSError, ValueError) as error:
+        sys.stderr.write(f"the etcd at {url} was not imported: {error}\n")
+        return 1
+    if report["missed"]:
+        sys.stderr.write(f"the copy lacks etcd's last {report['missed']:,} revisions: stop its writers, and repeat\n")
+    print_result(report, indent=None)
+    return 0
+
+
+IMPORT: Final = Command("import", "Create a new group from a running etcd.", _import, _import_arguments)

@@ -122,7 +122,7 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--http-cert", type=Path, default=None, help="TLS for clients: the certificate chain (PEM)")
     parser.add_argument("--http-key", type=Path, default=None, help="TLS for clients: its key (PEM)")
     parser.add_argument("--users-file", type=users_of, default={}, help="require a login: lines of name:password")
-    parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long a login lasts; default 3600")
+    parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long an idle login lasts; default 3600")
     parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
     parser.add_argument("--heartbeat-ms", type=int, default=50, help="time between heartbeats; default 50")
     parser.add_argument(
@@ -257,7 +257,7 @@ async def _stop_at_signal(signals: AsyncIterator[int], process: "NodeProcess", r
     for timer in timers:
         timer.start()
     try:
-        await process.hand_over()
+        await process.drain()
         running.cancel(reason="a signal asked for the end")
         await trio.sleep_forever()
     finally:

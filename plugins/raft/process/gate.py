@@ -1,6 +1,7 @@
-"""Keeps clients of every encoding away from a store that differs from the majority's."""
+"""Keeps clients of every encoding away from a node that has not caught up, stops, or differs from the majority."""
 
 from collections.abc import MutableMapping
+from contextlib import suppress
 from typing import Any, Final
 
 import trio
@@ -11,13 +12,23 @@ from plugins.raft.process.etcd.gateway import is_for_gateway
 from plugins.raft.process.etcd.grpc import is_grpc
 from quartet_raft.health import POLL_S
 from quartet_raft.replica import Replica
+from quartet_raft.requests import NotTaken
 
 REFUSAL: Final = "the state of this node differs from the majority: use another node, and see /status on this one"
 FOR_OPERATORS: Final = (
     *("/status", "/livez", "/readyz", "/metrics", "/health", "/version", "/members"),
     *(f"/{api}/{service}/" for api in ("v3", "v3beta") for service in ("maintenance", "cluster", "auth")),
     *(f"/etcdserverpb.{service}/" for service in ("Maintenance", "Cluster", "Auth")),
+    "/grpc.health.v1.Health/Check",
 )
+STREAM_GRACE_S: Final = 0.1
+"""A stopping node ends its streams so long after GOAWAY, so that their clients reopen them elsewhere."""
+CALL_GRACE_S: Final = 2.5
+"""The time for other calls, such as one that waits for a lock."""
+_STREAMS: Final = ("/watch", "/Watch", "/observe", "/Observe", "/LeaseKeepAlive")
+_BACKUPS: Final = ("/snapshot", "/Snapshot")
+_BEHIND: Final = ("starting", "this node has not caught up with its group yet: use another node")
+_STOPPING: Final = ("stopping", "this node is stopping: use another node")
 _SHORT: Final = ("/etcdserverpb.KV/", "/v3/kv/", "/kv/")
 """These calls end soon by themselves, so they are spared the cost of a cancel scope."""
 
@@ -28,7 +39,20 @@ class Gate:
     def __init__(self, replica: Replica, app: ASGIApp) -> None:
         self._replica = replica
         self._app = app
-        self._open: set[trio.CancelScope] = set()
+        self._open: dict[trio.CancelScope, float] = {}
+        """The requests that may last, each with its grace."""
+        self._caught_up = trio.Event()
+        self.stopping = trio.Event()
+
+    def is_ready(self) -> bool:
+        """Whether the node has caught up since its start, and its state does not differ."""
+        return self._caught_up.is_set() and not self._is_closed
+
+    def stop(self) -> None:
+        """Set `stopping`, and end the requests that outlast their grace."""
+        self.stopping.set()
+        for request, grace_s in self._open.items():
+            request.relative_deadline = grace_s
 
     @property
     def _is_closed(self) -> bool:
@@ -37,6 +61,10 @@ class Gate:
     async def run(self) -> None:
         """Watch the node until cancelled."""
         while True:
+            if not self._caught_up.is_set():
+                with suppress(NotTaken):
+                    await self._replica.read(b"", self._replica.options.timeout_s)
+                    self._caught_up.set()
             await trio.sleep(POLL_S)
             for request in self._open if self._is_closed else ():
                 request.cancel(reason=REFUSAL)
@@ -44,7 +72,8 @@ class Gate:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve or refuse one request."""
         path, has_begun = scope.get("path", ""), False
-        if (path.startswith(_SHORT) and not self._is_closed) or not path or path.startswith(FOR_OPERATORS):
+        is_for_operators = not path or (path.startswith(FOR_OPERATORS) and not path.endswith(_BACKUPS))
+        if is_for_operators or (path.startswith(_SHORT) and not self._is_closed):
             await self._app(scope, receive, send)
             return
 
@@ -53,27 +82,37 @@ class Gate:
             has_begun = True
             await send(message)
 
-        if not self._is_closed:
+        is_stream = path.endswith(_STREAMS)
+        if is_stream and self._replica.runner is not None and not self._caught_up.is_set():
+            # A watch "from now" would get the changes that the node has missed as if they were new.
+            with trio.move_on_after(CALL_GRACE_S) as waiting:
+                await self._caught_up.wait()
+            if waiting.cancelled_caught:
+                await _refuse(scope, send, *_BEHIND, has_begun=False)
+                return
+        if not self._is_closed and not (is_stream and self.stopping.is_set()):
             with trio.CancelScope() as request:
-                self._open.add(request)
+                self._open[request] = STREAM_GRACE_S if is_stream else CALL_GRACE_S
                 try:
                     await self._app(scope, receive, send_noted)
                     return
                 finally:
-                    self._open.remove(request)
-        await _refuse(scope, send, has_begun=has_begun)
+                    del self._open[request]
+        await _refuse(scope, send, *(("state-differs", REFUSAL) if self._is_closed else _STOPPING), has_begun=has_begun)
 
 
-async def _refuse(scope: Scope, send: Send, *, has_begun: bool) -> None:
-    status = [(b"grpc-status", b"%d" % UNAVAILABLE), (b"grpc-message", REFUSAL.encode())]
+async def _refuse(scope: Scope, send: Send, kind: str, reason: str, *, has_begun: bool) -> None:
+    status = [(b"grpc-status", b"%d" % UNAVAILABLE), (b"grpc-message", reason.encode())]
     if has_begun:
-        await send({"type": "http.response.body", "body": b""})
+        # Any other answer is cut off. With a proper end, half a backup would look whole, and a watch finished.
+        if is_grpc(scope) or (kind != "stopping" and scope["path"].endswith(_STREAMS)):
+            await send({"type": "http.response.body", "body": b""})
         if is_grpc(scope):
             await send({"type": "http.response.trailers", "headers": status})
     elif is_grpc(scope):
         await Response(200, b"", [(b"content-type", b"application/grpc"), *status]).send(send)
     elif is_for_gateway(scope):
         is_stream = scope["path"].endswith(("/watch", "/keepalive", "/observe"))
-        await EtcdError(UNAVAILABLE, REFUSAL).response(is_stream=is_stream).send(send)
+        await EtcdError(UNAVAILABLE, reason).response(is_stream=is_stream).send(send)
     else:
-        await problem_response(HttpProblem(503, REFUSAL, type="state-differs")).send(send)
+        await problem_response(HttpProblem(503, reason, type=kind)).send(send)

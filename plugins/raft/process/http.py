@@ -1,6 +1,5 @@
 """The HTTP API of a node: store, members, backup and health."""
 
-import hmac
 import socket
 from collections.abc import Awaitable, Callable
 from typing import TypeVar
@@ -13,6 +12,7 @@ from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.process.backup import send_backup
+from plugins.raft.process.login import knows_secret
 from plugins.raft.process.probes import add_probes
 from plugins.raft.process.store_routes import StoreRoutes
 from plugins.raft.process.watch import Feed
@@ -111,8 +111,7 @@ def make_app(
 
     def admit(request: Request) -> None:
         """Where there is a secret, only those who know it change the members or take a backup."""
-        given = request.headers.get("authorization", "").removeprefix("Bearer ").encode()
-        if options.secret and not hmac.compare_digest(given, options.secret):
+        if options.secret and not knows_secret(request.scope, options.secret):
             raise HttpProblem(401, "this needs the group's secret: set --secret-file", type="secret")
 
     @router.get("/members")

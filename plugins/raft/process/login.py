@@ -2,6 +2,7 @@
 
 A token is a user's name and an expiry time, signed with that user's password, the group's id and its secret. No node
 stores tokens, so every node with the same users accepts them, also after a restart. A new password ends them.
+A node also accepts a token past its expiry while the token stays in use there.
 """
 
 import hashlib
@@ -12,11 +13,14 @@ from collections.abc import Callable, Mapping
 from typing import Final
 from zlib import crc32
 
+from cachetools import LRUCache
+
 from host.api import ClientLimiter, HttpProblem, RateLimit, Scope
 
 TOKEN_TTL_S: Final = 3600
 GUESSES: Final = RateLimit(per_s=1 / 5, burst=10)
 """For each address and user: ten wrong passwords at once, then one every five seconds."""
+TOKENS_IN_USE_MAX: Final = 50_000
 NAME_BUCKETS: Final = 256
 """Guesses count under a hash of the name. Invented names then neither fill the count nor show which users exist."""
 
@@ -38,6 +42,7 @@ class Login:
         self._token_ttl_s = token_ttl_s
         self._now_s = now_s
         self._guesses = ClientLimiter(GUESSES)
+        self._extended_until_s: LRUCache[bytes, float] = LRUCache(TOKENS_IN_USE_MAX)
 
     def authenticate(self, scope: Scope, name: bytes, password: bytes) -> bytes:
         """A new token. Raises HttpProblem: 401 for a wrong password, 429 after too many."""
@@ -47,10 +52,7 @@ class Login:
 
     def admit(self, scope: Scope) -> None:
         """Admit a request with a token, HTTP Basic or the group's secret. Raises HttpProblem: 401, 429."""
-        given = next((value for name, value in scope["headers"] if name == b"authorization"), b"")
-        # etcd's gRPC clients name the header differently.
-        given = given or next((value for name, value in scope["headers"] if name == b"token"), b"")
-        if not given:
+        if not (given := _credential(scope)):
             raise _refusal("no-login", "this needs a login: send a token, a user's password or the group's secret")
         scheme, _, rest = given.partition(b" ")
         if scheme.lower() == b"basic":
@@ -74,9 +76,10 @@ class Login:
     def _is_valid(self, scope: Scope, token: bytes) -> bool:
         claim, _, signature = token.rpartition(b".")
         name, _, expiry_s = claim.partition(b".")
+        now_s = self._now_s()
         try:
             key = self._keys[bytes.fromhex(name.decode())]
-            if int(expiry_s) <= self._now_s():
+            if int(expiry_s) <= now_s and self._extended_until_s.get(token, 0) <= now_s:
                 return False
         except (KeyError, ValueError):
             return False
@@ -84,12 +87,25 @@ class Login:
         if not self._secret:
             self._guesses.check(scope, key)
         is_right = hmac.compare_digest(signature, _sign(key, claim))
-        if not is_right and not self._secret:
+        if is_right:
+            self._extended_until_s[token] = now_s + self._token_ttl_s
+        elif not self._secret:
             self._guesses.count(scope, key)
         return is_right
 
     def _key_of(self, name: bytes, password: bytes) -> bytes:
         return hmac.digest(self._secret, b"%b:%d:%b:%b" % (self._group, len(name), name, password), "sha256")
+
+
+def knows_secret(scope: Scope, secret: bytes) -> bool:
+    """Whether a request has the group's secret as its token."""
+    return hmac.compare_digest(_credential(scope).removeprefix(b"Bearer "), secret)
+
+
+def _credential(scope: Scope) -> bytes:
+    given = next((value for name, value in scope["headers"] if name == b"authorization"), b"")
+    # etcd's gRPC clients name the header differently.
+    return given or next((value for name, value in scope["headers"] if name == b"token"), b"")
 
 
 def _sign(key: bytes, claim: bytes) -> bytes:

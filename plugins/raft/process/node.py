@@ -1,8 +1,8 @@
 """The node of `quartet raft node`: a replica whose state machine is the store, with HTTP around it."""
 
+import socket
 from collections.abc import Callable
 from contextlib import suppress
-from functools import partial
 from typing import Any, Final
 
 import trio
@@ -11,7 +11,8 @@ from host.api import ASGIApp, ClientDisconnected, Receive, Scope, Send, serve
 from plugins.raft.process.client_port import ClientPort, behind_login
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
 from plugins.raft.process.etcd.member import Member
-from plugins.raft.process.gate import Gate
+from plugins.raft.process.etcd.operating import Operating
+from plugins.raft.process.gate import CALL_GRACE_S, Gate
 from plugins.raft.process.http import listen, make_app, waiting_app
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
@@ -25,6 +26,7 @@ from quartet_raft.replica import Replica
 from quartet_raft.runner import NodeRunner
 
 WILDCARDS: Final = ("0.0.0.0", "::", "")
+DRAIN_S: Final = CALL_GRACE_S + 0.5
 
 
 class NodeProcess(Replica):
@@ -45,9 +47,20 @@ class NodeProcess(Replica):
         self._store.index = self._feed.index = lambda: self.machine.applied_index
         self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for)
         self._gateway: ASGIApp = serve_starting
+        self._drained: trio.Event | None = None
         self._gate = Gate(
             self, lambda scope, *ends: (self._gateway if is_for_gateway(scope) else self._app)(scope, *ends)
         )
+
+    async def drain(self) -> None:
+        """Prepare a stop: hand the leadership over, send clients elsewhere, and answer the calls that were taken."""
+        await self.hand_over()
+        if isinstance(self._gateway, Gateway):
+            self._gateway.service.locks.stop()
+        self._gate.stop()
+        if self._drained is not None:
+            with trio.move_on_after(DRAIN_S):
+                await self._drained.wait()
 
     async def _listen(self, nursery: trio.Nursery) -> dict[str, Any]:
         """As a replica does, and for HTTP."""
@@ -64,10 +77,22 @@ class NodeProcess(Replica):
                 http.close()
             raise
         if http is not None:
-            await nursery.start(
-                partial(serve, certfile=self._port.cert, keyfile=self._port.key, grpc=True), self._serve_http, [http]
-            )
+            await nursery.start(self._serve_clients, http)
         return where | {"http": self.http_url}
+
+    async def _serve_clients(self, listener: socket.socket, *, task_status: trio.TaskStatus[None]) -> None:
+        self._drained = trio.Event()
+        await serve(
+            self._serve_http,
+            [listener],
+            drain=self._gate.stopping,
+            certfile=self._port.cert,
+            keyfile=self._port.key,
+            grpc=True,
+            is_ready=self._gate.is_ready,
+            task_status=task_status,
+        )
+        self._drained.set()
 
     async def _serve_http(self, scope: Scope, receive: Receive, send: Send) -> None:
         with suppress(ClientDisconnected):
@@ -82,7 +107,9 @@ class NodeProcess(Replica):
         app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
         self._app = app if login is None else behind_login(app, login)
         member = Member(runner, self.directory, members, self._store)
-        self._gateway = gateway = Gateway(StoreClient(self, self._store), self._feed, member, self.health, login)
+        calls = Operating(self, member, has_login=login is not None).calls
+        self._gateway = gateway = Gateway(StoreClient(self, self._store), self._feed, member, self.health, login, calls)
         nursery.start_soon(gateway.run)
+        nursery.start_soon(self._feed.run)
         nursery.start_soon(self._gate.run)
         nursery.start_soon(run_upkeep, runner, self._store, members, self._limits, self.health)

@@ -212,7 +212,7 @@ class StoreRoutes(KvRoutes):
         text = request.headers.get("last-event-id") or request.query.get("after") or str(self._feed.index())
         if not text.isascii() or not text.isdigit() or len(text) > 18:
             raise HttpProblem(422, f"{text[:40]!r} is not an index")
-        index = int(text)
+        index = told = int(text)
         if index > self._feed.index():
             # Either this node is behind, or the index is from another history, such as the one before a restore.
             await self._store.read(b"", None, is_stale=False)
@@ -221,12 +221,16 @@ class StoreRoutes(KvRoutes):
                 collected = await self._feed.collect(index, prefix) if index <= self._feed.index() else None
                 if collected is None:
                     # What came between is not known here: the watcher must list the keys again.
-                    index = self._feed.index()
+                    index = told = self._feed.index()
                     await stream.send({"index": index}, event="reset", id=str(index))
                     continue
                 changes, last = collected
                 await self._send_changes(stream, changes)
-                if last == index:
+                told = changes[-1].index if changes else told
+                if told < self._feed.fading()[1] <= last:
+                    # An id without data moves the place from which a client resumes, and is no event.
+                    await stream.send_encoded(b"id: %d\n\n" % (told := last))
+                elif last == index:
                     await self._feed.wait()
                 index = last
 

@@ -8,12 +8,17 @@ import trio
 from quartet_raft.core.store import Limits, Store, history
 from quartet_raft.core.store.history import STAMP, History
 from quartet_raft.core.store.keyspace import OLD_STAMP
+from quartet_raft.core.store.records import FROM_KEY
 
 KEPT_BYTES_MAX: Final = Limits().history_bytes
 STEPS_MAX: Final = 200
 """The changes that a watcher looks at in one turn, which takes about 1 ms."""
 TURNS_MAX: Final = 16
 """The watchers that work between two looks at the node's sockets and timers."""
+FRESH_SHARE: Final = 3 / 8
+"""A client that knows no place in this newest part of the history's room is told one, from which it can resume."""
+LINGER_S: Final = 0.5
+"""Running watches get a forgotten change for at least so long, and at most twice as long."""
 
 
 class Change(NamedTuple):
@@ -42,6 +47,18 @@ class Feed:
         if store is not None:
             store.listener, store.index = self, lambda: self.index()  # noqa: PLW0108 - `index` is set later
 
+    async def run(self) -> None:
+        """Keep forgotten changes for a moment, so that a compaction or a huge revision ends no watch that keeps up."""
+        self._history.lingers = True
+        while True:
+            await trio.sleep(LINGER_S)
+            self._history.release()
+
+    def fading(self) -> tuple[int, int]:
+        """A revision and its log index. A client whose place is before them could soon not resume its watch."""
+        room_bytes = KEPT_BYTES_MAX if self._store is None else self._store.limits.history_bytes
+        return self._history.fading(int(FRESH_SHARE * room_bytes))
+
     def changed(self, key: bytes, value: bytes | None) -> None:
         """Wake the watchers."""
         if self._store is None:
@@ -68,7 +85,8 @@ class Feed:
 
     async def collect(self, index: int, prefix: bytes) -> tuple[list[Change], int] | None:
         """Like `since`, but in turns and for the keys with a prefix. It also gives the last index that it looked at."""
-        changes = self._history.next_after(index)
+        stem = prefix.rstrip(b"\xff")
+        changes = self._history.next_after(index, prefix, stem[:-1] + bytes([stem[-1] + 1]) if stem else FROM_KEY)
         if changes is None:
             return None
         found: list[Change] = []

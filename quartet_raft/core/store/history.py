@@ -5,9 +5,12 @@ They are part of the replicated state and of its snapshots, so every node can se
 
 import struct
 from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Iterator
 from typing import Final
 
-from quartet_raft.core.store.records import Event, Record
+from quartet_raft.core.store.records import FROM_KEY, Event, Record
+from quartet_raft.core.store.stretch import Change as Change
+from quartet_raft.core.store.stretch import Stretch
 
 STAMP: Final = struct.Struct("<qqqq")
 """The store keeps these before each value: create revision, mod revision, version and lease."""
@@ -18,9 +21,10 @@ BUMP: Final = 1_000_000_000
 PASS_MAX: Final = 500
 PASS_BYTES_MAX: Final = 1024 * 1024
 """One look at the history ends after this many changes or bytes, at the next border between two log entries."""
-
-Change = tuple[int, int, bytes, bytes, bytes]
-"""Revision, log index, key, and the stamped value after and before; b"" is none. The collector skips plain tuples."""
+SEARCHED_MAX: Final = 32_768
+"""A look for a range of keys skips about so many other changes. The first one indexes them, in about 20 ms."""
+STRETCH_SIZES: Final = (8192, 1024, 128)
+"""Each divides the one before. A stretch begins at a multiple of its size, so all readers share it."""
 
 _FORGOTTEN: Final[Change] = (0, 0, b"", b"", b"")
 
@@ -43,21 +47,31 @@ def _size_of(change: Change) -> int:
 
 
 class History:
-    """Holds every change from revision `compacted` on, and every change after the log entry `forgotten_index`."""
+    """Holds every change from revision `compacted` on, and every change after the log entry `forgotten_index`.
 
-    __slots__ = ("_changes", "_first", "compacted", "forgotten_index", "size_bytes")
+    While it `lingers`, running watchers still get forgotten changes until the second call of `release`. That belongs to
+    one node, like `requested_compaction`; only the forgetting is replicated.
+    """
 
     def __init__(self) -> None:
+        self.lingers = False
         self.clear(-1, 0)
 
     def clear(self, compacted: int, forgotten_index: int) -> None:
         """Begin again without any change."""
         self._changes: list[Change] = []
-        self._first = 0
-        """The changes before this place are forgotten. The list is shortened only now and then."""
-        self.compacted = compacted
+        self._first = self._held = 0
+        """The changes before these places are forgotten, and freed. The list is shortened only now and then."""
+        self._dropped = 0
+        """By how much the list was shortened. A place plus this is the number of a change, which stays."""
+        self._stretches: dict[tuple[int, int], Stretch] = {}
+        self._next_release = (0, compacted)
+        self._fading = (0, 0)
+        """The number of the first change that does not fade, and the size of all before it."""
+        self.compacted = self.held_from = compacted
+        self.requested_compaction = 0
         self.forgotten_index = forgotten_index
-        self.size_bytes = 0
+        self.size_bytes = self.forgotten_bytes = 0
 
     @property
     def last_index(self) -> int:
@@ -81,43 +95,98 @@ class History:
                     break
                 self.compacted = revision + 1
             size_bytes -= CHANGE_OVERHEAD_BYTES + len(key) + len(after) + len(before)
-            self.forgotten_index, changes[first] = index, _FORGOTTEN
+            self.forgotten_index = index
             first += 1
-        if 2 * first > len(changes):
-            del changes[:first]
-            first = 0
+        self.forgotten_bytes += self.size_bytes - size_bytes
         self._first, self.size_bytes = first, size_bytes
+        if not self.lingers:
+            self._free(self._dropped + first, self.compacted)
+
+    def release(self) -> None:
+        """Free the changes that were forgotten before the previous call."""
+        self._free(*self._next_release)
+        self._next_release = (self._dropped + self._first, self.compacted)
+
+    def _free(self, number: int, revision: int) -> None:
+        held = max(self._held, number - self._dropped)
+        self._changes[self._held : held] = [_FORGOTTEN] * (held - self._held)
+        if self._stretches and held > self._held:
+            self._stretches = {span: one for span, one in self._stretches.items() if span[0] >= number}
+        if 2 * held > len(self._changes):
+            del self._changes[:held]
+            self._first, self._dropped, held = self._first - held, self._dropped + held, 0
+        self._held, self.held_from = held, max(self.held_from, revision)
 
     def compact(self, revision: int) -> None:
         """Forget the changes before a revision."""
-        self.compacted = revision
+        self.compacted = self.requested_compaction = revision
         self.trim(self.size_bytes)
 
+    def fading(self, fresh_bytes: int) -> tuple[int, int]:
+        """The revision and log index of the last change before the newest `fresh_bytes`; zeros if there is none."""
+        if self.size_bytes <= fresh_bytes:
+            return 0, 0
+        number, passed_bytes = max(self._fading, (self._dropped + self._first, self.forgotten_bytes))
+        while passed_bytes < self.forgotten_bytes + self.size_bytes - fresh_bytes:
+            number, passed_bytes = number + 1, passed_bytes + _size_of(self._changes[number - self._dropped])
+        self._fading = number, passed_bytes
+        return self._changes[number - self._dropped - 1][:2]
+
     def _place_of(self, revision: int) -> int:
-        return bisect_left(self._changes, revision, self._first, key=lambda change: change[0])
+        return bisect_left(self._changes, revision, self._held, key=lambda change: change[0])
 
     def all_from(self, revision: int) -> list[Change]:
         """All changes from a revision on."""
-        return self._changes[self._place_of(revision) :]
+        return self._changes[max(self._first, self._place_of(revision)) :]
 
-    def next_from(self, revision: int) -> list[Change]:
-        """The first changes from a revision on."""
-        return self._pass_from(self._place_of(revision))
+    def stretches_from(self, revision: int) -> list[Stretch]:
+        """All changes from a revision on, indexed."""
+        return list(self._stretches_in(self._place_of(revision), len(self._changes)))
 
-    def next_after(self, index: int) -> list[Change] | None:
-        """The first changes after a log entry; None when some of them are forgotten."""
+    def _stretches_in(self, place: int, end: int) -> Iterator[Stretch]:
+        while place < end:
+            number = self._dropped + place
+            if size := next((size for size in STRETCH_SIZES if number % size == 0 and place + size <= end), 0):
+                if (number, size) not in self._stretches:
+                    self._stretches[number, size] = Stretch(self._changes[place : place + size])
+                yield self._stretches[number, size]
+            else:
+                size = min(end - place, STRETCH_SIZES[-1] - number % STRETCH_SIZES[-1])
+                yield Stretch(self._changes[place : place + size])
+            place += size
+
+    def next_from(self, revision: int, key: bytes = b"", end: bytes = FROM_KEY) -> list[Change]:
+        """The first changes from a revision on. Those outside a range may be missing, but never the last one."""
+        return self._pass_from(self._place_of(revision), key, end)
+
+    def next_after(self, index: int, key: bytes = b"", end: bytes = FROM_KEY) -> list[Change] | None:
+        """Like `next_from`, after a log entry; None when some of the changes are forgotten."""
         if index < self.forgotten_index:
             return None
-        return self._pass_from(bisect_right(self._changes, index, self._first, key=lambda change: change[1]))
+        return self._pass_from(bisect_right(self._changes, index, self._first, key=lambda change: change[1]), key, end)
 
-    def _pass_from(self, first: int) -> list[Change]:
-        changes, end, size = self._changes, first, 0
-        while end < len(changes) and end - first < PASS_MAX and size < PASS_BYTES_MAX:
-            size += _size_of(changes[end])
-            end += 1
-        if first < end < len(changes):
-            end = bisect_right(changes, changes[end - 1][1], end, key=lambda change: change[1])
-        return changes[first:end]
+    def _pass_from(self, first: int, key: bytes, end: bytes) -> list[Change]:
+        changes, size = self._changes, 0
+        places: Iterable[int] = range(first, last := len(changes))
+        if last - first > PASS_MAX and (key > FROM_KEY or end != FROM_KEY):
+            places = self._search(first, self._end_of_entry(min(last, first + SEARCHED_MAX) - 1), key, end)
+        found = []
+        for place in places:
+            found.append(change := changes[place])
+            size += _size_of(change)
+            if len(found) >= PASS_MAX or size >= PASS_BYTES_MAX:
+                return found + changes[place + 1 : self._end_of_entry(place)]
+        return found
+
+    def _search(self, first: int, last: int, key: bytes, end: bytes) -> Iterator[int]:
+        for stretch in self._stretches_in(first, last - 1):
+            for place in stretch.places_in(key, end):
+                yield first + place
+            first += len(stretch.changes)
+        yield last - 1
+
+    def _end_of_entry(self, place: int) -> int:
+        return bisect_right(self._changes, self._changes[place][1], place, key=lambda change: change[1])
 
     def copy_from(self, revision: int) -> "History":
         """The changes from a revision on, for reading only."""

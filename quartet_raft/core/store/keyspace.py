@@ -2,13 +2,15 @@
 
 from collections.abc import Callable, Iterator, Mapping
 from heapq import merge
-from itertools import takewhile
+from itertools import groupby, starmap, takewhile
+from operator import itemgetter
 from typing import Final, Protocol
 
 from quartet_raft.core.blocks import Blocks
 from quartet_raft.core.store.commands import Limits
 from quartet_raft.core.store.history import STAMP, History, record_of
 from quartet_raft.core.store.records import FROM_KEY, Record, StoreError
+from quartet_raft.core.store.stretch import Stretch
 from quartet_raft.core.store.timers import Timers, timer_bytes
 
 KEY_OVERHEAD_BYTES: Final = 160
@@ -70,6 +72,7 @@ class Keyspace:
         "_attached",
         "_is_dirty",
         "_key_bytes",
+        "_viewed",
         "history",
         "index",
         "limits",
@@ -85,6 +88,8 @@ class Keyspace:
         self.index: Callable[[], int] = lambda: 0
         """Gives the index of the log entry that is being applied."""
         self.history = History()
+        self._viewed: list[Stretch] = []
+        """In a `view`, the changes after its revision."""
         self.clear()
 
     def clear(self) -> None:
@@ -118,10 +123,18 @@ class Keyspace:
 
     def records(self, first: bytes, end: bytes, revision: int = 0, *, is_frozen: bool = False) -> Iterator[Record]:
         """The keys of a range in order, now or at a revision. Nothing may change meanwhile, unless `is_frozen`."""
+        return starmap(record_of, self.stamped(first, end, revision, is_frozen=is_frozen))
+
+    def stamped(
+        self, first: bytes, end: bytes, revision: int = 0, *, is_frozen: bool = False
+    ) -> Iterator[tuple[bytes, bytes]]:
+        """Like `records`, but each key comes with its stamped value."""
         items = _items_in(self.values.copy() if is_frozen else self.values, first, end)
-        if earlier := self._values_at(first, end, revision):
-            items = merge((item for item in items if item[0] not in earlier), sorted(earlier.items()))
-        return (record_of(key, stamped) for key, stamped in items if stamped)
+        if not (later := self._changes_after(revision)):
+            return items
+        # The merge is stable, so each key's first value is the oldest.
+        merged = merge(*[stretch.values_before(first, end) for stretch in later], items, key=itemgetter(0))
+        return filter(itemgetter(1), (next(values) for _, values in groupby(merged, itemgetter(0))))
 
     def keys_in(self, first: bytes, end: bytes) -> list[bytes]:
         """The keys of a range in order, without a copy of their values."""
@@ -135,22 +148,16 @@ class Keyspace:
             view.values = self.values.copy()
         elif stamped := self.values.get(first):
             view.values.put(first, stamped)
-        if revision > 0:
-            view.history = self.history.copy_from(revision + 1)
+        view._viewed = self._changes_after(revision)
         return view
 
     def count(self, first: bytes, end: bytes, revision: int = 0) -> int:
         """The number of keys in a range, now or at a revision."""
         now = self.values.count(first, None if end == FROM_KEY else end) if end else int(bool(self.values.get(first)))
-        earlier = self._values_at(first, end, revision)
-        return now + sum(bool(stamped) - bool(self.values.get(key)) for key, stamped in earlier.items())
+        return now - sum(stretch.growth_of(first, end) for stretch in self._changes_after(revision))
 
-    def _values_at(self, first: bytes, end: bytes, revision: int) -> dict[bytes, bytes]:
-        """The keys of a range that changed after a revision, with the stamped values that they had then."""
-        if revision <= 0:
-            return {}
-        later = reversed(self.history.all_from(revision + 1))
-        return {key: before for _, _, key, _, before in later if is_in_range(key, first, end)}
+    def _changes_after(self, revision: int) -> list[Stretch]:
+        return (self._viewed or self.history.stretches_from(revision + 1)) if revision > 0 else []
 
     def keys_of(self, lease: int) -> list[bytes]:
         """The keys of a lease, in order."""

@@ -28,12 +28,12 @@ class Watcher:
         return [event_of(change) for change in self.take_changes() if is_in_range(change[2], self._key, self._end)]
 
     def take_changes(self) -> list[Change]:
-        """Like `take`, but with the changes of all keys, as the history holds them. This is quick at any size."""
+        """Like `take`, but as the history holds them, and perhaps with other keys. This is quick at any size."""
         store = self._store
         if not store.revision or not self.is_behind:
             return []
-        if self.next_revision < store.history.compacted:
+        if self.next_revision < store.history.held_from:
             raise StoreError("compacted")
-        changes = store.history.next_from(self.next_revision)
+        changes = store.history.next_from(self.next_revision, self._key, self._end)
         self.next_revision = (changes[-1][0] if changes else store.revision) + 1
         return changes

@@ -2,12 +2,16 @@
 
 from bisect import bisect_left
 from collections.abc import Callable, Collection
+from typing import Final
 
 import trio
 
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.records import FROM_KEY, StoreError
+
+ROUNDS: Final = 4
+"""All sleepers wake so often while the history fills once. A watch then looks whether its client's place is fading."""
 
 KeyRange = tuple[bytes, bytes]
 Wake = Callable[[], None]
@@ -21,12 +25,13 @@ class IdleWatches:
         self._feed = feed
         self._checked = 0
         """Up to this revision, every change has woken its sleepers."""
+        self._round = 0
         self._by_key: dict[KeyRange, set[Wake]] = {}
         self._by_range: dict[KeyRange, set[Wake]] = {}
         self._needed = trio.Event()
 
     def add(self, keys: KeyRange, wake: Wake) -> None:
-        """Call `wake` at each change in a range after the store's present revision, and perhaps once before."""
+        """Call `wake` at each change in a range after the store's present revision, and now and then without one."""
         if not self._by_key and not self._by_range:
             self._checked = self._store.revision
             self._needed.set()
@@ -87,6 +92,10 @@ class IdleWatches:
         except StoreError:
             # The changes are gone. Every watch finds that out by itself, and tells its client.
             touched, checked = [*self._by_key.values(), *self._by_range.values()], store.revision
+        written_bytes, before = store.history.forgotten_bytes + store.history.size_bytes, self._round
+        self._round = ROUNDS * written_bytes // max(store.limits.history_bytes, 1)
+        if self._round != before and any(self._feed.fading()):
+            touched = [*self._by_key.values(), *self._by_range.values()]
         for sleepers in touched:
             for wake in list(sleepers):
                 wake()

@@ -4,6 +4,7 @@ etcd's client libraries lay out their keys in the same way, so their locks and t
 """
 
 import math
+from collections import Counter
 from contextlib import suppress
 from typing import Final, cast
 from weakref import WeakSet
@@ -18,6 +19,7 @@ from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.member import LeaderGuard, Member
 from plugins.raft.process.store_client import StoreClient
 from quartet_raft.core.store import Watcher, records
+from quartet_raft.core.store.keyspace import lease_owner
 from quartet_raft.core.store.records import Compare, DeleteRange, Put, Range, RangeResult, Record, Txn, TxnResult
 
 DEFAULT_TTL_S: Final = 60
@@ -40,9 +42,12 @@ class Locks:
         self._member = member
         self._idle = idle
         self._shields: WeakSet[trio.CancelScope] = WeakSet()
+        self._callers: Counter[bytes] = Counter()
+        self._is_stopping = False
 
     def stop(self) -> None:
         """Let the node stop without waiting for writes. Its contenders keep their places until their leases end."""
+        self._is_stopping = True
         for scope in self._shields:
             scope.shield = False
 
@@ -59,7 +64,7 @@ class Locks:
     async def campaign(self, asked: Asked) -> Fields:
         """Wait to be elected."""
         fields = _CAMPAIGN.read(asked.document)
-        own = await self._contend(**fields)
+        own = await self._contend(**{"value": b""} | fields)
         leader = {"name": fields.get("name"), "key": own.key, "rev": own.create_revision, "lease": own.lease}
         return self._member.answer(leader=leader)
 
@@ -106,37 +111,55 @@ class Locks:
                         await channel.answer(self._member.answer(event.revision, kv=leader._asdict()))
                     told = leader
 
-    async def _contend(self, name: bytes = b"", lease: int = 0, value: bytes = b"") -> Record:
+    async def _contend(self, name: bytes = b"", lease: int = 0, value: bytes | None = None) -> Record:
         """Join the queue, or keep the place that this lease has, and wait to be the first."""
         if not lease:
             await self._client.execute(grant := messages.read_grant({"TTL": DEFAULT_TTL_S}))
             lease = grant.id
-        key = b"%b/%x" % (name, lease)
-        put = Put(key, value, lease)
+        put = Put(key := b"%b/%x" % (name, lease), value or b"", lease)
         messages.check_size(put, is_write=True)
-        # Both writes go on when the client leaves, so that its key blocks nobody. Each has its own deadline.
-        joining, leaving = trio.CancelScope(shield=True), trio.CancelScope(shield=True)
-        self._shields.update((joining, leaving))
-        with joining:
-            written = await self._client.execute(put)
-            _, holder = await self._first(_oldest(name), stale=True)
-        if holder and holder.key == key:
-            return holder
+        # A repeated call writes only a candidate's new value.
+        renew = () if value is None else (Txn((Compare(key, target=records.VALUE, value=value),), (), (put,)),)
+        join = Txn((Compare(key, target=records.CREATE),), (put,), renew)
+        self._callers[key] += 1
         try:
-            return await self._wait_for_turn(name, key)
+            while True:
+                with self._shield():
+                    is_new = cast("TxnResult", await self._client.execute(join)).succeeded
+                    _, holder = await self._first(_oldest(name), stale=True)
+                if own := holder if holder and holder.key == key else await self._wait_for_turn(name, key):
+                    return own
+                # A repeated call joins again, because the end of the first call at another node removes the key.
+                if is_new or self._client.store.timers.get(lease_owner(lease)) is None:
+                    break
         except BaseException:
-            # The key stays if the client has repeated the call since, perhaps at another node.
-            untouched = (Compare(key, target=records.MOD, number=written.revision),)
-            with leaving, suppress(*FAILURES):
-                await self._client.execute(Txn(untouched, (DeleteRange(key),)))
+            if self._callers[key] == 1 and not self._is_stopping:
+                await self._leave(name, key)
             raise
+        finally:
+            self._callers[key] -= 1
+            if not self._callers[key]:
+                del self._callers[key]
+        raise EtcdError(UNKNOWN, "mutex: session is expired")
 
-    async def _wait_for_turn(self, name: bytes, key: bytes) -> Record:
+    def _shield(self) -> trio.CancelScope:
+        """Writes go on when the client leaves, so that its key blocks nobody. Each has its own deadline."""
+        self._shields.add(scope := trio.CancelScope(shield=not self._is_stopping))
+        return scope
+
+    async def _leave(self, name: bytes, key: bytes) -> None:
+        """Remove a waiting key. The first in the queue stays, because a repeated call may have returned it."""
+        if own := next(self._client.store.records(key, b""), None):
+            is_first = Compare(name + b"/", name + b"0", records.CREATE, records.GREATER, own.create_revision - 1)
+            with self._shield(), suppress(*FAILURES):
+                await self._if_created(key, own.create_revision, Txn((is_first,), (), (DeleteRange(key),)))
+
+    async def _wait_for_turn(self, name: bytes, key: bytes) -> Record | None:
         store = self._client.store
         while True:
             _, own = await self._first(Range(key))
             if own is None:
-                raise EtcdError(UNKNOWN, "mutex: session is expired")
+                return None
             before = _oldest(name)._replace(sort_order=records.DESCEND, max_create_revision=own.create_revision - 1)
             _, ahead = await self._first(before, stale=True)
             if ahead is None and own in store.records(key, b""):

@@ -24,6 +24,8 @@ PROGRESS_S: Final = 10.0
 """The time between progress notifications of an idle watch. etcd's ten minutes outlast the patience of proxies."""
 MESSAGE_BYTES: Final = 1024 * 1024
 """A longer message ends with its revision, or at once if the client accepts fragments."""
+FRAGMENT_BYTES_MAX: Final = 2 * 1024 * 1024 - 1024
+"""The events of a fragment, unless one alone is larger. With its header it fits 2 MiB, as in etcd."""
 WATCHES_BYTES_MAX: Final = 64 * 1024 * 1024
 """The watches of one stream. Each counts its range and `WATCH_OVERHEAD_BYTES`."""
 WATCH_OVERHEAD_BYTES: Final = 1024
@@ -35,6 +37,8 @@ class _Watch:
     id: int
     request: WatchCreate
     next_revision: int
+    told: int
+    """The client would resume after this revision."""
     wake: Wake | None = None
     """Set while the watch sleeps."""
 
@@ -141,7 +145,11 @@ class WatchStream:
             watch_id = self._next_id
             self._next_id += 1
         first = max(1, request.start_revision) if request.start_revision else revision + 1
-        watch = self._watches[watch_id] = self._awake[watch_id] = _Watch(watch_id, request, first)
+        if first < self._store.compacted:
+            await self._send(revision, watch_id, created=True)
+            await self._send(0, watch_id, canceled=True, compact_revision=self._store.compacted)
+            return
+        watch = self._watches[watch_id] = self._awake[watch_id] = _Watch(watch_id, request, first, first - 1)
         self._size_bytes += _size_of(request)
         self._note_message(watch)
         await self._send(revision, watch_id, created=True)
@@ -189,8 +197,11 @@ class WatchStream:
             self._idle.add((request.key, request.range_end), watch.wake)
         if await self._send_events(watch, changes, served):
             self._note_message(watch)
-        elif self._progress_at.get(watch.id, math.inf) <= trio.current_time():
+        # gRPC clients resume by themselves. etcd need not remind them, because it forgets nothing unasked.
+        is_fading = self._stream.is_duplex and watch.told < self._feed.fading()[0] <= served
+        if is_fading or self._progress_at.get(watch.id, math.inf) <= trio.current_time():
             if request.start_revision <= served + 1:
+                watch.told = served
                 await self._send(served, watch.id)
             self._note_message(watch)
 
@@ -199,7 +210,9 @@ class WatchStream:
 
         No header names a revision whose events are still to come, except in a fragment.
         """
-        request, compacted = watch.request, self._store.compacted
+        request, compacted = watch.request, self._store.history.requested_compaction
+        # As in etcd, a watch that starts at a compaction learns nothing about the revision before.
+        compacted = compacted if compacted == request.start_revision else 0
         written: list[bytes] = []
         size = last_revision = 0
         earlier: dict[tuple[int, bytes], bytes] = {}
@@ -212,12 +225,15 @@ class WatchStream:
             previous = earlier.setdefault((revision, key), before) if request.prev_kv and revision > compacted else b""
             if (NOPUT if after else NODELETE) in request.filters:
                 continue
-            if size >= MESSAGE_BYTES and (revision != last_revision or request.fragment):
+            event = self._stream.write_event(event_of((revision, index, key, after, previous)))
+            is_full = size >= MESSAGE_BYTES or (written and size + len(event) > FRAGMENT_BYTES_MAX)
+            if is_full and (revision != last_revision or request.fragment):
                 await self._send_written(watch, last_revision, written, is_fragment=revision == last_revision)
                 written, size = [], 0
-            written.append(self._stream.write_event(event_of((revision, index, key, after, previous))))
-            size, last_revision = size + len(written[-1]), revision
+            written.append(event)
+            size, last_revision = size + len(event), revision
         if written:
+            watch.told = last_revision
             await self._send_written(watch, served, written, is_fragment=False)
         return bool(written)
 

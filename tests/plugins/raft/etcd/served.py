@@ -72,6 +72,12 @@ class Served:
         while (await self.client.get(self.url("/health", number))).status_code != 200:  # noqa: ASYNC110
             await trio.sleep(0.02)
 
+    async def forgets(self) -> None:
+        """Wait until running watches, too, have lost what is compacted."""
+        history = self.nodes[1].machine.machine.history
+        while history.held_from < history.compacted:  # noqa: ASYNC110
+            await trio.sleep(0.02)
+
     def url(self, path: str, number: int = 1) -> str:
         return self.nodes[number].http_url + (path if path.startswith("/") else f"/v3/{path}")
 

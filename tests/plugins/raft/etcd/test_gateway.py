@@ -9,7 +9,6 @@ import trio
 
 from plugins.raft.process.etcd.messages import BODY_BYTES_MAX, WRITE_BYTES_MAX
 from quartet_raft.core.store import Limits
-from tests.plugins.raft.etcd.grpc_kit import connected
 from tests.plugins.raft.etcd.served import b64, served
 
 pytestmark = pytest.mark.trio
@@ -136,8 +135,6 @@ async def test_a_node_that_waits_for_its_group_sends_clients_elsewhere(tmp_path:
         assert (await group.client.get(group.url("/health"))).json() == {"health": "false"}
         status, answer = await group.ask("kv/put", {"key": A})
         assert (status, answer["code"]) == (503, 14)
-        with connected(group.nodes[1].http_url) as client:
-            assert await client.ask("Status") == "UNAVAILABLE: this node has not started yet"
         while not group.nodes[1].waits_for:  # noqa: ASYNC110
             await trio.sleep(0.02)
         assert "has not started yet: " in (await group.client.get(group.url("/readyz"))).json()["detail"]

@@ -80,6 +80,8 @@ async def test_locks_and_elections_go_to_one_contender_at_a_time(tmp_path: Path,
             observer = client.start("Observe", name=b"chair")
             ann = (await client.ask("Campaign", name=b"chair", value=b"ann")).leader
             assert (await observer.next()).kv.value == b"ann"
+            again = await client.ask("Campaign", name=b"chair", lease=ann.lease, value=b"ann")
+            assert again.header.revision == ann.rev
             bob = client.start("Campaign", name=b"chair", lease=2, value=b"bob")
             await wait_for_keys(client, 3)
             await client.ask("Proclaim", leader=ann, value=b"again")
@@ -104,9 +106,10 @@ async def test_locks_and_elections_go_to_one_contender_at_a_time(tmp_path: Path,
 
 
 async def test_cancelled_lock_call_leaves_the_key_to_its_retry(tmp_path: Path, monkeypatch: Any) -> None:
-    has_ended = trio.Event()
+    has_ended, locked = trio.Event(), []
 
     async def lock(*arguments: Any, real: Any = Locks.lock) -> Any:
+        locked.append(1)
         try:
             return await real(*arguments)
         except trio.Cancelled:
@@ -118,15 +121,19 @@ async def test_cancelled_lock_call_leaves_the_key_to_its_retry(tmp_path: Path, m
         with connected(group.nodes[1].http_url) as client:
             holder = await client.ask("Lock", name=b"door")
             await client.ask("LeaseGrant", ID=2, TTL=600)
-            calls = []
-            for version in (1, 2):
+            calls, store = [], group.nodes[1].machine.machine
+            for callers in (1, 2):
                 calls.append(client.start("Lock", name=b"door", lease=2))
-                while [one.version for one in (await client.ask("Range", key=b"door/2")).kvs] != [version]:
-                    pass
+                while len(locked) <= callers:
+                    await client.ask("Status")
+                await wait_for_keys(client, 2)
             first, retry = calls
             first.call.cancel()
             await has_ended.wait()
-            assert (await client.ask("Range", key=b"door/2")).count == 1
+            assert store.revision == holder.header.revision + 1
+            # The first call may also end at another node, which removes the key.
+            await client.ask("Unlock", key=b"door/2")
+            await wait_for_keys(client, 2)
             await client.ask("Unlock", key=holder.key)
             assert (await retry.next()).key == b"door/2"
 
@@ -171,6 +178,7 @@ async def test_a_bad_call_gets_its_status_and_fails_alone(tmp_path: Path, monkey
 
 async def test_a_watch_stream_keeps_its_order_and_its_bounds(tmp_path: Path, monkeypatch: Any) -> None:
     monkeypatch.setattr(history, "PASS_MAX", 1)
+    monkeypatch.setattr("plugins.raft.process.watch.FRESH_SHARE", 1)
     monkeypatch.setattr(watching, "WATCHES_BYTES_MAX", 2 * watching.WATCH_OVERHEAD_BYTES + 10)
     async with served(tmp_path, limits=Limits(history_bytes=1_000_000)) as group:
         with connected(group.nodes[1].http_url) as client:
@@ -196,6 +204,7 @@ async def test_a_watch_stream_keeps_its_order_and_its_bounds(tmp_path: Path, mon
             for _ in range(10):
                 await client.ask("Put", key=b"a", value=bytes(200_000))
             assert set(looks) == {b"a"}
+            await group.forgets()
             while (message := await watch.next()).events:
                 pass
             assert message.compact_revision
@@ -210,6 +219,8 @@ async def test_grpc_over_tls_needs_the_login(tmp_path: Path) -> None:
                 "MemberList",
                 "Status",
                 "Authenticate",
+                "AuthStatus",
+                "Check",
             }
             client.metadata = [("token", "wrong")]
             assert await client.ask("Put", key=b"a") == "UNAUTHENTICATED: etcdserver: invalid auth token"

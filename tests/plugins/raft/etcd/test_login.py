@@ -53,6 +53,12 @@ def test_a_token_ends_with_its_time_its_password_or_its_group() -> None:
     assert status_of(Login(USERS, "g", SECRET, 60, lambda: 1060), token.replace(b".1060.", b".9060.")) == 401
 
 
+def test_a_token_in_use_stays_valid() -> None:
+    login = Login(USERS, "g", SECRET, 60, iter((1000, 1050, 1100, 1150, 1210, 1211)).__next__)
+    token = login.authenticate(scope_with(b""), b"ann", b"p:w")
+    assert [status_of(login, token) for _ in range(5)] == [200, 200, 200, 401, 401]
+
+
 @pytest.mark.parametrize(
     "given",
     [b"", b"Bearer ", b"Basic", b"Basic =a", basic(b"eve:"), b"..", b"\xff.1.a", b"616e6e." + b"9" * 5000 + b"."],

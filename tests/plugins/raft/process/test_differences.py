@@ -60,9 +60,14 @@ async def test_node_that_differs_stops_answering_and_damaged_copies_are_replaced
                 values = node.machine.machine.values
                 values.put(b"account", values.get(b"account").replace(b"=1", b"=9"))
                 await watch.aread()
-            for answer in (await over_grpc.next(), await client.ask("Range", key=b"account", serializable=True)):
-                assert answer.startswith("UNAVAILABLE: the state of this node differs")
-            assert [(one.memberID, one.alarm) for one in (await client.ask("Alarm")).alarms] == [(bad, Alarm.CORRUPT)]
+            assert (await over_grpc.next()).startswith("UNAVAILABLE: the state of this node differs")
+            # The client is sent away, and its next connection never becomes ready.
+            states = []
+            client.channel.subscribe(states.append)
+            await eventually(lambda: states and states[-1].name != "READY")
+        alarms = (await nodes.ask(bad, "POST", "/v3/maintenance/alarm"))[1]["alarms"]
+        assert alarms == [{"memberID": str(bad), "alarm": Alarm.CORRUPT.name}]
+        assert (await nodes.ask(bad, "POST", "/v3/maintenance/snapshot"))[0] == 503
         for method, path in (("GET", "/kv/account?stale=true"), ("GET", "/backup"), ("POST", "/v3/kv/range")):
             status, answer = await nodes.ask(bad, method, path)
             assert (status, "differs from the majority" in str(answer)) == (503, True)

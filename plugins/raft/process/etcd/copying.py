@@ -1,0 +1,85 @@
+"""Reads the keys and leases of a running etcd into a new group. It uses gRPC, because etcd's JSON may be off."""
+
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+from urllib.parse import unquote
+from zlib import crc32
+
+import httpx
+from google.protobuf.message import DecodeError
+
+from host.api import HostError
+from plugins.raft.process.backup import bumped, load_store, make_folder, require_no_log
+from plugins.raft.process.etcd.schema import CLASSES, METHODS
+from quartet_raft.core.configuration import Configuration, encode_configuration
+from quartet_raft.core.store import Store
+from quartet_raft.core.store.history import STAMP
+from quartet_raft.core.store.keyspace import lease_owner
+from quartet_raft.core.store.records import FROM_KEY
+from quartet_raft.network.directory import Address
+
+PAGE_KEYS: Final = 1000
+"""So many of etcd's largest values stay below the 2 GiB of a gRPC message."""
+_PREFIX_BYTES: Final = 5
+
+
+def import_etcd(
+    client: httpx.Client,
+    login: tuple[bytes, bytes] | None,
+    folder: Path,
+    peers: dict[int, Address],
+    name: str,
+    bump: int,
+) -> dict[str, Any]:
+    """Make a folder below `folder` for each peer, and return a report. Blocks. Raises HostError, httpx.HTTPError."""
+    folders = {number: folder / f"n{number}" for number in peers}
+    for own in folders.values():
+        require_no_log(own)
+    sessions, store = load_store(None)
+    missed = _copy(client, login, store)
+    sessions.applied_index = 1
+    snapshot = bumped(sessions, store, missed + bump, 1, encode_configuration(Configuration(tuple(sorted(peers)))))
+    for number, own in folders.items():
+        make_folder(own, number, peers, name, snapshot, crc32(snapshot.data[:]))
+    sizes = {"keys": len(store), "leases": store.lease_count, "bytes": store.size_bytes}
+    return {"folders": list(map(str, folders.values())), **sizes, "revision": store.revision, "missed": missed}
+
+
+def _copy(client: httpx.Client, login: tuple[bytes, bytes] | None, store: Store) -> int:
+    """Fill an empty store with one revision of etcd. Returns the number of revisions that etcd has made since."""
+    if login is not None:
+        client.headers["token"] = _call(client, "Auth/Authenticate", name=login[0], password=login[1]).token
+    store.upgrade(0)
+    store.revision = _revision(client)
+    leases = {lease.ID for lease in _call(client, "Lease/LeaseLeases").leases}
+    first = FROM_KEY
+    while first:
+        page = _call(client, "KV/Range", key=first, range_end=FROM_KEY, limit=PAGE_KEYS, revision=store.revision)
+        for one in page.kvs:
+            stamp = STAMP.pack(one.create_revision, one.mod_revision, one.version, one.lease)
+            store.load(one.key, stamp + one.value, one.lease)
+            leases.add(one.lease)
+        first = page.kvs[-1].key + b"\0" if page.more else b""
+    for lease in sorted(leases - {0}):
+        # A lease that has ended meanwhile has no time. It ends with its keys as soon as the group runs.
+        store.timers.renew(lease_owner(lease), 1000 * _call(client, "Lease/LeaseTimeToLive", ID=lease).grantedTTL)
+    return _revision(client) - store.revision
+
+
+def _revision(client: httpx.Client) -> int:
+    return int(_call(client, "KV/Range", key=FROM_KEY, count_only=True).header.revision)
+
+
+def _call(client: httpx.Client, method: str, **fields: Any) -> Any:
+    _, asked, answered = METHODS[path := f"/etcdserverpb.{method}"]
+    request = CLASSES[asked](**fields).SerializeToString()
+    headers = {"content-type": "application/grpc", "te": "trailers"}
+    answer = client.post(path, content=len(request).to_bytes(_PREFIX_BYTES) + request, headers=headers)
+    prefix, message = answer.content[:_PREFIX_BYTES], answer.content[_PREFIX_BYTES:]
+    if prefix == len(message).to_bytes(_PREFIX_BYTES):
+        with suppress(DecodeError):
+            return CLASSES[answered].FromString(message)
+    # httpx drops trailers, and over TLS etcd names its reason only there.
+    reason = unquote(answer.headers.get("grpc-message", "it needs a login, has no majority, or was just compacted"))
+    raise HostError(f"etcd refuses {method}: {reason}")
