@@ -50,6 +50,7 @@ from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of
+from plugins.gateway.litellm.requests import with_own_fallbacks, without_own_members
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.request_log.entries import FailedAttempt
 from plugins.gateway.request_log.failures import failures_of
@@ -205,6 +206,8 @@ class Api:
     async def _serve(self, exchange: Exchange) -> None:
         """Admit, parse and deliver a request. A cache hit whose bytes were seen before skips the parsing."""
         key = await self._admit(exchange)
+        if self._settings.litellm_requests and not exchange.is_form:
+            exchange.raw = without_own_members(exchange.endpoint, parse_json(exchange.raw)[0], exchange.headers)
         if exchange.guards:
             is_visitor = self._is_visitor(key, exchange)
             await filter_request(exchange, self._shared, self._settings.body_bytes_max, is_visitor=is_visitor)
@@ -265,6 +268,10 @@ class Api:
         name = exchange.model
         route = self._targets.resolve(name) if exchange.is_stranger else await self.search.resolve(name)
         route = self._admission.check(key, exchange.model, route, exchange.scope, headers)
+        if self._settings.litellm_requests and ("fallbacks" in body or "disable_fallbacks" in body):
+            check = partial(self._admission.check, key, scope=exchange.scope, headers=headers)
+            route = with_own_fallbacks(route, body, lambda other: check(other, self._targets.resolve(other)))
+            raw = normal_form(body)
         self._admission.check_fallbacks(key, body)
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)

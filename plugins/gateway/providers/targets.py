@@ -228,11 +228,15 @@ class Route:
         """One of the route's targets with an unknown price."""
         return next((target for target in self._all() if not target.price.is_known), None)
 
+    @property
+    def first_choices(self) -> Sequence[Member]:
+        """The members that are no fallbacks."""
+        return [each for each in self.members if each.weight and self.strategy != "priority"] or self.members[:1]
+
     @cached_property
     def priced(self) -> "Route | None":
         """The route without its unpriced targets. None if that leaves only fallbacks."""
-        first = [each for each in self.members if each.weight and self.strategy != "priority"] or self.members[:1]
-        if not any(each.target.price.is_known for each in first):
+        if not any(each.target.price.is_known for each in self.first_choices):
             return None
         members = tuple(each for each in self.members if each.target.price.is_known)
         shadow = self.shadow if self.shadow and self.shadow.price.is_known else None

@@ -45,7 +45,7 @@ from plugins.gateway.upstream.embedding_batches import batches_of, joined_embedd
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response, first_way
-from plugins.gateway.upstream.silence import silences_of
+from plugins.gateway.upstream.silence import attempt_timeout_s, silences_of
 
 ANSWER_BYTES_MAX: Final = 64 * 2**20
 """One answer, or one event of a stream: images come as base64 in one piece."""
@@ -111,7 +111,8 @@ class Upstreams:
         asked = call.body if call.state is None else call.body | {"input": body.get("input")}
         seed = Seed(f"chatcmpl-{unique}", int(time.time()), target.published[1], encoding, asked, outgoing.aliases)
         reader = codec.reader(seed) if is_stream else None
-        before_s = silences_of(call, target, self._clocks)[0] if is_stream or call.expects_events else None
+        timeout_s = attempt_timeout_s(call, target, self._clocks)
+        before_s = silences_of(call, target, self._clocks)[0] if is_stream or call.expects_events else timeout_s
         timer = Timer(_clocks_of(self._clocks.connect, before_s), call.deadline_s)
         opened: UpstreamResponse | None = None
         began_ns = time.perf_counter_ns()
@@ -150,8 +151,8 @@ class Upstreams:
                 raise AttemptFailed(replace(silent, verdict="final", counts=True)) from None
             if clock_of(error) in ("first_byte", "between_chunks"):
                 silent = failure_of_clock(target.provider.name, "first_token")
-                # An SDK retries after its own timeout. The gateway's limit is too long to wait for twice.
-                is_retried = before_s == call.client_timeout_s
+                # An SDK retries after its own timeout. The default limit is too long to wait for twice.
+                is_retried = before_s in (call.client_timeout_s, timeout_s)
                 raise AttemptFailed(silent if is_retried else replace(silent, verdict="fallback")) from None
             raise AttemptFailed(failure_of(target.provider, error)) from None
 

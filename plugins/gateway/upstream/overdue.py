@@ -11,7 +11,7 @@ import trio
 from plugins.gateway.config.settings import THINKING_S, ClockSettings
 from plugins.gateway.core.callers import output_limit_of
 from plugins.gateway.upstream.calls import Attempt, Call
-from plugins.gateway.upstream.silence import works_silently
+from plugins.gateway.upstream.silence import attempt_timeout_s, works_silently
 
 CHECK_INTERVAL_S: Final = 0.1
 TOKENS_PER_CLOCK: Final = 2000
@@ -25,6 +25,8 @@ def due_at(attempt: Attempt, call: Call, clocks: ClockSettings) -> float:
 
     The client's timeout has no part in this: it is often an SDK's default, and a second attempt costs money.
     """
+    if attempt_timeout_s(call, attempt.target, clocks):
+        return call.deadline_s
     silence_s = max(clocks.first_token, clocks.thinking)
     if clocks.thinking == THINKING_S:
         silence_s = min(silence_s, clocks.first_token * THINKING_CLOCKS)

@@ -17,9 +17,16 @@ FIRST_TOKEN_CLOCKS: Final = 6
 def silences_of(call: Call, target: Target, clocks: ClockSettings) -> tuple[float, float]:
     """The longest silences of a stream in seconds: before its first token, and after it."""
     before_s, after_s = clocks.first_token * FIRST_TOKEN_CLOCKS, clocks.between_chunks
-    if works_silently(call, target):
+    if timeout_s := attempt_timeout_s(call, target, clocks):
+        before_s = after_s = timeout_s
+    elif works_silently(call, target):
         before_s, after_s = max(before_s, clocks.thinking), max(after_s, clocks.thinking)
     return min(before_s, call.client_timeout_s), min(after_s, call.client_timeout_s)
+
+
+def attempt_timeout_s(call: Call, target: Target, clocks: ClockSettings) -> float | None:
+    """The silence that ends an attempt in place of the other clocks, if the configuration names one."""
+    return call.route.timeouts_s.get(target.name, (0, 0))[call.stream] or clocks.attempt or None
 
 
 def works_silently(call: Call, target: Target) -> bool:
