@@ -110,6 +110,7 @@ if TYPE_CHECKING:
     from host.http.pages.cached_document import CachedDocument as CachedDocument
     from host.http.pages.cached_document import KeptDocument as KeptDocument
     from host.http.pages.template_cache import TemplateCache as TemplateCache
+    from host.http.server.native.http2_unary import UnaryCall as UnaryCall
     from host.http.server.serve import serve as serve
     from host.services.asyncio_thread import AsyncioThread as AsyncioThread
     from host.services.child_process import ChildProcess as ChildProcess
@@ -151,6 +152,7 @@ _LATE = {
     "open_client": ".http.client.transport",
     "run_embedded_redis": ".services.embedded.redis",
     "TemplateCache": ".http.pages.template_cache",
+    "UnaryCall": ".http.server.native.http2_unary",
     "serve": ".http.server.serve",
 }
 

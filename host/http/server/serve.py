@@ -1,7 +1,9 @@
 """Serves an ASGI app with the host's engine, for commands such as `quartet raft node`."""
 
+import os
 import socket
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import trio
@@ -10,9 +12,12 @@ from host.descriptors import ASGIApp
 from host.http.server.certificates import TLS
 from host.http.server.limits import Limits
 from host.http.server.native.engine import NativeEngine
+from host.http.server.native.http2_unary import UnaryRouter
 
-# A gRPC client makes all its calls on one connection.
-_GRPC_LIMITS = Limits(http2_streams_max=1000)
+# A gRPC client makes all its calls on one connection, and waits in silence at this limit. An app refuses calls earlier.
+_GRPC_STREAMS_MAX = 32_768
+# Clients cannot take these from the program, which needs them for its own files and connections.
+_SPARE_DESCRIPTORS = 256
 
 
 async def serve(
@@ -23,6 +28,7 @@ async def serve(
     certfile: Path | None = None,
     keyfile: Path | None = None,
     grpc: bool = False,
+    unary: UnaryRouter | None = None,
     is_ready: Callable[[], bool] | None = None,
     task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
 ) -> None:
@@ -36,14 +42,19 @@ async def serve(
     With `certfile`, it speaks TLS and picks up renewed files. `keyfile` has the private key, unless `certfile` has it.
     Raises HostError if they cannot be used.
 
-    With `grpc`, it also speaks HTTP/2 without TLS, allows 1,000 streams per connection, and offers ASGI's trailers
+    With `grpc`, it also speaks HTTP/2 without TLS, allows 32,768 streams per connection, and offers ASGI's trailers
     over HTTP/2. The last part of a body then waits for its trailers, which must come in one message. The app
     does not get the header `grpc-timeout`; it is cancelled when the client gives up.
 
     While `is_ready` returns False, gRPC clients use their other servers: open HTTP/2 connections get GOAWAY, and new
     ones get no SETTINGS. Clients that ask without waiting for those, such as curl, still reach the app.
+
+    `unary(scope)` may return a `handler(call, message)`, which then gets a connection's small calls with those headers
+    as a `UnaryCall`, in place of the app. An exception of either function ends the connection.
     """
     tls = None if certfile is None else TLS(certfile, keyfile or certfile)
-    engine = NativeEngine(tls=tls, serves_grpc=grpc, is_ready=is_ready)
-    limits = _GRPC_LIMITS if grpc else Limits()
+    engine = NativeEngine(tls=tls, serves_grpc=grpc, is_ready=is_ready, unary=unary)
+    limits = Limits(http2_streams_max=_GRPC_STREAMS_MAX) if grpc else Limits()
+    if 0 < (descriptors := os.sysconf("SC_OPEN_MAX")) < limits.connections_max + _SPARE_DESCRIPTORS:
+        limits = replace(limits, connections_max=max(descriptors // 2, descriptors - _SPARE_DESCRIPTORS))
     await engine.serve(app, sockets, limits, drain=trio.Event() if drain is None else drain, task_status=task_status)

@@ -15,6 +15,7 @@ from host.http.server.engine import FULL_ANSWER, EngineStatistics
 from host.http.server.limits import KIB, ConnectionGate, Limits
 from host.http.server.native.connection import Address
 from host.http.server.native.http1 import HttpConnection
+from host.http.server.native.http2_unary import UnaryRouter
 from host.http.server.native.server_state import ServerState
 from host.http.server.native.watch import OpenConnections, run_clocks, run_leaver_search
 from host.http.watched_socket import SocketWatch
@@ -34,8 +35,14 @@ _LAST_REQUEST_S = 1.0
 
 class NativeEngine:
     def __init__(
-        self, *, tls: TLS | None = None, serves_grpc: bool = False, is_ready: Callable[[], bool] | None = None
+        self,
+        *,
+        tls: TLS | None = None,
+        serves_grpc: bool = False,
+        is_ready: Callable[[], bool] | None = None,
+        unary: UnaryRouter | None = None,
     ) -> None:
+        self._unary = unary
         self._is_ready = is_ready
         self._tls = tls
         self._serves_grpc = serves_grpc
@@ -60,6 +67,7 @@ class NativeEngine:
         certificates = None if self._tls is None else Certificates(self._tls, PROTOCOLS)
         async with trio.open_nursery() as nursery:
             server_state = self._server_state = ServerState(app, limits, nursery, serves_grpc=self._serves_grpc)
+            server_state.unary = self._unary
             server_state.is_ready = self._is_ready
             if certificates is not None:
                 server_state.tls_context = certificates.context

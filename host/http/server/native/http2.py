@@ -4,8 +4,8 @@ This module starts the apps, ends the connection and enforces the limits:
 
 - A client that resets many streams before their answers, or makes us reset them, is disconnected.
 - A client that does not read our frames is not read from.
-- The connection's window is as large as the windows of all streams together, so an app that does not read its request
-  holds back no other request.
+- The connection's window is as large as the windows of all streams together (for gRPC, of 1,000), so an app that does
+  not read its request holds back no other request.
 """
 
 import math
@@ -13,14 +13,16 @@ import math
 import structlog
 import trio
 
+from host.descriptors import ASGIApp
 from host.http.server.limits import KIB, MIB
 from host.http.server.native.connection import LINGER_S, Connection
 from host.http.server.native.http2_exchange import Http2Exchange
 from host.http.server.native.http2_frames import ErrorCode, Http2ConnectionError, Http2StreamError, Setting
 from host.http.server.native.http2_receiver import FrameReceiver, header_list_bytes_max
 from host.http.server.native.http2_request import Fields, RequestReader
-from host.http.server.native.http2_states import STREAM_WINDOW_BYTES, StreamTable
+from host.http.server.native.http2_states import STREAM_WINDOW_BYTES, State, StreamTable
 from host.http.server.native.http2_stream import StreamWire
+from host.http.server.native.http2_unary import UnaryCall, UnaryHandler
 from host.http.server.native.http2_writer import FrameWriter
 from host.http.server.native.request import Refusal, Request
 
@@ -34,6 +36,7 @@ _UNSENT_BYTES_MAX = MIB
 RESETS_MAX, RESETS_PER_S = 1000, 33
 # A gRPC client connects again at once after an idle connection has ended, and logs that.
 _GRPC_IDLE_S = 3600.0
+_HANDLERS_MAX = 16
 _GRPC_EXTENSIONS: dict[str, dict[str, object]] = {"http.response.pathsend": {}, "http.response.trailers": {}}
 
 
@@ -45,7 +48,7 @@ class Http2Session:
         self._wire = connection.wire
         self._server_state = connection.server_state
         self._limits = connection.server_state.limits
-        self._streams: StreamTable[StreamWire] = StreamTable()
+        self._streams: StreamTable[StreamWire | UnaryCall] = StreamTable()
         self._exchanges: dict[int, Http2Exchange] = {}
         # The exchanges whose app runs. A stream that is reset at once never gets an app.
         self._apps = 0
@@ -59,6 +62,7 @@ class Http2Session:
         self._linger_s_max = self._limits.keep_alive_s
         self._serves_grpc = connection.server_state.serves_grpc
         self._requests = RequestReader(self._limits, serves_grpc=self._serves_grpc)
+        self._handlers: dict[tuple[tuple[bytes, bytes], ...], UnaryHandler] = {}
 
     async def run(self, opening: bytes = b"") -> None:
         """Serve until either side ends, and every app with it. `opening` is what was read from the client so far."""
@@ -69,8 +73,13 @@ class Http2Session:
             self._receiver = FrameReceiver(self._writer, self._streams, self._begin, self._count_resets)
             self._greet()
             async with trio.open_nursery() as self._nursery:
-                with self._reading:
-                    await self._read(opening)
+                try:
+                    with self._reading:
+                        await self._read(opening)
+                finally:
+                    for stream in self._streams.open.values():
+                        if isinstance(stream, UnaryCall):
+                            stream.is_over = True
                 for exchange in list(self._exchanges.values()):
                     exchange.peer_left()
             self._wire.on_lost = cancel
@@ -104,7 +113,7 @@ class Http2Session:
     def begin_drain(self) -> None:
         """Finish the requests under way and refuse new ones; clients send those again elsewhere (RFC 9113 §6.8)."""
         self._is_draining = True
-        if not self._exchanges:
+        if not (self._exchanges or self._streams.open):
             self._end_idle()
             return
         self._writer.go_away(self._streams.highest)
@@ -121,6 +130,8 @@ class Http2Session:
             Setting.INITIAL_WINDOW_SIZE: STREAM_WINDOW_BYTES,
             Setting.ENABLE_CONNECT_PROTOCOL: 1,
         }
+        if self._serves_grpc:
+            settings[Setting.HEADER_TABLE_SIZE] = 0  # See `CallHeaders`.
         self._writer.add_preface(settings)
         self._writer.write_out()
 
@@ -168,6 +179,38 @@ class Http2Session:
         # A closed stream may still have an app.
         if len(self._streams.open) >= streams_max or self._apps >= 2 * streams_max:
             raise Http2StreamError(ErrorCode.REFUSED_STREAM, "too many streams are open")
+        if self._serves_grpc and not is_end and (handler := self._handlers.get(tuple(fields)) or self._route(fields)):
+            self._streams.open[number] = UnaryCall(self, self._writer, number, fields, handler)
+            if not self._exchanges:
+                self._connection.deadline = self._server_state.now_s + _GRPC_IDLE_S
+        else:
+            self.start_app(number, fields, None, is_end=is_end)
+
+    def _route(self, fields: Fields) -> UnaryHandler | None:
+        try:
+            request, body_bytes = self._requests.read(fields, is_complete=False)
+        except Refusal:
+            return None
+        if not self._server_state.unary or body_bytes is not None or request.has_upgrade or request.expects_continue:
+            return None
+        if handler := self._server_state.unary(self._connection.asgi_scope(request, "http")):
+            if len(self._handlers) >= _HANDLERS_MAX:
+                self._handlers.clear()
+            self._handlers[tuple(fields)] = handler
+        return handler
+
+    def end_call(self, number: int, state: State) -> None:
+        """Close the stream of a `UnaryCall`. Its answer leaves with those of the other calls."""
+        self._streams.close(number, state)
+        self._resets -= state is State.ENDED
+        if self._streams.open:
+            self._writer.write_later()
+        else:
+            self._writer.write_out()
+            self._end_when_done()
+
+    def start_app(self, number: int, fields: Fields, app: ASGIApp | None, *, is_end: bool = False) -> StreamWire:
+        """Give a stream a task, which runs `app` or else the server's."""
         request: Request | Refusal
         body_bytes, is_head = None, (b":method", b"HEAD") in fields
         try:
@@ -180,9 +223,12 @@ class Http2Session:
             wire.take_end()
         self._writer.streams = len(self._exchanges)
         self._connection.deadline = math.inf
-        self._nursery.start_soon(self._serve, exchange, number, request)
+        self._nursery.start_soon(self._serve, exchange, number, request, app)
+        return wire
 
-    async def _serve(self, exchange: Http2Exchange, number: int, request: Request | Refusal) -> None:
+    async def _serve(
+        self, exchange: Http2Exchange, number: int, request: Request | Refusal, app: ASGIApp | None
+    ) -> None:
         if isinstance(request, Refusal):
             await exchange.refuse(request)
         else:
@@ -190,7 +236,7 @@ class Http2Session:
             if self._serves_grpc:
                 scope["extensions"] = _GRPC_EXTENSIONS
             self._apps += 1
-            await exchange.run(request, scope)
+            await exchange.run(request, scope, app)
             self._apps -= 1
         exchange.close()
         if exchange.wire.has_sent_headers:
@@ -206,14 +252,16 @@ class Http2Session:
         now_s = self._server_state.now_s
         self._resets = max(0.0, self._resets - (now_s - self._reset_at_s) * RESETS_PER_S) + count
         self._reset_at_s = now_s
-        if self._resets > RESETS_MAX:
+        # All calls of a gRPC client may reach their deadline together.
+        if self._resets > (self._limits.http2_streams_max if self._serves_grpc else RESETS_MAX):
             raise Http2ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too many streams were reset")
 
     # The end.
 
     def _end_when_done(self) -> None:
         """End after the last stream, if either side has sent GOAWAY (RFC 9113 §6.8)."""
-        if not self._exchanges and (self._is_draining or self._receiver.goaway_code is not None):
+        is_ending = self._is_draining or self._receiver.goaway_code is not None
+        if is_ending and not (self._exchanges or self._streams.open):
             self._reading.cancel(reason="the last stream has ended")
 
     def _end_idle(self) -> None:

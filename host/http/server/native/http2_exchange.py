@@ -9,7 +9,7 @@ import trio
 from pydantic_core import to_json
 
 from host.base.errors import HttpProblem
-from host.descriptors import Message, Scope
+from host.descriptors import ASGIApp, Message, Scope
 from host.http.server.limits import KIB
 from host.http.server.native.connection import LEAVE_S, LINGER_S
 from host.http.server.native.cycle import RequestResponseCycle
@@ -57,7 +57,7 @@ class Http2Exchange:
         self.websocket: WebSocket | None = None
         wire.on_lost = self._lost
 
-    async def run(self, request: Request, scope: Scope) -> None:
+    async def run(self, request: Request, scope: Scope, app: ASGIApp | None = None) -> None:
         """Have the app answer, unless the client has reset the stream at once."""
         if self.wire.is_lost:
             return
@@ -67,7 +67,7 @@ class Http2Exchange:
                 await self.websocket.run()
                 return
             cycle = self._cycle = Http2Cycle(self, request)
-            await run_guarded(self.server_state.app, scope, cycle.receive, cycle.send)
+            await run_guarded(app or self.server_state.app, scope, cycle.receive, cycle.send)
             if not cycle.has_begun:
                 await self.refuse(Refusal(500, "the app gave no answer"))
             elif self.wire.unsent:

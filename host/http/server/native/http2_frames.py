@@ -28,6 +28,8 @@ SPARE_CONTINUATIONS_MAX = 128
 _HEAD = struct.Struct("!IBI")
 _OF_STREAMS = frozenset({DATA, HEADERS, PRIORITY, RST_STREAM})
 _OF_THE_CONNECTION = frozenset({SETTINGS, PING, GOAWAY})
+# By kind, the flags of a small request's DATA and HEADERS. Such frames pass every check of their heads.
+_PLAIN_FLAGS = (END_STREAM, END_HEADERS)
 _FIXED_SIZES = {RST_STREAM: 4, PING: 8, WINDOW_UPDATE: 4}
 
 
@@ -113,6 +115,11 @@ class FrameReader:
         while (body := start + _HEAD.size) <= len(data):
             word, flags, number = _HEAD.unpack_from(data, start)
             size, kind, number = word >> 8, word & 0xFF, number & INT31_MAX
+            is_plain = kind <= HEADERS and flags == _PLAIN_FLAGS[kind] and number and size <= FRAME_BYTES_MAX
+            if is_plain and self._has_settings and not self._block and body + size <= len(data):
+                start = body + size
+                yield tuple.__new__(Frame, (kind, flags, number, data[body:start], size))
+                continue
             self._check_order(kind, flags, number)
             _check_head(kind, flags, number, size)
             if size > FRAME_BYTES_MAX:

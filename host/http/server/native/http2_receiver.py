@@ -23,10 +23,11 @@ from host.http.server.native.http2_frames import (
     Http2StreamError,
     Setting,
 )
-from host.http.server.native.http2_hpack import remember
+from host.http.server.native.http2_hpack import CallHeaders, remember
 from host.http.server.native.http2_request import Fields, check_trailers
 from host.http.server.native.http2_states import State, StreamTable
 from host.http.server.native.http2_stream import StreamWire
+from host.http.server.native.http2_unary import UnaryCall
 from host.http.server.native.http2_writer import FrameWriter
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
@@ -56,7 +57,7 @@ class FrameReceiver:
     def __init__(
         self,
         writer: FrameWriter,
-        streams: StreamTable[StreamWire],
+        streams: StreamTable[StreamWire | UnaryCall],
         begin: Callable[[int, Fields, bool], None],
         count_resets: Callable[[int], None],
     ) -> None:
@@ -71,6 +72,7 @@ class FrameReceiver:
         self._reader = FrameReader(_HEADER_LIST_TOLERANCE * self._list_bytes_max)
         self._decoder = Decoder(_HEADER_LIST_TOLERANCE * self._list_bytes_max)
         self._known_blocks: dict[bytes, Fields] = {}
+        self._calls: CallHeaders | None = None
         # Bound methods would make a reference cycle.
         self._handlers = {
             frames.DATA: FrameReceiver._on_data,
@@ -99,7 +101,7 @@ class FrameReceiver:
     def _share_window(self) -> None:
         """Give the connection's new window to the streams in turn, so that downloads cannot starve an event stream."""
         streams = self._streams.open
-        waiting = [(number, stream) for number, stream in streams.items() if stream.unsent]
+        waiting = [(number, one) for number, one in streams.items() if isinstance(one, StreamWire) and one.unsent]
         # Every wait starts anew, because the client is reading.
         for _, stream in waiting:
             stream.look_at_window()
@@ -120,7 +122,7 @@ class FrameReceiver:
         if error.code is not ErrorCode.REFUSED_STREAM:
             self._count_resets(1)
 
-    def _stream_of(self, frame: Frame) -> StreamWire | None:
+    def _stream_of(self, frame: Frame) -> StreamWire | UnaryCall | None:
         """The frame's stream, or None if it is closed."""
         stream = self._streams.open.get(frame.number)
         if stream is None and self._streams.state_of(frame.number) is State.IDLE:
@@ -141,14 +143,17 @@ class FrameReceiver:
             elif self._streams.state_of(frame.number) is not State.RESET_BY_US:
                 raise Http2StreamError(ErrorCode.STREAM_CLOSED, "DATA is on a closed stream")
         finally:
-            writer.give_back(writer.receive_window, 0, frame.size - kept_bytes)
+            if frame.size > kept_bytes:
+                writer.give_back(writer.receive_window, 0, frame.size - kept_bytes)
 
     def _on_headers(self, frame: Frame) -> None:
         number, is_end = frame.number, bool(frame.flags & frames.END_STREAM)
         priority_bytes = PRIORITY_BYTES if frame.flags & frames.HAS_PRIORITY else 0
         fields = self._decoded(frame.payload[priority_bytes:])
         stream = self._streams.open.get(number)
-        if stream is None:
+        if number > self._streams.highest and number % 2:
+            self._streams.highest = number
+        elif stream is None:
             state = self._streams.state_of(number)
             if state is State.RESET_BY_US:
                 return
@@ -156,9 +161,7 @@ class FrameReceiver:
                 raise Http2StreamError(ErrorCode.STREAM_CLOSED, "HEADERS is on a stream that the client has reset")
             if state is State.ENDED:
                 raise Http2ConnectionError(ErrorCode.STREAM_CLOSED, "a stream's number is used again")
-            if state is State.SKIPPED or not number % 2:
-                raise Http2ConnectionError(ErrorCode.PROTOCOL_ERROR, "a new stream needs a higher, odd number")
-            self._streams.highest = number
+            raise Http2ConnectionError(ErrorCode.PROTOCOL_ERROR, "a new stream needs a higher, odd number")
         if priority_bytes:
             _check_dependency(frame)
         if stream is None:
@@ -172,9 +175,13 @@ class FrameReceiver:
         if len(block) > self._list_bytes_max:
             self._count_resets(len(block) // FRAME_BYTES_MAX)
         try:
+            if self._calls is not None and (fields := self._calls.decode(block)) is not None:
+                return fields
             if (fields := self._known_blocks.get(block)) is None:
                 fields = list(self._decoder.decode(block, raw=True))
                 remember(self._known_blocks, block, fields, block)
+                is_stateless = self._writer.server_state.serves_grpc and not self._decoder.header_table_size
+                self._calls = CallHeaders(self._decoder) if is_stateless else None
             return fields
         except OversizedHeaderListError:
             raise Http2ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "a header list is too large") from None

@@ -2,6 +2,7 @@
 
 from collections import deque
 from collections.abc import Callable, Sequence
+from typing import Any
 
 import structlog
 import trio
@@ -27,9 +28,7 @@ class StreamWire:
 
     on_lost: Callable[[], None]
 
-    def __init__(
-        self, writer: FrameWriter, streams: "StreamTable[StreamWire]", number: int, body_bytes: int | None
-    ) -> None:
+    def __init__(self, writer: FrameWriter, streams: StreamTable[Any], number: int, body_bytes: int | None) -> None:
         self.is_lost = self.has_sent_headers = False
         self.unsent: deque[bytes | memoryview] = deque()
         self._writer = writer

@@ -20,6 +20,11 @@ from host.http.server.native.http2_states import STREAM_WINDOW_BYTES, ReceiveWin
 from host.http.server.native.server_state import ServerState
 from host.http.server.native.wire import Wire
 
+_GRPC_WINDOW_BYTES_MAX = 1000 * STREAM_WINDOW_BYTES
+_GRPC_HEAD, _GRPC_OK = ((b":status", b"200"), (b"content-type", b"application/grpc")), ((b"grpc-status", b"0"),)
+# Answers of this size together are written at once, so that a client that does not read is noticed.
+_GATHERED_BYTES_MAX = 8 * FRAME_BYTES_MAX
+
 
 class FrameWriter:
     """The frame writer shared by all streams of a connection. Frames wait here until `write_soon` or `write_out`."""
@@ -31,13 +36,15 @@ class FrameWriter:
         self.streams = 0
         # What the client lets us send on the connection, and on a new stream.
         self.send_window_bytes = self.first_window_bytes = FIRST_WINDOW_BYTES
-        self.receive_window = ReceiveWindow(min(server_state.limits.http2_streams_max * STREAM_WINDOW_BYTES, INT31_MAX))
+        bytes_max = _GRPC_WINDOW_BYTES_MAX if server_state.serves_grpc else INT31_MAX
+        self.receive_window = ReceiveWindow(min(server_state.limits.http2_streams_max * STREAM_WINDOW_BYTES, bytes_max))
         # Where a task waits for a slow peer.
         self._nursery = nursery
         self._encoder = Encoder()
         self._table_bytes = self._encoder.header_table_size
         self._known_blocks: dict[tuple[tuple[bytes, bytes], ...], bytes] = {}
         self._parts: list[bytes | memoryview] = []
+        self._gathered_bytes = 0
         self._goaway_number: int | None = None
         self._is_scheduled = self._has_task = self._has_failed = False
 
@@ -62,6 +69,17 @@ class FrameWriter:
             self.add(kind, flags, number, block[:FRAME_BYTES_MAX])
             kind, flags, block = frames.CONTINUATION, 0, block[FRAME_BYTES_MAX:]
         self.add(kind, flags | frames.END_HEADERS, number, block)
+
+    def add_grpc_answer(self, number: int, body: bytes) -> None:
+        """Add the whole answer of a call that has succeeded. The windows must have room for it."""
+        self.add_headers(number, _GRPC_HEAD, is_end=False)
+        for at in range(0, len(body), FRAME_BYTES_MAX):
+            self.add(frames.DATA, 0, number, body[at : at + FRAME_BYTES_MAX])
+        self.add_headers(number, _GRPC_OK, is_end=True)
+        self.send_window_bytes -= len(body)
+        self._gathered_bytes += len(body)
+        if self._gathered_bytes >= _GATHERED_BYTES_MAX:
+            self.write_out()
 
     def limit_header_table(self, size: int) -> None:
         """Keep HPACK's table within the client's limit. It never grows, so one update per block tells every change."""
@@ -89,14 +107,19 @@ class FrameWriter:
         """Send the frames, together with those of other streams, if there are any."""
         if self.streams < 2:
             self.write_out()
-        elif not self._is_scheduled:
+        else:
+            self.write_later()
+
+    def write_later(self) -> None:
+        """Send the frames in the flusher's next turn."""
+        if not self._is_scheduled:
             self._is_scheduled = True
             self.server_state.flush_soon(self.write_out)
 
     def write_out(self) -> None:
         """Send the frames."""
         self._is_scheduled = False
-        parts, self._parts = self._parts, []
+        parts, self._parts, self._gathered_bytes = self._parts, [], 0
         if parts and not self._has_failed:
             self.wire.send_now(b"".join(parts))
             if self.wire.unsent and not self._has_task:

@@ -43,6 +43,7 @@ class ServerState:
     serves_grpc: bool = field(default=False, kw_only=True)
     # While it returns False, gRPC clients are kept away.
     is_ready: Callable[[], bool] | None = field(default=None, kw_only=True)
+    unary: Callable[[Scope], Callable[..., None] | None] | None = field(default=None, kw_only=True)
     # Trio's time at the last look at the clocks.
     now_s: float = 0.0
     date: bytes = b""

@@ -1,0 +1,95 @@
+"""Small gRPC calls that a callback answers, without a task, cancel scope or ASGI call of their own.
+
+Anything unusual turns a call into an ordinary stream, which an app gets from its beginning.
+"""
+
+from collections.abc import Callable
+from typing import Protocol
+
+from host.descriptors import ASGIApp, Scope
+from host.http.server.native.http2_frames import FRAME_BYTES_MAX, INT31_MAX, ErrorCode, Http2StreamError
+from host.http.server.native.http2_request import Fields
+from host.http.server.native.http2_states import State
+from host.http.server.native.http2_stream import StreamWire
+from host.http.server.native.http2_writer import FrameWriter
+
+# A flag for compression, and the length of the message.
+_PREFIX_BYTES = 5
+
+UnaryHandler = Callable[["UnaryCall", bytes], None]
+UnaryRouter = Callable[[Scope], UnaryHandler | None]
+
+
+class _Session(Protocol):
+    def end_call(self, number: int, state: State) -> None: ...
+    def start_app(self, number: int, fields: Fields, app: ASGIApp | None) -> StreamWire: ...
+
+
+class UnaryCall:
+    """A call with one request. Its handler ends it with `answer` or `hand_to`, which do nothing once it `is_over`."""
+
+    __slots__ = ("_body", "_fields", "_handler", "_is_whole", "_number", "_session", "_window", "_writer", "is_over")
+    has_sent_headers = False
+    taker = None
+
+    def __init__(
+        self, session: _Session, writer: FrameWriter, number: int, fields: Fields, handler: UnaryHandler
+    ) -> None:
+        self._session, self._writer, self._number = session, writer, number
+        self._fields, self._handler, self._body = fields, handler, b""
+        self._window = writer.first_window_bytes
+        self._is_whole = self.is_over = False
+
+    def answer(self, message: bytes) -> bool:
+        """End the call with one message. Returns False, and sends nothing, if it would have to wait for the client."""
+        if not self.is_over:
+            writer, size = self._writer, _PREFIX_BYTES + len(message)
+            if size > self._window or size > writer.send_window_bytes or writer.wire.unsent:
+                return False
+            writer.add_grpc_answer(self._number, len(message).to_bytes(_PREFIX_BYTES) + message)
+            self._end(State.ENDED)
+        return True
+
+    def hand_to(self, app: ASGIApp | None = None) -> None:
+        """Have an app serve the call in a task; by default the server's app."""
+        if not self.is_over:
+            self._as_stream(app)
+
+    # The client's side, as in `StreamWire`.
+
+    def check_is_receiving(self) -> None:
+        if self._is_whole:
+            raise Http2StreamError(ErrorCode.STREAM_CLOSED, "the client sends after the end of its request")
+
+    def take(self, data: bytes, window_bytes: int, *, is_end: bool = False) -> None:
+        self.check_is_receiving()
+        body = self._body + data
+        is_wrong = is_end and int.from_bytes(body[:_PREFIX_BYTES]) != len(body) - _PREFIX_BYTES
+        if is_wrong or window_bytes != len(data) or len(body) > FRAME_BYTES_MAX:
+            self._as_stream().take(data, window_bytes, is_end=is_end)
+            return
+        self._body, self._is_whole = body, is_end
+        if is_end:
+            self._handler(self, body[_PREFIX_BYTES:])
+
+    def grant(self, size: int) -> bool:
+        self._window += size
+        return self._window <= INT31_MAX
+
+    def reset(self, code: ErrorCode) -> None:
+        self._as_stream().reset(code)
+
+    def lose(self) -> None:
+        self._end(State.RESET_BY_CLIENT)
+
+    def _end(self, state: State) -> None:
+        self.is_over, writer = True, self._writer
+        writer.give_back(writer.receive_window, 0, len(self._body))
+        self._session.end_call(self._number, state)
+
+    def _as_stream(self, app: ASGIApp | None = None) -> StreamWire:
+        self.is_over = True
+        wire = self._session.start_app(self._number, self._fields, app)
+        wire.grant(self._window - self._writer.first_window_bytes)
+        wire.take(self._body, len(self._body), is_end=self._is_whole)
+        return wire
