@@ -368,6 +368,7 @@ MOVED_NAMES: Final = {
     "plugins.raft.process.watch:KEPT_MAX": "quartet.former.raft",
     "plugins.raft.process.watch:PASS_MAX": "quartet_raft.core.store.history",
     "plugins.raft.sim.clients:Client.reads_from_log": "quartet.former.raft",
+    "plugins.raft.process.etcd.protobuf:write_operation": "quartet.former.raft",
     "plugins.raft.sim.world:MESSAGE TICK SYNCED CLIENT FAULT END": "quartet.former.raft",
     "quartet_raft.core.node:Base Elections Follower Leader": "quartet_raft.core.node:Node",
     "quartet_raft.core.node:Membership Reads Replication ResponsiveNode Snapshots": "quartet_raft.core.node:Node",

@@ -1,5 +1,6 @@
 """Sends commands to the leader and retries them across elections. A client session makes each retry safe (paper §8)."""
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -19,7 +20,7 @@ RETRY_S: Final = 0.05
 FIRST_ATTEMPT_S: Final = 1.0
 """After this time a read asks again, because its message may be lost. An answer to any attempt counts."""
 SESSIONS_MAX: Final = 128
-"""Commands of one node in flight; more wait for their turn. Seven nodes stay below the group's 1,024 sessions."""
+"""Commands or batches of one node in flight; more wait. Seven nodes stay below the group's 1,024 sessions."""
 
 
 @dataclass(slots=True)
@@ -42,12 +43,26 @@ class Proposer:
 
     async def propose(self, command: bytes, deadline: float) -> bytes:
         """Apply a command at most once and return its result. Raises NotTaken, OutcomeUnknown, MachineError."""
+        self.check_size(command)
+        return await self.propose_all((command,), deadline)
+
+    def check_size(self, command: bytes) -> None:
+        """Raise NotTaken if a command is too large for the log."""
         node = self._runner.node
         size = COMMAND_HEAD_BYTES + len(command)
         if size > node.settings.entry_bytes_max or (
             size > CONTENT_BYTES_MAX and node.configuration.members != (node.id,)
         ):
             raise NotTaken("too-large", 0)
+
+    async def propose_all(
+        self, commands: Sequence[bytes], deadline: float, is_wanted: Callable[[int], bool] = lambda _: True
+    ) -> bytes:
+        """Apply each command at most once, in one session. Returns the last result, and raises like `propose`.
+
+        A retry skips what the session has passed. That includes a command which the leader refused while it took a
+        later one, so only the state machine can tell what was applied. Each attempt asks `is_wanted` by place.
+        """
         try:
             self._slots.acquire_nowait()
         except trio.WouldBlock:
@@ -58,8 +73,9 @@ class Proposer:
         try:
             session = self._idle_session() or await self._open_session(deadline)
             try:
-                session.sequence += 1
-                applied = await self.send_entry(session_command(session.id, session.sequence, command), deadline)
+                entries = [session_command(session.id, *one) for one in enumerate(commands, session.sequence + 1)]
+                session.sequence += len(entries)
+                applied = await self._send(entries, deadline, is_wanted)
                 if applied.result == EXPIRED:
                     await self._confirm_session(session, applied.index, deadline)
                 return result_of(applied.result)
@@ -94,15 +110,18 @@ class Proposer:
 
     async def send_entry(self, entry: bytes, deadline: float) -> Applied:
         """Have an entry applied, perhaps more than once. Raises NotTaken, OutcomeUnknown."""
+        return await self._send([entry], deadline, lambda _: True)
+
+    async def _send(self, entries: list[bytes], deadline: float, is_wanted: Callable[[int], bool]) -> Applied:
         unknown: OutcomeUnknown | None = None
-        while True:
+        while wanted := [entry for place, entry in enumerate(entries) if is_wanted(place)]:
             # A new leader or a broken connection ends an attempt. A slow commit gets all the time that is left.
             timeout_s = max(0.0, deadline - trio.current_time())
             node = self._runner.node
             try:
                 if node.leader in (0, node.id) or not self._runner.started:
-                    return await self._runner.propose(entry, timeout_s)
-                return await self._forward(node.leader, entry, timeout_s)
+                    return await self._runner.propose_all(wanted, timeout_s)
+                return await self._forward(node.leader, wanted, timeout_s)
             except (NotTaken, OutcomeUnknown) as error:
                 if isinstance(error, OutcomeUnknown):
                     unknown = error
@@ -110,12 +129,13 @@ class Proposer:
                 if is_final or deadline - trio.current_time() <= 2 * RETRY_S:
                     raise unknown or error from None
             await trio.sleep(RETRY_S)
+        raise OutcomeUnknown("nobody waits for the commands any more")
 
-    async def _forward(self, leader: int, entry: bytes, timeout_s: float) -> Applied:
+    async def _forward(self, leader: int, entries: list[bytes], timeout_s: float) -> Applied:
         with trio.CancelScope() as scope:
             self._forwarded[scope] = self._runner.node.term
             try:
-                return await self._forwarder.propose(number_of(leader), entry, timeout_s)
+                return await self._forwarder.propose_all(number_of(leader), entries, timeout_s)
             finally:
                 del self._forwarded[scope]
         raise OutcomeUnknown("another node leads now: the command may have been applied, or may still be")

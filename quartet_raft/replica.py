@@ -49,7 +49,7 @@ from quartet_raft.network.upgrade import Upgrade
 from quartet_raft.paced_node import PacedNode
 from quartet_raft.proposer import FIRST_ATTEMPT_S, RETRY_S, Proposer
 from quartet_raft.requests import NotTaken
-from quartet_raft.runner import NodeRunner
+from quartet_raft.runner import NodeRunner, NodeStopped
 from quartet_raft.storage import Storage, StorageDamaged
 from quartet_raft.thread import NodeThread, ReplicaStopped, sole_error
 from quartet_raft.versions import Versions
@@ -93,7 +93,9 @@ class Replica(Peering):
         self._log = log
         self.members: Members | None = None
         self.health: Health | None = None
-        self._proposer: Proposer | None = None
+        self.proposer: Proposer | None = None
+        self.nursery: trio.Nursery | None = None
+        """For tasks that end with the node. It is open while the runner is started."""
         self._running = trio.Event()
         self._end: HostError | None = None
         self._ended = trio.Event()
@@ -122,11 +124,11 @@ class Replica(Peering):
         """Query the local state machine, linearizably. Raises NotTaken when no majority answers in time."""
         check_timeout(timeout_s)
         with trio.move_on_after(max(timeout_s, 0)):
-            runner, _, _ = await self._wait_running(timeout_s)
             while True:
+                runner, _, _ = await self._wait_running(timeout_s)
                 try:
                     return (await runner.read(query, timeout_s, repeat_s=FIRST_ATTEMPT_S)).result
-                except (NotTaken, OutcomeUnknown):
+                except (NotTaken, OutcomeUnknown, NodeStopped):
                     await trio.sleep(RETRY_S)
         raise NotTaken("no-leader", 0)
 
@@ -150,9 +152,9 @@ class Replica(Peering):
                 await self._running.wait()
         if self._why_stopped:
             raise ReplicaStopped(self._why_stopped)
-        if self.runner is None or self._proposer is None or self.members is None:
+        if self.runner is None or self.proposer is None or self.members is None:
             raise NotTaken("no-leader", 0)
-        return self.runner, self._proposer, self.members
+        return self.runner, self.proposer, self.members
 
     @property
     def is_leader(self) -> bool:
@@ -302,13 +304,13 @@ class Replica(Peering):
         )
         await nursery.start(transport.run)
         await nursery.start(runner.run)
-        self._proposer = Proposer(runner, Forwarder(nursery, directory, options.secret, options.tls_client))
-        self._versions = Versions(self, runner.node, self.machine, self._proposer)
+        self.proposer = Proposer(runner, Forwarder(nursery, directory, options.secret, options.tls_client))
+        self._versions = Versions(self, runner.node, self.machine, self.proposer)
         self.members = Members(
             runner, transport, directory, self._log, self._removed, self._is_current, self._why_not_add
         )
         self.health = Health(runner, self._log, self._obstacles)
-        self.runner = runner
+        self.runner, self.nursery = runner, nursery
         self._running.set()
         runner.on_status.append(self._note_leadership)
         self._note_leadership(runner.node)
@@ -320,7 +322,7 @@ class Replica(Peering):
         nursery.start_soon(self.health.run)
         assert runner.applier is not None
         nursery.start_soon(Pulse(runner.applier, transport, options).run)
-        nursery.start_soon(Comparer(self, runner.applier, self._proposer, self.hand_over).run)
+        nursery.start_soon(Comparer(self, runner.applier, self.proposer, self.hand_over).run)
         self._on_started(nursery, runner, self.members)
         await self._ended.wait()
         assert self._end is not None

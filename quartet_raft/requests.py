@@ -150,6 +150,24 @@ class Call:
         return Applied(self.index, self.value)
 
 
+class BatchCall(Call):
+    """The sink for several commands. It has the last answer, or UNKNOWN unless all of them had the same outcome."""
+
+    __slots__ = ("_count", "_outcomes")
+
+    def __init__(self, count: int) -> None:
+        super().__init__()
+        self._count = count
+        self._outcomes: set[int] = set()
+
+    def finish(self, tag: int, outcome: Outcome, index: int, value: bytes | Reason, leader: int) -> None:
+        """Take the answer to one command."""
+        self._outcomes.add(outcome)
+        self._count -= 1
+        if not self._count:
+            super().finish(tag, outcome if len(self._outcomes) == 1 else Outcome.UNKNOWN, index, value, leader)
+
+
 class Timeouts:
     """Ends the waits of calls at their deadlines. One timer for all costs far less than a cancel scope for each."""
 

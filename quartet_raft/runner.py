@@ -6,7 +6,7 @@ queued. The disk and the network call it directly, which saves each step of a co
 """
 
 import math
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Final, Protocol
 
 import trio
@@ -37,7 +37,7 @@ from quartet_raft.core.settings import Settings
 from quartet_raft.disk_task import DiskWriter
 from quartet_raft.inbox import Inbox
 from quartet_raft.paced_node import PacedNode
-from quartet_raft.requests import Applied, Call, Outcome, Sink, Timeouts, reading
+from quartet_raft.requests import Applied, BatchCall, Call, Outcome, Sink, Timeouts, reading
 from quartet_raft.snapshot_task import Snapshotter
 from quartet_raft.storage import Storage, StorageFailed
 
@@ -281,11 +281,17 @@ class NodeRunner:
 
     async def propose(self, command: bytes, timeout_s: float) -> Applied:
         """Have a command applied and wait for its result. Raises NotTaken, OutcomeUnknown."""
+        return await self.propose_all((command,), timeout_s)
+
+    async def propose_all(self, commands: Sequence[bytes], timeout_s: float) -> Applied:
+        """`propose` for commands in a row, with the result of the last. NotTaken means that none was taken."""
         await trio.lowlevel.checkpoint_if_cancelled()
-        call = Call()
-        self._queue(command, call.finish, 0)
-        if self._callers.was_alone and self._was_leader and self.node.commit_index == self.node.log.last_index:
-            self.work()  # A lone writer need not wait a turn of the loop for other commands.
+        node, is_batch = self.node, len(commands) > 1
+        call = BatchCall(len(commands)) if is_batch else Call()
+        for command in commands:
+            self._queue(command, call.finish, 0)
+        if is_batch or (self._callers.was_alone and self._was_leader and node.commit_index == node.log.last_index):
+            self.work()  # A batch or a lone writer need not wait a turn of the loop for other commands.
         else:
             self._wake()
         return await self._timeouts.wait(call, timeout_s)

@@ -11,10 +11,13 @@ import trio
 from host.api import HttpProblem, Router, Scope, TokenBucket
 from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.lab.api.rule_routes import RuleSearch
+from plugins.raft.process.etcd import protobuf
 from plugins.raft.process.watch import KEPT_BYTES_MAX
 from plugins.raft.sim.history import Seen
 from plugins.raft.sim.linearizability import judge
-from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES
+from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP
+from quartet_raft.core.store.ranges import Records
+from quartet_raft.core.store.records import DeferredRange, DeleteResult, RangeResult, TxnResult
 
 KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
 MESSAGE, TICK, SYNCED, CLIENT, FAULT, END = range(6)
@@ -93,3 +96,21 @@ def verdict_of(run: Run, values: dict[bytes, bytes]) -> dict[str, Any]:
         "not_linearizable": wrong,
         "undecided": undecided,
     }
+
+
+async def write_operation(header: dict[str, Any], result: Any, room_bytes: int) -> list[bytes]:
+    """The answer to an operation, in protobuf."""
+
+    def todays(result: Any) -> Any:
+        if isinstance(result, DeferredRange):
+            return todays(next(filter(None, result.steps)))
+        if isinstance(result, TxnResult):
+            return result._replace(results=tuple(map(todays, result.results)))
+        if name := {RangeResult: "records", DeleteResult: "previous"}.get(type(result)):
+            found = getattr(result, name)
+            stamped = [STAMP.pack(*one[2:]) + one.value for one in found]
+            return result._replace(**{name: Records([one.key for one in found], stamped)})
+        return result
+
+    written = protobuf.write("Done", {"header": header})
+    return list(map(bytes, await protobuf.write_long(written, todays(result), room_bytes, trio.lowlevel.checkpoint)))

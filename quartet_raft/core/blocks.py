@@ -5,7 +5,7 @@ millions, nor a copy of the whole. `freeze` hands out the blocks as they are; wh
 first.
 """
 
-from bisect import bisect_left, bisect_right
+from bisect import bisect_left, bisect_right, insort
 from collections.abc import Iterator
 from typing import Final
 
@@ -17,7 +17,7 @@ Block = dict[bytes, bytes]
 class Blocks:
     """Not for concurrent use, but for what `freeze` returned."""
 
-    __slots__ = ("_block_max", "_blocks", "_epoch", "_epochs", "_firsts", "_size")
+    __slots__ = ("_block_max", "_blocks", "_epoch", "_epochs", "_firsts", "_orders", "_size")
 
     def __init__(self, block_max: int = 0) -> None:
         """`block_max` replaces `BLOCK_MAX`. Smaller blocks make `items_from` begin sooner, because it sorts one."""
@@ -29,6 +29,8 @@ class Blocks:
         self._epochs = [0]
         """The epoch in which each block was created or copied. An older epoch means a reader shares the block."""
         self._size = 0
+        self._orders: dict[bytes, list[bytes]] = {}
+        """By lower limit, the sorted keys of the blocks that `page` has read."""
 
     def __len__(self) -> int:
         return self._size
@@ -45,6 +47,8 @@ class Blocks:
         block[key] = value
         if len(block) != size:
             self._size += 1
+            if self._orders and (order := self._orders.get(self._firsts[place])) is not None:
+                insort(order, key)
             if size >= self._block_max:
                 self._split(place)
 
@@ -61,7 +65,10 @@ class Blocks:
         self._size -= 1
         block = self._own(place)
         value = block.pop(key)
+        if self._orders and (order := self._orders.get(self._firsts[place])) is not None:
+            del order[bisect_left(order, key)]
         if place and not block:
+            self._orders.pop(self._firsts[place], None)
             # Keys that only move on, such as deadlines, would leave empty blocks behind for ever.
             del self._blocks[place], self._firsts[place], self._epochs[place]
         return value
@@ -70,17 +77,34 @@ class Blocks:
         """The items from a key on, in order. The map must not change meanwhile."""
         for place in range(bisect_right(self._firsts, first) - 1, len(self._blocks)):
             block = self._blocks[place]
-            keys = sorted(block)
+            keys = self._orders.get(self._firsts[place]) or sorted(block)
             for key in keys[bisect_left(keys, first) :]:
                 yield key, block[key]
 
     def count(self, first: bytes, end: bytes | None) -> int:
         """The number of keys from `first` up to, but without, `end`; for None, up to the last."""
+        return self.page(first, end, 0)[2]
+
+    def page(self, first: bytes, end: bytes | None, limit: int) -> tuple[list[bytes], list[bytes], int]:
+        """The first `limit` keys that `count` counts, their values, and the count."""
         low = bisect_right(self._firsts, first) - 1
         high = len(self._blocks) - 1 if end is None else bisect_right(self._firsts, end) - 1
-        edges = (key for place in {low, high} for key in self._blocks[place])
-        inside = sum(1 for key in edges if key >= first and (end is None or key < end))
-        return inside + sum(map(len, self._blocks[low + 1 : high]))
+        keys: list[bytes] = []
+        values: list[bytes] = []
+        count = 0
+        for place, block in enumerate(self._blocks[low : high + 1], low):
+            if len(keys) == limit and low < place < high:
+                count += len(block)
+                continue
+            if (order := self._orders.get(self._firsts[place])) is None:
+                order = self._orders[self._firsts[place]] = sorted(block)
+            start = bisect_left(order, first)
+            stop = len(order) if end is None else bisect_left(order, end, start)
+            part = order[start : min(stop, start + limit - len(keys))]
+            keys += part
+            values += map(block.__getitem__, part)
+            count += stop - start
+        return keys, values, count
 
     def freeze(self) -> tuple[Block, ...]:
         """The blocks as they are now; they never change. Each holds higher keys than the one before, in no order."""
@@ -103,7 +127,7 @@ class Blocks:
 
     def _split(self, place: int) -> None:
         block = self._blocks[place]
-        keys = sorted(block)
+        keys = self._orders.pop(self._firsts[place], None) or sorted(block)
         middle = len(keys) // 2
         self._blocks[place : place + 1] = [{key: block[key] for key in part} for part in (keys[:middle], keys[middle:])]
         self._firsts.insert(place + 1, keys[middle])

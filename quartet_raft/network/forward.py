@@ -1,6 +1,7 @@
 """Forwards commands from a follower to the leader, pipelined over one connection."""
 
 import ssl
+from collections.abc import Sequence
 from typing import Final
 
 import trio
@@ -22,7 +23,7 @@ class _Link:
     def __init__(self, leader: int, lane: Lane) -> None:
         self.leader = leader
         self.lane = lane
-        self.waiting: dict[int, tuple[trio.Event, list[Told]]] = {}
+        self.waiting: dict[int, tuple[trio.Event, list[Told], int]] = {}
         self.sending = trio.Lock()
         self.scope = trio.CancelScope()
 
@@ -41,6 +42,10 @@ class Forwarder:
 
     async def propose(self, leader: int, command: bytes, timeout_s: float) -> Applied:
         """Send a command to the leader and wait for its result. Raises NotTaken, OutcomeUnknown."""
+        return await self.propose_all(leader, (command,), timeout_s)
+
+    async def propose_all(self, leader: int, commands: Sequence[bytes], timeout_s: float) -> Applied:
+        """As `NodeRunner.propose_all`. The commands share a tag, and must fit into one frame."""
         link, deadline = None, trio.current_time() + timeout_s
         with trio.move_on_at(deadline):
             link = await self._link_to(leader)
@@ -49,24 +54,26 @@ class Forwarder:
         with trio.move_on_at(deadline):
             self._tag += 1
             tag, answered, answers = self._tag, trio.Event(), list[Told]()
-            link.waiting[tag] = answered, answers
+            link.waiting[tag] = answered, answers, len(commands)
             try:
-                await self._send(link, tag, command)
+                await self._send(link, tag, commands)
                 await answered.wait()
             except BROKEN:
                 answers.append(LOST)
             finally:
                 link.waiting.pop(tag, None)
-            if answers[0].outcome == Outcome.REFUSED:
+            outcomes = {told.outcome for told in answers[: len(commands)]}
+            if outcomes == {Outcome.REFUSED}:
                 raise NotTaken(REASONS.get(answers[0].value, "no-leader"), 0)
-            if answers[0].outcome == Outcome.APPLIED:
-                return Applied(answers[0].index, answers[0].value)
+            if outcomes == {Outcome.APPLIED}:
+                last = answers[len(commands) - 1]
+                return Applied(last.index, last.value)
         raise OutcomeUnknown("the leader did not answer: the command may have been applied, or may still be")
 
-    async def _send(self, link: _Link, tag: int, command: bytes) -> None:
+    async def _send(self, link: _Link, tag: int, commands: Sequence[bytes]) -> None:
         async with link.sending:
             try:
-                await link.lane.send([(tag, command)])
+                await link.lane.send([(tag, command) for command in commands])
             except BaseException:
                 # Part of the frame may have left. The leader would read the next command as the rest of this one.
                 await link.lane.aclose()
@@ -97,13 +104,14 @@ class Forwarder:
                     for told in await link.lane.receive():
                         if (waiting := link.waiting.get(told.tag)) is not None:
                             waiting[1].append(told)
-                            waiting[0].set()
+                            if len(waiting[1]) == waiting[2]:
+                                waiting[0].set()
         except (*BROKEN, WireError):
             pass
         finally:
             if self._link is link:
                 self._link = None
-            for answered, answers in link.waiting.values():
+            for answered, answers, _ in link.waiting.values():
                 answers.append(LOST)
                 answered.set()
             await link.lane.aclose()

@@ -25,6 +25,9 @@ STREAM_GRACE_S: Final = 0.1
 """A stopping node ends its streams so long after GOAWAY, so that their clients reopen them elsewhere."""
 CALL_GRACE_S: Final = 2.5
 """The time for other calls, such as one that waits for a lock."""
+STREAMS_MAX: Final = 16_384
+"""Open streams and calls that wait for a lock. One connection carries twice as many, so other calls never wait."""
+_LOCKS: Final = ("/lock", "/Lock", "/campaign", "/Campaign")
 _STREAMS: Final = ("/watch", "/Watch", "/observe", "/Observe", "/LeaseKeepAlive")
 _BACKUPS: Final = ("/snapshot", "/Snapshot")
 _BEHIND: Final = ("starting", "this node has not caught up with its group yet: use another node")
@@ -90,6 +93,10 @@ class Gate:
             if waiting.cancelled_caught:
                 await _refuse(scope, send, *_BEHIND, has_begun=False)
                 return
+        if len(self._open) >= STREAMS_MAX and (is_stream or path.endswith(_LOCKS)):
+            reason = f"this node has {STREAMS_MAX:,} open streams: close some, or use another node"
+            await _refuse(scope, send, "too-many-streams", reason, has_begun=False)
+            return
         if not self._is_closed and not (is_stream and self.stopping.is_set()):
             with trio.CancelScope() as request:
                 self._open[request] = STREAM_GRACE_S if is_stream else CALL_GRACE_S

@@ -10,6 +10,7 @@ import trio
 from host.api import ASGIApp, ClientDisconnected, Receive, Scope, Send, serve
 from plugins.raft.process.client_port import ClientPort, behind_login
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
+from plugins.raft.process.etcd.grpc import route_unary
 from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.etcd.operating import Operating
 from plugins.raft.process.gate import CALL_GRACE_S, Gate
@@ -89,6 +90,9 @@ class NodeProcess(Replica):
             certfile=self._port.cert,
             keyfile=self._port.key,
             grpc=True,
+            unary=lambda scope: (
+                route_unary(self._gateway.service, scope) if isinstance(self._gateway, Gateway) else None
+            ),
             is_ready=self._gate.is_ready,
             task_status=task_status,
         )

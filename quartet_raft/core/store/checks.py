@@ -35,7 +35,7 @@ def check(request: Command, operations_max: int = OPERATIONS_MAX) -> None:
             raise StoreError("value-provided")
         if request.ignore_lease and request.lease:
             raise StoreError("lease-provided")
-    elif isinstance(request, Range | DeleteRange):
+    elif type(request) is Range or type(request) is DeleteRange:
         if not request.key:
             raise StoreError("empty-key")
     elif type(request) is Txn:
@@ -45,16 +45,18 @@ def check(request: Command, operations_max: int = OPERATIONS_MAX) -> None:
 
 
 def _check_txn(txn: Txn, operations_max: int) -> None:
-    widest = max(map(len, txn))
+    compares, success, failure = txn
+    widest = max(len(compares), len(success), len(failure))
     if widest > operations_max:
         raise StoreError("too-many-operations")
-    if not all(compare.key for compare in txn.compare):
-        raise StoreError("empty-key")
-    for operation in txn.success + txn.failure:
+    for compare in compares:
+        if not compare.key:
+            raise StoreError("empty-key")
+    for operation in success + failure:
         check(operation, operations_max - widest)
-    if operations_max == OPERATIONS_MAX:
-        _writes_of(txn.success)
-        _writes_of(txn.failure)
+    for branch in (success, failure) if operations_max == OPERATIONS_MAX else ():
+        if branch and (len(branch) > 1 or type(branch[0]) is Txn):
+            _writes_of(branch)
 
 
 def _writes_of(branch: tuple[Operation, ...]) -> tuple[set[bytes], list[tuple[bytes, bytes]]]:

@@ -71,33 +71,28 @@ _KINDS: Final[dict[int, type[Any]]] = {
 }
 _TAGS: Final = {kind: tag for tag, kind in _KINDS.items()}
 _HEADS: Final = {tag: struct.Struct(f"<B{len(kind._fields)}q") for tag, kind in _KINDS.items()}
-_BYTES: Final = {
-    tag: tuple(place for place, hint in enumerate(kind.__annotations__.values()) if hint is bytes)
-    for tag, kind in _KINDS.items()
-}
+_KEYED: Final = frozenset((Put, DeleteRange, Range, Compare))
+"""Their first two fields are bytes. The only other field of bytes is the last one of `Compare`."""
+_new: Final = tuple.__new__
 _OPERATIONS: Final = get_args(Operation)
 
 
 def encode_command(command: Command, ticket: int = 0) -> bytes:
     """The bytes for the log. The node that holds `ticket` in `Store.waiting` is told the result."""
-    parts = [_TICKET.pack(REQUEST, ticket)]
-    _encode(command, parts)
-    return b"".join(parts)
+    return _TICKET.pack(REQUEST, ticket) + _encode(command)
 
 
-def _encode(record: Any, parts: list[bytes]) -> None:
-    tag = _TAGS[type(record)]
-    if type(record) is Txn:
-        parts.append(_HEADS[tag].pack(tag, *map(len, record)))
-        for inner in (*record.compare, *record.success, *record.failure):
-            _encode(inner, parts)
-        return
-    fields = list(record)
-    for place in _BYTES[tag]:
-        fields[place] = len(fields[place])
-    parts.append(_HEADS[tag].pack(tag, *fields))
-    for place in _BYTES[tag]:
-        parts.append(record[place])
+def _encode(record: Any) -> bytes:
+    kind = type(record)
+    pack = _HEADS[tag := _TAGS[kind]].pack
+    if kind is Txn:
+        return b"".join([pack(tag, *map(len, record)), *map(_encode, (*record[0], *record[1], *record[2]))])
+    if kind is Compare:
+        key, end, target, result, number, value = record
+        return b"".join((pack(tag, len(key), len(end), target, result, number, len(value)), key, end, value))
+    if kind in _KEYED:
+        return b"".join((pack(tag, len(record[0]), len(record[1]), *record[2:]), record[0], record[1]))
+    return pack(tag, *record)
 
 
 def decode_command(data: bytes) -> tuple[Command, int] | None:
@@ -112,22 +107,26 @@ def decode_command(data: bytes) -> tuple[Command, int] | None:
 
 def _decode(data: bytes, at: int, depth: int) -> tuple[Any, int]:
     head = _HEADS[data[at]]
-    tag, *fields = head.unpack_from(data, at)
+    fields = head.unpack_from(data, at)
     at += head.size
-    kind = _KINDS[tag]
-    for place in _BYTES[tag]:
-        size = fields[place]
-        if size < 0:
+    kind = _KINDS[fields[0]]
+    if kind in _KEYED:
+        middle = at + fields[1]
+        end = middle + fields[2]
+        last = end + fields[6] if kind is Compare else end
+        if not at <= middle <= end <= last:
             raise ValueError("a length is negative")
-        fields[place] = data[at : at + size]
-        at += size
-    if kind is Txn:
-        for place, allowed in enumerate(((Compare,), _OPERATIONS, _OPERATIONS)):
-            records = []
-            for _ in range(fields[place] if depth <= OPERATIONS_MAX else 0):
-                record, at = _decode(data, at, depth + 1)
-                if type(record) not in allowed:
-                    raise ValueError("a transaction holds a record of the wrong kind")
-                records.append(record)
-            fields[place] = tuple(records)
-    return kind._make(fields), at
+        rest = (fields[3], fields[4], fields[5], data[end:last]) if kind is Compare else fields[3:]
+        return _new(kind, (data[at:middle], data[middle:end], *rest)), last
+    if kind is not Txn:
+        return _new(kind, fields[1:]), at
+    parts = []
+    for count, allowed in ((fields[1], (Compare,)), (fields[2], _OPERATIONS), (fields[3], _OPERATIONS)):
+        records = []
+        for _ in range(count if depth <= OPERATIONS_MAX else 0):
+            record, at = _decode(data, at, depth + 1)
+            if type(record) not in allowed:
+                raise ValueError("a transaction holds a record of the wrong kind")
+            records.append(record)
+        parts.append(tuple(records))
+    return _new(Txn, parts), at

@@ -1,14 +1,16 @@
 """Reads a range of keys, in steps if it is large."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from heapq import merge
 from itertools import chain, islice
-from typing import Final
+from typing import Any, Final
 
+from quartet_raft.core.store.history import STAMP, record_of
 from quartet_raft.core.store.keyspace import Keyspace
 from quartet_raft.core.store.records import (
     CREATE,
     DESCEND,
+    FROM_KEY,
     KEY,
     LEASE,
     MOD,
@@ -26,6 +28,8 @@ STEP_KEYS: Final = 2000
 """The keys that one step looks at, which takes about 3 ms."""
 STEP_BYTES: Final = 4 * 1024 * 1024
 """A step also ends after values of this size."""
+_PAGE_KEYS_MAX: Final = 1000
+"""So many keys in their own order are found in about 0.1 ms, and need no steps."""
 FIELDS: Final = {
     KEY: "key",
     VERSION: "version",
@@ -34,6 +38,41 @@ FIELDS: Final = {
     VALUE: "value",
     LEASE: "lease",
 }
+_STAMP_PLACES: Final = {CREATE: 0, MOD: 1, VERSION: 2, LEASE: 3}
+
+
+class Records(Sequence[Record]):
+    """Records that are made when they are asked for. Until then they share their keys and values with the store."""
+
+    __slots__ = ("keys", "stamped")
+
+    def __init__(self, keys: list[bytes], stamped: list[bytes]) -> None:
+        self.keys, self.stamped = keys, stamped
+
+    def __len__(self) -> int:
+        return len(self.keys)
+
+    def __getitem__(self, place: Any) -> Any:
+        return (Records if isinstance(place, slice) else record_of)(self.keys[place], self.stamped[place])
+
+    def __iter__(self) -> Iterator[Record]:
+        return map(record_of, self.keys, self.stamped)
+
+    def __eq__(self, other: object) -> bool:
+        return tuple(self) == other
+
+    def __hash__(self) -> int:
+        return hash(tuple(self))
+
+    def __repr__(self) -> str:
+        return repr(tuple(self))
+
+
+def field_of(target: int, key: bytes, stamped: bytes) -> Any:
+    """The field of a record that a comparison tests or a range sorts by."""
+    if target in _STAMP_PLACES:
+        return STAMP.unpack_from(stamped)[_STAMP_PLACES[target]]
+    return stamped[STAMP.size :] if target == VALUE else key
 
 
 def check_revision(keys: Keyspace, revision: int, *, is_txn: bool = False) -> None:
@@ -55,12 +94,27 @@ def defer_range(keys: Keyspace, wanted: Range) -> DeferredRange:
     return DeferredRange(keys.written_revision, scan(keys.view(wanted.key, wanted.end, wanted.revision), wanted))
 
 
+def read_page(keys: Keyspace, wanted: Range) -> RangeResult | None:
+    """Read a few keys of the present in their own order. None means that the range needs `scan`."""
+    key, end, limit, revision, sort_order = wanted[:5]
+    if revision or sort_order == DESCEND or any(wanted[5:]):
+        return None
+    if end:
+        limit = limit if 0 < limit <= _PAGE_KEYS_MAX else _PAGE_KEYS_MAX + 1
+        names, stamped, count = keys.values.page(key, None if end == FROM_KEY else end, limit)
+        if len(names) > _PAGE_KEYS_MAX:
+            return None
+    else:
+        names, stamped, count = ([key], [value], 1) if (value := keys.values.get(key)) else ([], [], 0)
+    return RangeResult(keys.written_revision, Records(names, stamped), count > len(names), count)
+
+
 def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
     """Yield None after each step, and then the result as of the first step. Raises StoreError in the first step."""
     check_revision(keys, wanted.revision)
     revision, count = keys.written_revision, keys.count(wanted.key, wanted.end, wanted.revision)
     if wanted.count_only:
-        yield RangeResult(revision, (), False, count)
+        yield RangeResult(revision, Records([], []), False, count)
         return
     limit = min(wanted.limit, count) if wanted.limit > 0 else count
     bounds = (wanted.min_mod_revision, wanted.max_mod_revision, wanted.min_create_revision, wanted.max_create_revision)
@@ -68,21 +122,19 @@ def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
     # etcd cuts before it sorts when a sort target comes without an order and without a filter.
     is_cut_first = not any(bounds) and (is_in_order or wanted.sort_order == UNSORTED)
     looked_at = min(limit + 1, count) if is_cut_first else count
-    found = islice(keys.records(wanted.key, wanted.end, wanted.revision, is_frozen=looked_at > 1), looked_at)
-    name, is_reversed = FIELDS.get(wanted.sort_target, "key"), wanted.sort_order == DESCEND
+    found = islice(keys.stamped(wanted.key, wanted.end, wanted.revision, is_frozen=looked_at > 1), looked_at)
+    is_reversed = wanted.sort_order == DESCEND
 
-    def field(record: Record) -> bytes | int:
-        return getattr(record, name)  # type: ignore[no-any-return]
+    def field(item: tuple[bytes, bytes]) -> Any:
+        return field_of(wanted.sort_target, *item)
 
-    runs: list[list[Record]] = []
+    runs: list[list[tuple[bytes, bytes]]] = []
     matches = 0
     while run := _next_step(found):
         if runs:
             yield None
-        if wanted.keys_only and wanted.sort_target != VALUE:
-            run = _without_values(run)
         if any(bounds):
-            run = [record for record in run if _is_within(record, *bounds)]
+            run = [item for item in run if _is_within(item[1], *bounds)]
         if not is_in_order:
             run.sort(key=field, reverse=is_reversed)
         matches += len(run)
@@ -91,32 +143,28 @@ def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:
             break
 
     ordered = islice(chain(*runs) if is_in_order else merge(*runs, key=field, reverse=is_reversed), limit)
-    records: list[Record] = []
+    records = Records([], [])
     while run := list(islice(ordered, STEP_KEYS)):
         if records:
             yield None
-        records += _without_values(run) if wanted.keys_only else run
-    yield RangeResult(revision, tuple(records), matches > limit, count)
+        records.keys += [key for key, _ in run]
+        records.stamped += [stamped[: STAMP.size] if wanted.keys_only else stamped for _, stamped in run]
+    yield RangeResult(revision, records, matches > limit, count)
 
 
-def _next_step(records: Iterator[Record]) -> list[Record]:
+def _next_step(items: Iterator[tuple[bytes, bytes]]) -> list[tuple[bytes, bytes]]:
     step, size = [], 0
-    for record in islice(records, STEP_KEYS):
-        step.append(record)
-        size += len(record.value)
+    for item in islice(items, STEP_KEYS):
+        step.append(item)
+        size += len(item[1])
         if size >= STEP_BYTES:
             break
     return step
 
 
-def _without_values(records: list[Record]) -> list[Record]:
-    return [record._replace(value=b"") if record.value else record for record in records]
-
-
-def _is_within(record: Record, min_mod: int, max_mod: int, min_create: int, max_create: int) -> bool:
-    return _is_between(record.mod_revision, min_mod, max_mod) and _is_between(
-        record.create_revision, min_create, max_create
-    )
+def _is_within(stamped: bytes, min_mod: int, max_mod: int, min_create: int, max_create: int) -> bool:
+    created, modified, _, _ = STAMP.unpack_from(stamped)
+    return _is_between(modified, min_mod, max_mod) and _is_between(created, min_create, max_create)
 
 
 def _is_between(number: int, low: int, high: int) -> bool:

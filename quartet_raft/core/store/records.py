@@ -4,7 +4,7 @@ A range is `key` and `end`. An empty `end` means that key alone, `FROM_KEY` ever
 the keys from `key` up to, but without, `end`.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 FROM_KEY: Final = b"\0"
@@ -156,7 +156,7 @@ class RangeResult(NamedTuple):
     """`count` is the number of keys in the range, before filters and limit. `more` says that the limit cut some off."""
 
     revision: int
-    records: tuple[Record, ...]
+    records: Sequence[Record]
     more: bool
     count: int  # type: ignore[assignment]
 
@@ -180,7 +180,7 @@ class DeleteResult(NamedTuple):
 
     revision: int
     deleted: int
-    previous: tuple[Record, ...]
+    previous: Sequence[Record]
 
 
 class TxnResult(NamedTuple):

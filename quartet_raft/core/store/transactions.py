@@ -1,13 +1,13 @@
 """Ranges, puts, deletions and transactions, with etcd's semantics. All checks come before the first write."""
 
 import operator
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from itertools import chain
 from typing import Any, Final
 
-from quartet_raft.core.store.history import record_of
+from quartet_raft.core.store.history import STAMP, record_of
 from quartet_raft.core.store.keyspace import Keyspace, lease_owner
-from quartet_raft.core.store.ranges import FIELDS, check_revision, read_range
+from quartet_raft.core.store.ranges import FIELDS, Records, check_revision, field_of, read_range
 from quartet_raft.core.store.records import (
     EQUAL,
     FROM_KEY,
@@ -26,7 +26,6 @@ from quartet_raft.core.store.records import (
     PutResult,
     Range,
     RangeResult,
-    Record,
     StoreError,
     Txn,
     TxnResult,
@@ -41,7 +40,9 @@ COMPARED_RANGE_KEYS: Final = 200
 
 RangeReader = Callable[[Keyspace, Range], RangeResult | DeferredRange]
 
-_MISSING: Final = Record(b"", b"", 0, 0, 0, 0)
+_MISSING: Final = b"", STAMP.pack(0, 0, 0, 0)
+_new: Final = tuple.__new__
+"""Skips the Python function that a record's class calls."""
 _UNREAD: Final = RangeResult(0, (), False, 0)
 _RELATIONS: Final = {EQUAL: operator.eq, NOT_EQUAL: operator.ne, GREATER: operator.gt, LESS: operator.lt}
 
@@ -51,29 +52,35 @@ class _Path:
 
     def __init__(self, keys: Keyspace) -> None:
         self.outcomes: list[bool] = []
+        self.operations: list[Operation] = []
         self._keys = keys
         self._compared = 0
 
-    def follow(self, operation: Operation) -> Iterator[Operation]:
-        """The operations that will be carried out. The outcome of each transaction is added to `outcomes`."""
-        if type(operation) is not Txn:
-            yield operation
-            return
-        self.outcomes.append(all(map(self._holds, operation.compare)))
-        for inner in operation.success if self.outcomes[-1] else operation.failure:
-            yield from self.follow(inner)
+    def follow(self, branch: tuple[Operation, ...]) -> None:
+        """Add the `operations` that will be carried out, and the outcome of each transaction."""
+        for operation in branch:
+            if type(operation) is Txn:
+                self.outcomes.append(all(map(self._holds, operation.compare)))
+                self.follow(operation.success if self.outcomes[-1] else operation.failure)
+            else:
+                self.operations.append(operation)
 
     def _holds(self, compare: Compare) -> bool:
-        self._count(COMPARED_RANGE_KEYS if compare.end else 0)
-        records = self._keys.records(compare.key, compare.end)
-        first = next(records, None)
-        if first is None and compare.target == VALUE:
+        key, end, target, result, number, value = compare
+        items: Iterable[tuple[bytes, bytes]]
+        if end:
+            self._count(COMPARED_RANGE_KEYS)
+            rest = self._keys.stamped(key, end)
+            items = chain([first], rest) if (first := next(rest, None)) else ()
+        else:
+            items = ((key, stamped),) if (stamped := self._keys.values.get(key)) else ()
+        if not items and target == VALUE:
             return False
-        wanted: Any = compare.value if compare.target in (KEY, VALUE) else compare.number
-        field, relation = FIELDS.get(compare.target), _RELATIONS.get(compare.result)
-        for record in chain([first or _MISSING], records):
-            self._count(1 + len(record.value) // COMPARED_KEY_BYTES)
-            if relation and not relation(getattr(record, field) if field else wanted, wanted):
+        wanted: Any = value if target in (KEY, VALUE) else number
+        relation = _RELATIONS.get(result)
+        for key, stamped in items or (_MISSING,):
+            self._count(1 + (len(stamped) - STAMP.size) // COMPARED_KEY_BYTES)
+            if relation and not relation(field_of(target, key, stamped) if target in FIELDS else wanted, wanted):
                 return False
         return True
 
@@ -89,20 +96,28 @@ def run(keys: Keyspace, operation: Operation, read: RangeReader | None = read_ra
     `read` reads its ranges. None means that nobody wants the result, which then lacks ranges and deleted keys.
     """
     if type(operation) is Put:
-        value = _value_to_put(keys, operation)
-        if not keys.has_room_for(len(operation.key) + len(value)):
-            keys.must_fit({operation.key: value})
+        _check_put(keys, operation)
         result: OperationResult = _put(keys, operation)
     else:
         # Every comparison sees the store as it was before the transaction, also one in a nested transaction.
         path = _Path(keys)
-        _check(keys, list(path.follow(operation)), is_txn=type(operation) is Txn)
+        path.follow((operation,))
+        _check(keys, path.operations, is_txn=type(operation) is Txn)
         result = _run(keys, operation, iter(path.outcomes), read)
     keys.commit()
     return result
 
 
+def _check_put(keys: Keyspace, put: Put) -> None:
+    value = _value_to_put(keys, put)
+    if not keys.has_room_for(len(put.key) + len(value)):
+        keys.must_fit({put.key: value})
+
+
 def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None:
+    if len(operations) == 1 and type(operations[0]) is Put:
+        _check_put(keys, operations[0])
+        return
     puts = {one.key: _value_to_put(keys, one) for one in operations if type(one) is Put}
     deleted_from: bytes | None = None
     for one in operations:
@@ -145,13 +160,15 @@ def _run(keys: Keyspace, operation: Operation, path: Iterator[bool], read: Range
     if isinstance(operation, Range):
         return read(keys, operation) if read else _UNREAD
     if isinstance(operation, DeleteRange):
-        previous = tuple(keys.records(operation.key, operation.end)) if read and operation.prev_kv else ()
-        deleted = sum(map(keys.delete, keys.keys_in(operation.key, operation.end)))
+        names, previous = keys.keys_in(operation.key, operation.end), Records([], [])
+        if read and operation.prev_kv:
+            previous = Records(names, [stamped for _, stamped in keys.stamped(operation.key, operation.end)])
+        deleted = sum(map(keys.delete, names))
         return DeleteResult(keys.written_revision, deleted, previous)
     succeeded = next(path)
     branch = operation.success if succeeded else operation.failure
     results = tuple([_run(keys, inner, path, read) for inner in branch])
-    return TxnResult(keys.written_revision, succeeded, results)
+    return _new(TxnResult, (keys.written_revision, succeeded, results))
 
 
 def _put(keys: Keyspace, put: Put) -> PutResult:
@@ -162,4 +179,4 @@ def _put(keys: Keyspace, put: Put) -> PutResult:
         value = previous.value if ignore_value else value
         lease = previous.lease if ignore_lease else lease
     keys.put(key, value, lease)
-    return PutResult(keys.written_revision, previous if prev_kv else None)
+    return _new(PutResult, (keys.written_revision, previous if prev_kv else None))

@@ -3,8 +3,9 @@
 Results can be as large as the store, so they are written in pieces.
 """
 
+import sys
 from binascii import b2a_base64
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from enum import Enum
 from typing import Any, Final
 
@@ -13,7 +14,8 @@ import trio
 
 from host.api import Response, Send
 from plugins.raft.process.etcd.calls import Fields
-from plugins.raft.process.etcd.errors import JSON
+from plugins.raft.process.etcd.errors import JSON, UNAVAILABLE
+from plugins.raft.process.etcd.room import Hold, Room
 from quartet_raft.core.store.records import (
     DeferredRange,
     DeleteResult,
@@ -27,6 +29,8 @@ from quartet_raft.core.store.records import (
 
 PART_BYTES: Final = 64 * 1024
 """Other tasks run after this much of an answer has been written, which takes about 2 ms."""
+_SHORT_BYTES: Final = 4096
+"""A longer answer waits for its turn, because thousands may be ready at once."""
 PAUSE: Final = b""
 """A piece after which other tasks run."""
 
@@ -38,20 +42,30 @@ _RESPONSE_NAMES: Final = {
 }
 
 
-async def send_pieces(send: Send, pieces: Iterable[bytes]) -> None:
+async def send_pieces(
+    send: Send,
+    pieces: Iterable[bytes],
+    hold: Hold = lambda _: None,
+    take_turn: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint,
+) -> None:
     """Send an answer. A long one goes out in parts, each when the client has taken the one before."""
     part: list[bytes] = []
     size = 0
-    has_begun = False
+    has_begun = has_waited = False
     for piece in pieces:
         part.append(piece)
         size += len(piece)
+        if size >= _SHORT_BYTES and not has_waited:
+            has_waited = True
+            hold(2 * size)
+            await take_turn()
         if size >= PART_BYTES:
             if not has_begun:
+                hold(size)
                 await send({"type": "http.response.start", "status": 200, "headers": [JSON]})
                 has_begun = True
             await send({"type": "http.response.body", "body": b"".join(part), "more_body": True})
-            await trio.lowlevel.checkpoint()
+            await take_turn()
             part, size = [], 0
         elif piece == PAUSE:
             await trio.lowlevel.checkpoint()
@@ -66,7 +80,8 @@ class Stream:
 
     is_duplex = False
 
-    def __init__(self, send: Send) -> None:
+    def __init__(self, send: Send, room: Room | None = None) -> None:
+        self._room = room or Room(sys.maxsize, "")
         self._send = send
         self.has_begun = False
         self.requests: list[Any] = []
@@ -76,7 +91,8 @@ class Stream:
         found, self.requests = self.requests, []
         return found
 
-    def write_event(self, event: Event) -> bytes:
+    @staticmethod
+    def write_event(event: Event) -> bytes:
         """An event for `answer`."""
         return write_event(event, with_previous=True)
 
@@ -87,7 +103,9 @@ class Stream:
 
     async def send(self, *pieces: bytes) -> None:
         """Send one message with these fields. Waits while the client does not read."""
-        await self._write(b"".join((b'{"result":{', *pieces, b"}}\n")), is_last=False)
+        with self._room.claim(UNAVAILABLE) as hold:
+            hold(2 * sum(map(len, pieces)))
+            await self._write(b"".join((b'{"result":{', *pieces, b"}}\n")), is_last=False)
         await trio.lowlevel.checkpoint()
 
     async def end(self, error: bytes = b"") -> None:

@@ -14,6 +14,7 @@ from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX, parse, parse
 from plugins.raft.process.etcd.grpc import is_grpc, serve_grpc
 from plugins.raft.process.etcd.member import VERSIONS, Member
 from plugins.raft.process.etcd.messages import BODY_BYTES_MAX, OPEN_BODY_BYTES_MAX, parse_transaction
+from plugins.raft.process.etcd.room import Hold
 from plugins.raft.process.etcd.service import Service
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
@@ -69,17 +70,18 @@ class Gateway:
         if call is None or scope["method"] != "POST":
             await (await self._answer_other(scope)).send(send, head=scope["method"] == "HEAD")
             return
-        stream = Stream(send)
+        stream = Stream(send, self.service.answers)
         try:
-            if pieces := await self._serve(call, Request(scope, receive, send), stream):
-                await answers.send_pieces(send, pieces)
-            else:
-                await stream.end()
+            with self.service.answers.claim() as hold:
+                if pieces := await self._serve(call, Request(scope, receive, send), stream, hold):
+                    await answers.send_pieces(send, pieces, hold, self._client.take_turn)
+                else:
+                    await stream.end()
         except* FAILURES as errors:
             answer = translate(errors).response(is_stream=call.is_stream)
             await (stream.end(answer.body) if stream.has_begun else answer.send(send))
 
-    async def _serve(self, call: Call, request: Request, stream: Stream) -> Pieces | None:
+    async def _serve(self, call: Call, request: Request, stream: Stream, hold: Hold) -> Pieces | None:
         """Return the answer or, if the call streams, send it."""
         scope = request.scope
         needs_leader = _NEEDS_LEADER in scope["headers"]
@@ -91,15 +93,21 @@ class Gateway:
             # etcd refuses a watch with a message in the stream.
             await stream.answer(self._member.answer(0, created=True, canceled=True, cancel_reason=_WATCH_DENIED))
             return None
-        body = await request.body(OPEN_BODY_BYTES_MAX if call.is_open else BODY_BYTES_MAX)
+        bytes_max = OPEN_BODY_BYTES_MAX if call.is_open else BODY_BYTES_MAX
         if call.is_stream:
-            stream.requests = parse_stream(body)
+            stream.requests = parse_stream(await request.body(bytes_max))
             await call.serve(stream, needs_leader=needs_leader)
             return None
-        document = parse_transaction(body) if scope["path"].endswith("/txn") else parse(body)
-        answer = await call.serve(Asked(document, len(body), scope))
+        with self.service.requests.claim() as hold_request:
+            hold_request(declared := min(int(dict(scope["headers"]).get(b"content-length", 0)), bytes_max))
+            body = await request.body(bytes_max)
+            if not declared:
+                hold_request(len(body))
+            document = parse_transaction(body) if scope["path"].endswith("/txn") else parse(body)
+            answer = await call.serve(Asked(document, len(body), scope))
         if isinstance(answer, dict):
             return answers.write_fields(answer)
+        answer = await self.service.read_out(answer, hold)
         return answers.write_operation(self._member.header(answer.revision), answer)
 
     async def _answer_other(self, scope: Scope) -> Response:

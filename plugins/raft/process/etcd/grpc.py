@@ -1,19 +1,21 @@
 """etcd's calls over gRPC: messages with a length before them, and the status in HTTP/2's trailers."""
 
 import struct
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Awaitable, Callable, Sequence
+from functools import partial
+from typing import Any, Final
 from urllib.parse import quote
 
 import trio
 
-from host.api import ClientDisconnected, Receive, Response, Scope, Send
+from host.api import ClientDisconnected, Receive, Response, Scope, Send, UnaryCall
 from plugins.raft.process.etcd import errors, protobuf
 from plugins.raft.process.etcd.answers import PART_BYTES
 from plugins.raft.process.etcd.calls import Asked, Fields
-from plugins.raft.process.etcd.errors import INTERNAL, RESOURCE_EXHAUSTED, UNIMPLEMENTED, EtcdError
+from plugins.raft.process.etcd.errors import INTERNAL, RESOURCE_EXHAUSTED, UNAVAILABLE, UNIMPLEMENTED, EtcdError
 from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX
-from plugins.raft.process.etcd.messages import OPEN_BODY_BYTES_MAX, REQUEST_BYTES_MAX
+from plugins.raft.process.etcd.messages import OPEN_BODY_BYTES_MAX, OPERATIONS, REQUEST_BYTES_MAX
+from plugins.raft.process.etcd.room import Hold
 from plugins.raft.process.etcd.schema import METHODS
 from plugins.raft.process.etcd.service import Service
 from plugins.raft.process.watch import STEPS_MAX
@@ -40,11 +42,45 @@ def is_grpc(scope: Scope) -> bool:
 
 async def serve_grpc(service: Service | None, scope: Scope, receive: Receive, send: Send) -> None:
     """Serve one call. `service` is None while the node does not run yet."""
+    await _run(service, _Exchange.serve, scope, receive, send)
+
+
+def route_unary(service: Service, scope: Scope) -> Callable[[UnaryCall, bytes], None] | None:
+    """What takes the small operations with these headers. They get a task only to fail or to send a long answer."""
+    name, kind, _ = METHODS.get(scope["path"], ("", "", ""))
+    if kind not in OPERATIONS or not is_grpc(scope):
+        return None
+    client, header = service.client, service.member.binary_header
+    admit = partial(service.admit, service.calls[name], scope, needs_leader=_NEEDS_LEADER in scope["headers"])
+
+    def tell(call: UnaryCall, result: Any) -> None:
+        message = None if isinstance(result, Exception) else protobuf.write_short(header(result.revision), result)
+        if message is None or not call.answer(message):
+            call.hand_to(partial(_run, service, lambda exchange, _: exchange.finish(result)))
+
+    def take(call: UnaryCall, data: bytes) -> None:
+        if not client.is_open:
+            call.hand_to()
+            return
+        try:
+            admit()
+            operation, is_serializable = protobuf.read_operation(kind, data)
+            client.submit(operation, is_serializable, call, tell)
+        except Exception as error:
+            tell(call, error)
+
+    return take
+
+
+async def _run(
+    service: Service | None, work: Callable[..., Awaitable[None]], scope: Scope, receive: Receive, send: Send
+) -> None:
     exchange = _Exchange(receive, send)
     try:
         if service is None:
             raise EtcdError(*errors.NOT_STARTED)
-        await exchange.serve(service, scope)
+        exchange.service = service
+        await work(exchange, scope)
     except* errors.FAILURES as group:
         await exchange.fail(errors.translate(group))
 
@@ -52,6 +88,7 @@ async def serve_grpc(service: Service | None, scope: Scope, receive: Receive, se
 class _Exchange:
     """The messages of one call, in both directions. It is a `calls.Channel`."""
 
+    service: Service
     is_duplex = True
     write_event = staticmethod(protobuf.write_event)
 
@@ -60,9 +97,11 @@ class _Exchange:
         self._send = send
         self._unread = bytearray()
         self._bytes_max = REQUEST_BYTES_MAX
+        self._hold_request: Hold | None = None
         self._has_begun = self._has_client_ended = False
 
-    async def serve(self, service: Service, scope: Scope) -> None:
+    async def serve(self, scope: Scope) -> None:
+        service = self.service
         if (path := scope["path"]) not in METHODS:
             reason = next(text for prefix, text in _INSTEAD.items() if path.startswith(prefix))
             raise EtcdError(UNIMPLEMENTED, f"{path[:QUOTED_CHARACTERS_MAX]} is not supported: {reason}")
@@ -75,16 +114,31 @@ class _Exchange:
             return
         if call.is_open:
             self._bytes_max = OPEN_BODY_BYTES_MAX
-        found = await self._next_messages()
-        if len(found) != 1 or await self._next_messages():
-            raise EtcdError(INTERNAL, "grpc: this method takes exactly one request")
-        answer = await call.serve(Asked(protobuf.read(self._request, found[0]), len(found[0]), scope))
-        if isinstance(answer, dict):
-            pieces = [protobuf.write(self._answer, answer)]
-        else:
-            header = service.member.header_fields(answer.revision)
-            pieces = await protobuf.write_operation(header, answer, protobuf.ANSWER_BYTES_MAX)
-        await self._end(await self._send_most(pieces), _OK)
+        with service.requests.claim() as self._hold_request:
+            found = await self._next_messages()
+            if len(found) != 1 or await self._next_messages():
+                raise EtcdError(INTERNAL, "grpc: this method takes exactly one request")
+            if self._request in OPERATIONS:
+                result = await service.operate(len(found[0]), *protobuf.read_operation(self._request, found.pop()))
+            else:
+                result = await call.serve(Asked(protobuf.read(self._request, found[0]), len(found[0]), scope))
+        await self.finish(result)
+
+    async def finish(self, result: Any) -> None:
+        """End the call with its fields, the result of its operation, or its exception."""
+        if isinstance(result, Exception):
+            raise result.with_traceback(None) if isinstance(result, errors.FAILURES) else result
+        service = self.service
+        pieces: list[bytes | protobuf.Piece]
+        with service.answers.claim() as hold:
+            if isinstance(result, dict):
+                pieces = [protobuf.write(self._answer, result)]
+            else:
+                result = await service.read_out(result, hold)
+                header = service.member.binary_header(result.revision)
+                pieces = await protobuf.write_long(header, result, protobuf.ANSWER_BYTES_MAX, service.client.take_turn)
+            await self._write(await self._send_most(pieces, hold))
+        await self._end(b"", _OK)
 
     async def fail(self, error: EtcdError) -> None:
         message = quote(error.message, " :,/").encode()
@@ -97,7 +151,9 @@ class _Exchange:
         return [protobuf.read(self._request, data) for data in await self._next_messages()]
 
     async def answer(self, fields: Fields, events: Sequence[bytes] = ()) -> None:
-        await self._write(await self._send_most([protobuf.write(self._answer, fields), *events]))
+        # After this status, a client opens its stream again.
+        with self.service.answers.claim(UNAVAILABLE) as hold:
+            await self._write(await self._send_most([protobuf.write(self._answer, fields), *events], hold))
 
     async def _next_messages(self) -> list[bytes]:
         """Wait for whole messages. Returns none after the last one."""
@@ -120,20 +176,26 @@ class _Exchange:
             if size > self._bytes_max:
                 reason = f"grpc: received message larger than max ({size} vs. {self._bytes_max})"
                 raise EtcdError(RESOURCE_EXHAUSTED, reason)
+            if self._hold_request is not None:
+                self._hold_request(size)
+                self._hold_request = None
             if len(self._unread) < (end := _PREFIX.size + size):
                 break
             found.append(bytes(self._unread[_PREFIX.size : end]))
             del self._unread[:end]
         return found
 
-    async def _send_most(self, pieces: list[bytes]) -> bytes:
+    async def _send_most(self, pieces: list[bytes | protobuf.Piece], hold: Hold) -> bytes:
         """Send a long message in parts, each when the client has taken the one before. Returns the last part."""
+        hold(sum([len(piece) for piece in pieces if type(piece) is bytes]) + 2 * max(map(len, pieces)))
         part = bytearray(_PREFIX.pack(0, sum(map(len, pieces))))
         for piece in pieces:
             if len(part) >= PART_BYTES:
                 await self._write(bytes(part))
                 part.clear()
-            part += piece
+            if type(piece) is not bytes:
+                await self.service.client.take_turn()
+            part += bytes(piece)
         return bytes(part)
 
     async def _write(self, body: bytes, *, is_last: bool = False) -> None:

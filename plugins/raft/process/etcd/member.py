@@ -7,6 +7,7 @@ import trio
 
 from plugins.raft.process.etcd.calls import Fields
 from plugins.raft.process.etcd.errors import NO_LEADER, EtcdError
+from plugins.raft.process.etcd.protobuf import varint
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.store import Store
 from quartet_raft.network.directory import Directory
@@ -27,6 +28,7 @@ class Member:
         self.number = directory.number
         self._cluster_id = int(directory.group[:16], 16)
         self._ids = b'"cluster_id":"%d","member_id":"%d"' % (self._cluster_id, self.number)
+        self._binary_ids = b"\x08%b\x10%b" % (varint(self._cluster_id), varint(self.number))
         self._members = members
         self._store = store
 
@@ -45,6 +47,11 @@ class Member:
         if not revision:
             return b'"header":{%b,"raft_term":"%d"}' % (self._ids, self._runner.node.term)
         return b'"header":{%b,"revision":"%d","raft_term":"%d"}' % (self._ids, revision, self._runner.node.term)
+
+    def binary_header(self, revision: int) -> bytes:
+        """The field that begins every answer, in protobuf."""
+        fields = b"%b\x18%b\x20%b" % (self._binary_ids, varint(revision), varint(self._runner.node.term))
+        return b"\x0a%c%b" % (len(fields), fields)
 
     def header_fields(self, revision: int) -> Fields:
         """The header of an answer."""

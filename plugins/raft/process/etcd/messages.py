@@ -1,10 +1,14 @@
 """Turns etcd's requests (its rpc.proto) into the store's. Readers raise EtcdError and StoreError."""
 
 import secrets
+from collections.abc import Callable
+from functools import cache
+from operator import attrgetter
 from typing import Any, Final, NamedTuple
 
 from plugins.raft.process.etcd.errors import INVALID_ARGUMENT, RESOURCE_EXHAUSTED, TOO_LARGE, EtcdError
 from plugins.raft.process.etcd.fields import Message, array, described, enum, parse
+from plugins.raft.process.etcd.schema import CLASSES
 from quartet_raft.core.store.records import (
     ASCEND,
     CREATE,
@@ -218,3 +222,70 @@ def _read_compare(document: Any) -> Compare:
     if target == VALUE:
         return Compare(key, end, target, result, value=fields.get("value", b""))
     return Compare(key, end, target, result, fields.get(_OPERANDS[target], 0))
+
+
+# --- The same operations from protobuf, whose messages have the right types and only one field of a choice.
+
+_new: Final = tuple.__new__
+_put_fields: Final = attrgetter(*Put._fields)
+_RANGE_PLACES: Final = {
+    field: Range._fields.index(field.name.removeprefix("range_"))
+    for field in CLASSES["Range"].DESCRIPTOR.fields
+    if field.name != "serializable"
+}
+_NO_RANGE: Final = Range(b"")
+
+
+def _range_of(message: Any) -> tuple[Range, bool]:
+    fields: list[Any] = list(_NO_RANGE)
+    for field, value in message.ListFields():
+        if field in _RANGE_PLACES:
+            fields[_RANGE_PLACES[field]] = value
+    wanted = _new(Range, fields)
+    if wanted.sort_order or wanted.sort_target:
+        wanted = wanted._replace(**_RANGE.read({"sort_order": wanted.sort_order, "sort_target": wanted.sort_target}))
+    return wanted, message.serializable
+
+
+@cache
+def _comparison(target: int, result: int) -> tuple[int, ...]:
+    return tuple(_COMPARE.read({"target": target, "result": result}).values())
+
+
+def _compare_of(message: Any) -> Compare:
+    target, result = _comparison(message.target, message.result)
+    number, value = (0, message.value) if target == VALUE else (getattr(message, _OPERANDS[target]), b"")
+    return _new(Compare, (message.key, message.range_end, target, result, number, value))
+
+
+def _txn_of(message: Any, objects: list[int]) -> tuple[Txn, bool]:
+    """`objects` has the number of messages that the whole request has had so far."""
+    compare, success, failure = message.compare, message.success, message.failure
+    objects[0] += len(compare) + 2 * (len(success) + len(failure))
+    if objects[0] > OBJECTS_MAX:
+        raise StoreError("too-many-operations")
+    operations, is_serializable = [], bool(success or failure)
+    # Iterating over a repeated field ends with an exception, which costs more than a slice.
+    for item in success[:] + failure[:]:
+        if (name := item.WhichOneof("choice")) is None:
+            raise StoreError("key-not-found")
+        inner = getattr(item, name)
+        operation, is_stale = _INNER[name](inner) if name in _INNER else (_txn_of(inner, objects)[0], False)
+        operations.append(operation)
+        is_serializable &= is_stale
+    branches = tuple(operations[: len(success)]), tuple(operations[len(success) :])
+    return _new(Txn, (tuple(map(_compare_of, compare[:])), *branches)), is_serializable
+
+
+OPERATIONS: Final[dict[str, Callable[[Any], tuple[Operation, bool]]]] = {
+    "Range": _range_of,
+    "Put": lambda message: (_new(Put, _put_fields(message)), False),
+    "Delete": lambda message: (DeleteRange(message.key, message.range_end, message.prev_kv), False),
+    "Txn": lambda message: _txn_of(message, [0]),
+}
+"""By the schema's name of a message: its operation, and whether that is serializable."""
+_INNER: Final = {
+    "request_range": _range_of,
+    "request_put": OPERATIONS["Put"],
+    "request_delete_range": OPERATIONS["Delete"],
+}

@@ -1,36 +1,51 @@
 """Reads requests from protobuf, and writes the store's results in it.
 
-Protobuf merges messages that follow each other. A large result is therefore written in pieces, with pauses in between.
+The library cannot embed what is written already, so results are written here. A message begins with its length. The
+records of a long result are therefore written twice, piece by piece: to measure them, and when the client reads them.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator
+from functools import lru_cache
 from itertools import count
 from typing import Any, Final
 
-import trio
 from google.protobuf.message import DecodeError
 
 from plugins.raft.process.etcd.answers import PART_BYTES
 from plugins.raft.process.etcd.calls import Fields
 from plugins.raft.process.etcd.errors import INTERNAL, RESOURCE_EXHAUSTED, EtcdError
-from plugins.raft.process.etcd.messages import OBJECTS_MAX
+from plugins.raft.process.etcd.messages import OBJECTS_MAX, OPERATIONS
 from plugins.raft.process.etcd.schema import CLASSES
 from quartet_raft.core.store import records
-from quartet_raft.core.store.records import DeferredRange, DeleteResult, PutResult, RangeResult, StoreError, TxnResult
+from quartet_raft.core.store.history import STAMP
+from quartet_raft.core.store.ranges import Records
+from quartet_raft.core.store.records import DeleteResult, PutResult, RangeResult, StoreError, TxnResult
 
 ANSWER_BYTES_MAX: Final = 512 * 1024 * 1024
-"""A message begins with its length, so the node holds all of it. One transaction can read the store many times."""
-_RECORD_OVERHEAD_BYTES: Final = 32
+"""One transaction can read the store many times."""
+_RECORD_OVERHEAD_BYTES: Final = 64
+_KEPT_RECORDS_MAX: Final = 16_384
+_KEPT_BYTES_MAX: Final = 1024
+"""So many written records of up to this size are kept for the next reader."""
 _DELETE: Final = 1
-# The numbers of `responses` in the schema's TxnResult, and of the fields of its Result.
-_RESPONSES: Final = 3
-_RESPONSE_NUMBERS: Final = {RangeResult: 1, DeferredRange: 1, PutResult: 2, DeleteResult: 3, TxnResult: 4}
+_SMALL_NUMBERS: Final = [bytes((number,)) for number in range(1 << 7)]
+# The tags of the fields of the schema's Result. A tag is 8 times a field's number, plus 2 if a length follows.
+_RESULT_TAGS: Final = {RangeResult: 0x0A, PutResult: 0x12, DeleteResult: 0x1A, TxnResult: 0x22}
 
 
 def read(kind: str, data: bytes) -> Fields:
     """The fields that a message sets, as the readers of `messages` take them. Raises EtcdError, StoreError."""
+    return _fields_of(_parse(kind, data), count())
+
+
+def read_operation(kind: str, data: bytes) -> tuple[records.Operation, bool]:
+    """One of `messages.OPERATIONS`. Raises like `read`."""
+    return OPERATIONS[kind](_parse(kind, data))
+
+
+def _parse(kind: str, data: bytes) -> Any:
     try:
-        return _fields_of(CLASSES[kind].FromString(data), count())
+        return CLASSES[kind].FromString(data)
     except (DecodeError, UnicodeDecodeError) as error:
         raise EtcdError(INTERNAL, f"grpc: error unmarshalling request: {error}") from None
 
@@ -64,53 +79,122 @@ def write_event(event: records.Event) -> bytes:
     return write("Events", {"events": [fields]})
 
 
-async def write_operation(header: Fields, result: records.OperationResult, room_bytes: int) -> list[bytes]:
-    """The answer to a range, a put, a deletion or a transaction. Raises EtcdError beyond `room_bytes` of records."""
-    if isinstance(result, PutResult):
-        return [write("PutResult", {"header": header, "prev_kv": result.previous and result.previous._asdict()})]
-    if isinstance(result, RangeResult):
-        message = CLASSES["RangeResult"](header=header, more=result.more, count=result.count)
-        return await _with_records(message, "kvs", result.records, room_bytes)
-    if isinstance(result, DeleteResult):
-        message = CLASSES["DeleteResult"](header=header, deleted=result.deleted)
-        return await _with_records(message, "prev_kvs", result.previous, room_bytes)
-    if isinstance(result, DeferredRange):
-        step = None
-        while step is None:
-            await trio.lowlevel.checkpoint()
-            step = next(result.steps)
-        return await write_operation(header, step, room_bytes)
-    pieces = [write("TxnResult", {"header": header, "succeeded": result.succeeded})]
+def varint(number: int) -> bytes:
+    """A number that is not negative."""
+    if number < 1 << 7:
+        return _SMALL_NUMBERS[number]
+    if number < 1 << 14:
+        return (number << 8 & 0x7F00 | 0x8000 | number >> 7).to_bytes(2)
+    return (number << 8 & 0x7F00 | 0x8080 | number >> 7 & 0x7F).to_bytes(2) + varint(number >> 14)
+
+
+def _write_record(key: bytes, stamped: bytes) -> bytes:
+    """A record with its length, but without a tag."""
+    created, modified, version, lease = STAMP.unpack_from(stamped)
+    value = stamped[STAMP.size :]
+    record = b"\x0a%b%b\x10%b\x18%b\x20%b" % (varint(len(key)), key, varint(created), varint(modified), varint(version))
+    if value:
+        record += b"\x2a" + varint(len(value)) + value
+    if lease:
+        record += b"\x30" + varint(lease % 2**64)
+    return varint(len(record)) + record
+
+
+_write_kept: Final = lru_cache(_KEPT_RECORDS_MAX)(_write_record)
+
+
+def _longest(found: Records) -> int:
+    return max(map(len, found.keys)) + max(map(len, found.stamped)) if found.keys else 0
+
+
+def _write_records(tag: bytes, found: Records, longest: int) -> bytes:
+    return tag.join(
+        [b"", *map(_write_kept if longest <= _KEPT_BYTES_MAX else _write_record, found.keys, found.stamped)]
+    )
+
+
+class _TooLong(Exception):
+    """A result cannot be written in one step."""
+
+
+class Piece:
+    """About `PART_BYTES` of records, from `first` on. It keeps only their `len`, and `bytes` writes them."""
+
+    def __init__(self, tag: bytes, found: Records, first: int) -> None:
+        end, size, keys = first, 0, found.keys
+        while end < len(keys) and size < PART_BYTES:
+            size += _RECORD_OVERHEAD_BYTES + len(keys[end]) + len(found.stamped[end])
+            end += 1
+        self._tag, self._found, self._first, self.end = tag, found, first, end
+        self._size = len(bytes(self))
+
+    def __len__(self) -> int:
+        return self._size
+
+    def __bytes__(self) -> bytes:
+        part = self._found[self._first : self.end]
+        return _write_records(self._tag, part, _longest(part))
+
+
+def _write_result(header: bytes, result: Any, write_records: Callable[[bytes, Records], list[Any]]) -> list[Any]:
+    """The pieces of the answer to an operation. `write_records` gives those of a tag and its records."""
+    kind = type(result)
+    if kind is PutResult:
+        if not (old := result.previous):
+            return [header]
+        return [header, b"\x12", _write_record(old.key, STAMP.pack(*old[2:]) + old.value)]
+    if kind is RangeResult:
+        rest = (b"\x18\1\x20" if result.more else b"\x20") + varint(result.count)
+        return [header, *write_records(b"\x12", result.records), rest]
+    if kind is DeleteResult:
+        return [header, b"\x10" + varint(result.deleted), *write_records(b"\x1a", result.previous)]
+    if kind is not TxnResult:
+        raise _TooLong
+    pieces = [header, b"\x10\1" if result.succeeded else b""]
     for inner in result.results:
-        revision = 0 if isinstance(inner, TxnResult) else inner.revision
-        written = await write_operation({"revision": revision}, inner, room_bytes)
-        size = sum(map(len, written))
-        opening = _opening(_RESPONSE_NUMBERS[type(inner)], size)
-        pieces += _opening(_RESPONSES, len(opening) + size), opening, *written
-        room_bytes -= size
+        revision = varint(0 if type(inner) is TxnResult else inner.revision)
+        written = _write_result(b"\x0a%c\x18%b" % (1 + len(revision), revision), inner, write_records)
+        length = varint(size := sum(map(len, written)))
+        pieces.append(b"\x1a%b%c%b" % (varint(1 + len(length) + size), _RESULT_TAGS[type(inner)], length))
+        pieces += written
     return pieces
 
 
-async def _with_records(message: Any, name: str, found: Sequence[records.Record], room_bytes: int) -> list[bytes]:
-    pieces, size, add = [], 0, getattr(message, name).add
-    for key, value, created, modified, version, lease in found:
-        add(key=key, value=value, create_revision=created, mod_revision=modified, version=version, lease=lease)
-        size += _RECORD_OVERHEAD_BYTES + len(key) + len(value)
-        if size > room_bytes:
-            reason = f"the request was carried out, but its answer exceeds {ANSWER_BYTES_MAX} bytes: read with a limit"
-            raise EtcdError(RESOURCE_EXHAUSTED, reason)
-        if size >= PART_BYTES:
-            pieces.append(message.SerializeToString())
-            message = type(message)()
-            room_bytes, size, add = room_bytes - size, 0, getattr(message, name).add
-            await trio.lowlevel.checkpoint()
-    return [*pieces, message.SerializeToString()]
+def write_short(header: bytes, result: records.OperationResult) -> bytes | None:
+    """The answer to an operation; None if it is long, or has a range that is not read yet."""
+    room_bytes = PART_BYTES
+
+    def at_once(tag: bytes, found: Records) -> list[bytes]:
+        nonlocal room_bytes
+        room_bytes -= len(found.keys) * (_RECORD_OVERHEAD_BYTES + (longest := _longest(found)))
+        if room_bytes < 0:
+            raise _TooLong
+        return [_write_records(tag, found, longest)]
+
+    try:
+        return b"".join(_write_result(header, result, at_once))
+    except _TooLong:
+        return None
 
 
-def _opening(number: int, size: int) -> bytes:
-    """The tag and the length before an embedded message. The library cannot embed one that is written already."""
-    opening = [number << 3 | 2]
-    while size > 0x7F:
-        opening.append(size & 0x7F | 0x80)
-        size >>= 7
-    return bytes((*opening, size))
+async def write_long(
+    header: bytes, result: records.OperationResult, room_bytes: int, take_turn: Callable[[], Awaitable[None]]
+) -> list[bytes | Piece]:
+    """The answer to an operation whose ranges are read. Raises EtcdError beyond `room_bytes` of records."""
+    lists: list[tuple[bytes, Records]] = []
+    measured: dict[int, list[Piece]] = {}
+
+    def collect(tag: bytes, found: Records) -> list[Piece]:
+        lists.append((tag, found))
+        return []
+
+    _write_result(header, result, collect)
+    for tag, found in lists:
+        pieces = measured[id(found)] = []
+        while (first := pieces[-1].end if pieces else 0) < len(found):
+            await take_turn()
+            pieces.append(Piece(tag, found, first))
+            if (room_bytes := room_bytes - len(pieces[-1])) < 0:
+                reason = f"its answer exceeds {ANSWER_BYTES_MAX} bytes: read with a limit"
+                raise EtcdError(RESOURCE_EXHAUSTED, f"the request was carried out, but {reason}")
+    return _write_result(header, result, lambda _, found: measured[id(found)])

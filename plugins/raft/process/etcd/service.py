@@ -1,13 +1,13 @@
 """Carries out etcd's calls, for both encodings. Every call may raise one of `errors.FAILURES`."""
 
-from typing import Final, cast
+from typing import Any, Final, cast
 
 import trio
 
 from host.api import Scope
-from plugins.raft.process.etcd import messages
+from plugins.raft.process.etcd import messages, room
 from plugins.raft.process.etcd.calls import Asked, Call, Channel, Fields
-from plugins.raft.process.etcd.errors import INVALID_ARGUMENT, NO_LEADER, NO_LOGIN, EtcdError
+from plugins.raft.process.etcd.errors import INVALID_ARGUMENT, NO_LEADER, NO_LOGIN, TOO_MANY_REQUESTS, EtcdError
 from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.locks import Locks
 from plugins.raft.process.etcd.maintenance import Maintenance
@@ -22,6 +22,9 @@ from quartet_raft.health import Health
 
 RENEWALS_MAX: Final = 64
 """The renewals of one stream that share a commit. A client may keep thousands of leases alive through one stream."""
+_NO_ROOM: Final = "the request was carried out, but this node holds too many large answers: read later, or with a limit"
+_REFERENCE_BYTES: Final = 16
+"""What a result holds for each of its records."""
 
 
 class Service:
@@ -30,16 +33,18 @@ class Service:
     def __init__(self, client: StoreClient, feed: Feed, member: Member, health: Health, login: Login | None) -> None:
         self.member = member
         self._idle = IdleWatches(client.store, feed)
-        self._client = client
+        self.client = client
+        self.requests = room.Room(room.REQUESTS_BYTES_MAX, TOO_MANY_REQUESTS[1])
+        self.answers = room.Room(room.ANSWERS_BYTES_MAX, _NO_ROOM)
         self._feed = feed
         self._login = login
         self.locks = locks = Locks(client, member, self._idle)
         maintenance = Maintenance(client, member, health)
         self.calls = {
-            "kv/range": Call(lambda asked: self._operate(asked, *messages.read_range(asked.document))),
-            "kv/put": Call(lambda asked: self._operate(asked, messages.read_put(asked.document))),
-            "kv/deleterange": Call(lambda asked: self._operate(asked, messages.read_delete(asked.document))),
-            "kv/txn": Call(lambda asked: self._operate(asked, *messages.read_transaction(asked.document))),
+            "kv/range": Call(lambda asked: self.operate(asked.size_bytes, *messages.read_range(asked.document))),
+            "kv/put": Call(lambda asked: self.operate(asked.size_bytes, messages.read_put(asked.document))),
+            "kv/deleterange": Call(lambda asked: self.operate(asked.size_bytes, messages.read_delete(asked.document))),
+            "kv/txn": Call(lambda asked: self.operate(asked.size_bytes, *messages.read_transaction(asked.document))),
             "kv/compaction": Call(self._compact),
             "watch": Call(self._watch, is_stream=True),
             "lease/grant": Call(self._grant),
@@ -78,30 +83,41 @@ class Service:
         if needs_leader and not self.member.has_leader:
             raise EtcdError(*NO_LEADER)
 
-    async def _operate(self, asked: Asked, operation: Operation, is_serializable: bool = False) -> Result:
-        if asked.size_bytes > messages.WRITE_BYTES_MAX:
+    async def operate(self, size_bytes: int, operation: Operation, is_serializable: bool = False) -> Result:
+        """Carry out the operation in a request of this size. Its result goes through `read_out`."""
+        if size_bytes > messages.WRITE_BYTES_MAX:
             check(operation)
             messages.check_size(operation, is_write=not is_read(operation))
-        return await self._client.execute(operation, stale=is_serializable)
+        return await self.client.execute(operation, stale=is_serializable, may_defer=True)
+
+    async def read_out(self, result: Any, hold: room.Hold) -> Any:
+        """The same result with all its ranges read."""
+        if type(result) is records.TxnResult:
+            return result._replace(results=tuple([await self.read_out(inner, hold) for inner in result.results]))
+        if type(result) is records.DeferredRange:
+            result = await self.client.read_out(result, hold)
+        if type(result) is records.RangeResult:
+            hold(_REFERENCE_BYTES * len(result.records))
+        return result
 
     async def _compact(self, asked: Asked) -> Fields:
-        return self.member.answer((await self._client.execute(messages.read_compaction(asked.document))).revision)
+        return self.member.answer((await self.client.execute(messages.read_compaction(asked.document))).revision)
 
     async def _watch(self, channel: Channel, *, needs_leader: bool) -> None:
-        store, requests = self._client.store, messages.read_watches(await channel.receive())
+        store, requests = self.client.store, messages.read_watches(await channel.receive())
         if not requests and not channel.is_duplex:
             raise EtcdError(INVALID_ARGUMENT, "the body needs a create_request")
         if not store.is_upgraded:
-            await self._client.wait_for_upgrade()
+            await self.client.wait_for_upgrade()
         watches = WatchStream(channel, store, self._feed, self.member, self._idle, needs_leader=needs_leader)
         await (watches.serve_duplex if channel.is_duplex else watches.serve)(requests)
 
     async def _grant(self, asked: Asked) -> Fields:
-        lease = cast("LeaseResult", await self._client.execute(messages.read_grant(asked.document)))
+        lease = cast("LeaseResult", await self.client.execute(messages.read_grant(asked.document)))
         return self.member.answer(lease.revision, ID=lease.id, TTL=_granted_s(lease))
 
     async def _revoke(self, asked: Asked) -> Fields:
-        result = await self._client.execute(records.Revoke(messages.REVOKE.read(asked.document).get("ID", 0)))
+        result = await self.client.execute(records.Revoke(messages.REVOKE.read(asked.document).get("ID", 0)))
         return self.member.answer(result.revision)
 
     async def _keep_alive(self, channel: Channel, *, needs_leader: bool) -> None:
@@ -131,17 +147,17 @@ class Service:
     async def _ask_lease(self, request: KeepAlive | TimeToLive) -> LeaseResult:
         """In these two calls, a lease that does not exist is no error. It has -1 s left."""
         try:
-            return cast("LeaseResult", await self._client.execute(request))
+            return cast("LeaseResult", await self.client.execute(request))
         except StoreError as error:
             if error.reason != "lease-not-found":
                 raise
-            return LeaseResult(self._client.store.revision, request.id, ttl_ms=0, remaining_ms=-1000)
+            return LeaseResult(self.client.store.revision, request.id, ttl_ms=0, remaining_ms=-1000)
 
     async def _leases(self, asked: Asked) -> Fields:
         messages.LEASES.read(asked.document)
         # etcd lists them without a majority, too.
         leases = cast(
-            "records.LeaseList", await self._client.execute(records.ListLeases(), stale=not self.member.has_leader)
+            "records.LeaseList", await self.client.execute(records.ListLeases(), stale=not self.member.has_leader)
         )
         return self.member.answer(leases.revision, leases=[{"ID": lease} for lease in leases.ids])
 

@@ -3,9 +3,9 @@
 import math
 from bisect import bisect_right
 from collections import OrderedDict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import lru_cache, partial
 from typing import Any, Final
 
 import trio
@@ -18,7 +18,7 @@ from plugins.raft.process.watch import STEPS_MAX, Feed
 from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.history import Change, event_of
 from quartet_raft.core.store.keyspace import is_in_range
-from quartet_raft.core.store.records import FROM_KEY, StoreError
+from quartet_raft.core.store.records import FROM_KEY, Event, StoreError
 
 PROGRESS_S: Final = 10.0
 """The time between progress notifications of an idle watch. etcd's ten minutes outlast the patience of proxies."""
@@ -30,6 +30,9 @@ WATCHES_BYTES_MAX: Final = 64 * 1024 * 1024
 """The watches of one stream. Each counts its range and `WATCH_OVERHEAD_BYTES`."""
 WATCH_OVERHEAD_BYTES: Final = 1024
 NO_WATCH: Final = -1
+_KEPT_EVENTS_MAX: Final = 2048
+_KEPT_BYTES_MAX: Final = 8192
+"""So many written events of up to this size are kept for the other watchers."""
 
 
 @dataclass(slots=True)
@@ -45,6 +48,13 @@ class _Watch:
 
 def _size_of(request: WatchCreate) -> int:
     return WATCH_OVERHEAD_BYTES + len(request.key) + len(request.range_end)
+
+
+def _write_change(write_event: Callable[[Event], bytes], *change: Any) -> bytes:
+    return write_event(event_of(change))
+
+
+_write_kept: Final = lru_cache(_KEPT_EVENTS_MAX)(_write_change)
 
 
 class WatchStream:
@@ -225,7 +235,8 @@ class WatchStream:
             previous = earlier.setdefault((revision, key), before) if request.prev_kv and revision > compacted else b""
             if (NOPUT if after else NODELETE) in request.filters:
                 continue
-            event = self._stream.write_event(event_of((revision, index, key, after, previous)))
+            write = _write_kept if len(key) + len(after) + len(previous) <= _KEPT_BYTES_MAX else _write_change
+            event = write(self._stream.write_event, revision, index, key, after, previous)
             is_full = size >= MESSAGE_BYTES or (written and size + len(event) > FRAGMENT_BYTES_MAX)
             if is_full and (revision != last_revision or request.fragment):
                 await self._send_written(watch, last_revision, written, is_fragment=revision == last_revision)

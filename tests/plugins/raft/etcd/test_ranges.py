@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from quartet_raft.core.blocks import Blocks
 from quartet_raft.core.store import Configure, Limits, Store, encode_command, ranges
 from quartet_raft.core.store.records import CREATE, DESCEND, FROM_KEY, KEY, MOD, VALUE, VERSION, DeleteRange, Put, Range
 
@@ -47,3 +48,34 @@ def test_writes_between_the_steps_do_not_show_in_the_range(monkeypatch: pytest.M
         store.apply(encode_command(DeleteRange(b"%02d" % choose.randrange(60))))
     assert len(steps) > 7
     assert steps[-1] == expected
+
+
+def test_pages_follow_a_dictionary_through_splits_deletions_and_copies() -> None:
+    choose, maps = random.Random(3), [(Blocks(4), dict[bytes, bytes]())]
+    for step in range(3000):
+        blocks, model = choose.choice(maps)
+        key, first, end = (b"%02d" % choose.randrange(40) for _ in range(3))
+        if step % 700 == 699:
+            maps.append((blocks.copy(), dict(model)))
+        elif choose.random() < 0.5:
+            assert blocks.pop(key) == model.pop(key, None)
+        else:
+            model[key] = b"%d" % step
+            blocks.put(key, model[key])
+        inside, limit = sorted(one for one in model if first <= one < end), choose.randrange(12)
+        assert blocks.page(first, end, limit) == (inside[:limit], [model[one] for one in inside[:limit]], len(inside))
+        assert list(blocks.items_from(b"")) == sorted(model.items())
+
+
+def test_a_page_equals_the_range_in_steps(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_PAGE_KEYS_MAX", 8)
+    choose = random.Random(4)
+    store, pages = filled(choose), 0
+    for _ in range(500):
+        key, end = (b"%02d" % choose.randrange(62) for _ in range(2))
+        wanted = Range(key, choose.choice((b"", end, FROM_KEY)), choose.choice((-1, 0, 1, 8, 9)))
+        wanted = wanted._replace(**{choose.choice(Range._fields[3:]): choose.choice((0, 0, 1, 2))})
+        page = ranges.read_page(store, wanted)
+        assert page in (None, ranges.read_range(store, wanted))
+        pages += page is not None
+    assert pages > 100
