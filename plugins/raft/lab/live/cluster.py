@@ -37,6 +37,8 @@ from quartet_raft.runner import NodeRunner
 
 NODES_MAX: Final = 7
 FAILOVERS_KEPT: Final = 1000
+_STEPS_PER_TIMEOUT: Final = 15
+"""A heartbeat takes about five turns of the event loop, and each of them may stall."""
 
 
 class Cluster:
@@ -85,6 +87,7 @@ class Cluster:
             self._nursery = nursery
             nursery.start_soon(self.network.run)
             nursery.start_soon(self.feed.run)
+            nursery.start_soon(self.time.leave_out_stalls, self.settings.election_timeout / _STEPS_PER_TIMEOUT)
             await self.start_fresh()
             await self.wait_for_leader(5)
             task_status.started()

@@ -54,6 +54,21 @@ async def until_rest(own: RaftLab) -> None:
     await eventually(lambda: own.cluster.time.is_stopped)
 
 
+async def test_an_untouched_lab_keeps_its_leader_through_stalls(open_lab: Any, mock_clock: Any) -> None:
+    mock_clock.rate = 1
+    async with open_lab() as (_, own):
+        cluster = own.cluster
+        with own.rest.in_use():
+            await eventually(lambda: cluster.leader)
+            before, times = (cluster.leader, cluster.elections), []
+            for pause_s in [0.02] * 20 + [0] * 40:
+                mock_clock.jump(LONG_S)
+                times.append(cluster.now_us())
+                await trio.sleep(pause_s)
+            assert (cluster.leader, cluster.elections) == before
+            assert times == sorted(times)
+
+
 async def test_clock_of_a_node_leaves_out_rests(autojump_clock: trio.testing.MockClock) -> None:
     time = LabTime()
     clock = LabClock(time)
