@@ -98,6 +98,12 @@ class TestVisitorWhoMayBreak:
         page.get_by_role("tab", name="Network").press("ArrowRight")
         expect(page.get_by_role("tab", name="Write and read", selected=True)).to_be_focused()
 
+    def test_the_first_screen_offers_a_first_lesson(self, open_page: Open) -> None:
+        page = open_page("/raft-lab").page
+        expect(page.locator("#first-lesson")).to_be_in_viewport()
+        page.locator("#first-lesson").click()
+        expect(page.get_by_role("heading", level=1)).to_have_text("First lesson: how Raft works")
+
     def test_a_link_to_a_lesson_outlives_its_recording(self, open_page: Open) -> None:
         expired = f"/raft-lab?recording={'0' * 16}"
         page = open_page(expired, allowed=("status of 404",)).page

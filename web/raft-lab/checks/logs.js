@@ -48,7 +48,7 @@ export class Logs {
     else this.#table.replaceChildren(html("thead", {}, head), html("tbody", {}, ...rows));
     this.#table.deleteTFoot();
     if (progress !== null) this.#table.append(progressRows(columns, progress));
-    const words = apart === 0 ? "The entries shown agree." : `${apart} entr${apart === 1 ? "y differs" : "ies differ"} from the ${truth?.isLeader ? "leader’s" : "newest"} log.`;
+    const words = apart === 0 ? "The entries shown agree." : `${apart} entr${apart === 1 ? "y differs" : "ies differ"} from the ${truth?.isLeader ? "leader’s" : "newest"} log (marked ≠).`;
     if (this.#said.textContent !== words) this.#said.textContent = words;
   }
 }

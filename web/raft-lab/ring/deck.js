@@ -42,9 +42,10 @@ export class Deck {
       isNote: true,
     }));
     this.#offer("#quick-write", "Waiting for a majority to store the write …", () => this.#write());
-    this.#offer("#quick-lesson", "Preparing the lesson …", async () => ({
-      text: await watchRun({ lesson: "figure-8d" }),
-    }));
+    for (const button of ["#first-lesson", "#quick-lesson"]) {
+      this.#offer(button, "Preparing the lesson …", async () => ({ text: await watchRun({ lesson: "first" }) }));
+    }
+    one("#first-lesson", HTMLButtonElement).disabled = false;
     this.#offer("#quick-run", "Simulating …", async () => ({ text: await watchRun({ link: SIMULATED_RUN }, true) }));
   }
 

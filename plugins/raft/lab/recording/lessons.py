@@ -1,4 +1,4 @@
-"""The lessons: Figures 7 and 8 of the paper, and a split vote."""
+"""The lessons: a first one, Figures 7 and 8 of the paper, and a split vote."""
 
 from collections.abc import Callable
 from typing import Final
@@ -27,6 +27,38 @@ FIGURE_7_PAST: Final = (
 def _to_all(number: int, *but: int) -> list[tuple[int, int]]:
     """The links from a node to all others but some."""
     return [(number, other) for other in NODES if other not in (number, *but)]
+
+
+def _first_lesson() -> Recording:
+    """An election, a write and a dead leader, for somebody who has not read the paper."""
+    stage = Stage(NODES)
+    nodes = stage.nodes
+
+    def next_due() -> int:
+        return min(nodes, key=lambda number: nodes[number].deadline_us)
+
+    stage.chapter("Five servers, called nodes, must keep the same list of writes: the log. First they need a leader")
+    old = next_due()
+    stage.chapter(f"Each node waits a random time. n{old} is first and asks for votes. Three of five make it leader")
+    stage.time_out(old)
+    stage.settle(lambda: nodes[old].role.name == "LEADER")
+    stage.chapter(f"A leader’s time in office is a term. n{old} begins term 1 by adding an empty entry to every log")
+    stage.settle()
+    stage.chapter(f"A client writes x=7. n{old} adds the write to its own log, and sends it to the others")
+    stage.write(old, "7")
+    stage.chapter("Once three nodes have the write, it is committed: it can never be lost. Only now is the client told")
+    stage.settle()
+    stage.chapter(f"The leader n{old} dies. The others hear nothing from it, so their timers run down")
+    stage.kill(old)
+    new = next_due()
+    stage.chapter(f"n{new} is first, and wins term 2. Nobody votes for a log that is behind their own, so x=7 survives")
+    stage.time_out(new)
+    stage.settle()
+    stage.chapter(f"n{old} restarts, follows n{new} and gets what it missed. All five logs are the same again")
+    stage.start(old)
+    stage.time_out(new)
+    stage.settle()
+    return stage.end()
 
 
 def figure_8(ending: str = "d", rule: str = "", *, as_printed: bool = False) -> Recording:
@@ -155,6 +187,7 @@ def split_vote() -> Recording:
 
 
 LESSONS: Final[dict[str, Callable[[], Recording]]] = {
+    "first": _first_lesson,
     "figure-8": figure_8,
     "figure-8-committed": lambda: figure_8("e"),
     "figure-8-without-the-rule": lambda: figure_8("d", RULE),

@@ -64,6 +64,27 @@ def logs(nodes):
     return " ".join("".join(str(entry[1]) for entry in node["log"]) for node in nodes)
 
 
+def test_each_chapter_of_the_first_lesson_does_what_it_says():
+    found = [
+        (
+            sum(node["role"] == "leader" and node["state"] == "up" for node in nodes),
+            " ".join(sorted(logs(nodes).split())),
+            max(node["commit"] for node in nodes),
+        )
+        for nodes in after_each_chapter("first")
+    ]
+    assert found == [
+        (0, "", 0),
+        (1, "1", 0),
+        (1, "1 1 1 1 1", 1),
+        (1, "1 1 1 1 11", 1),
+        (1, "11 11 11 11 11", 2),
+        (0, "11 11 11 11 11", 2),
+        (1, "11 112 112 112 112", 3),
+        (1, "112 112 112 112 112", 3),
+    ]
+
+
 def test_released_lessons_keep_their_hashes():
     names = ("figure-8", "figure-8-committed", "figure-8-without-the-rule")
     hashes = ["4cbac4cb70f06fe9", "6ceecd0615ea6141", "a1c74a32c5020b46"]
