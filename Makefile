@@ -97,9 +97,10 @@ test-clients-raft: setup
 	@$(BIN)/python -m tests.plugins.raft.clients.installed
 	@$(BIN)/python -m pytest tests/plugins/raft/clients
 
-## test-clients-gateway: install Codex, Claude Code, Cline, Continue, crewAI, aider, llm, the AI SDK and a real model under .cache/clients, and run them with the gateway
+## test-clients-gateway: install Codex, Claude Code, Cline, Continue, crewAI, aider, llm, the AI SDK and a real model under .cache/clients, run them with the gateway, and judge the import with LiteLLM
 test-clients-gateway: setup
 	@$(BIN)/python -m tests.plugins.gateway.clients.installed
+	@$(BIN)/python -m tests.plugins.gateway.clients.real_litellm
 	@$(BIN)/python -m pytest tests/plugins/gateway/clients
 
 ## format: format Python and JavaScript, and sort the imports

@@ -40,6 +40,7 @@ from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
 from plugins.gateway.demo.sandbox import SIMULATED
 from plugins.gateway.extension import Hooks, Models
 from plugins.gateway.figures import routes as figures
+from plugins.gateway.litellm.requests import health_mounts
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
 from plugins.gateway.providers.proxies import proxy_of
@@ -166,6 +167,7 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
             rate_limit="none",
         )
         yield from with_sdk_paths(mount)
+    yield from health_mounts(ctx)
     if state.mcp is not None:
         yield Mount(
             "/mcp",
@@ -212,10 +214,10 @@ def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
 
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
-    """`quartet gateway keys`, `teams`, `spend`, `prices` and `import-litellm`."""
-    from plugins.gateway.admin.commands import IMPORT_LITELLM, KEYS, PRICES, SPEND, TEAMS
+    """`quartet gateway keys`, `teams`, `spend`, `prices` and the imports from LiteLLM."""
+    from plugins.gateway.admin.commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS, KEYS, PRICES, SPEND, TEAMS
 
-    return (KEYS, TEAMS, SPEND, PRICES, IMPORT_LITELLM)
+    return (KEYS, TEAMS, SPEND, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS)
 
 
 @hookimpl

@@ -1,5 +1,5 @@
-"""Converts a configuration of LiteLLM's proxy into ours, for `quartet gateway import-litellm`.
+"""Lets a team move in from LiteLLM's proxy. Nothing here prints a value that may be secret.
 
-`source` reads the file, `deployments` makes providers and targets, and `conversion` makes the rest. A setting that none
-of them takes is reported. Nothing here uses the network, or prints a value that may be secret.
+`source` reads its file, `deployments` makes providers and targets, and `conversion` makes the rest. A setting that none
+of them takes is reported. `accounts` reads its database, and `requests` serves its apps.
 """

@@ -1,13 +1,17 @@
 """Makes groups, limits and the finished TOML from a configuration of LiteLLM."""
 
 import math
+import re
 from collections import defaultdict
+from collections.abc import Callable
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import tomlkit
 
 from host.api import HostError
+from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.litellm.deployments import Deployments
 from plugins.gateway.litellm.source import Source, Table
 
@@ -18,7 +22,20 @@ _STRATEGIES: Final = {
     "latency-based-routing": "least_latency",
     "cost-based-routing": "cheapest",
 }
-_PERIODS: Final = {"1d": "day", "24h": "day", "30d": "month", "1mo": "month", None: "total"}
+PROXY_TEAM: Final = "litellm"
+_UNITS_S: Final = {"s": 1, "m": 60, "h": 3600, "d": 86_400, "w": 7 * 86_400, "mo": 30 * 86_400}
+_PERIODS: Final = {"day": "d", "week": "w", "month": "mo"}
+_DURATIONS: Final = {"hourly": "1h", "daily": "1d", "weekly": "1w", "monthly": "1mo"}
+_TOTAL_S: Final = 7200
+_DIFFERENCES: Final = (
+    "import-litellm-keys copies keys and teams. Models and guardrails in LiteLLM's database are not imported.",
+    "The gateway asks the fallbacks before it retries a target, and retries only errors that may pass.",
+    "Errors have OpenAI's statuses: 404 for an unknown name, 429 at a budget, 502 for a provider's 401, 504 for 408.",
+    "A request's own retries, time limits and extra_headers are ignored. mock_response, guardrails or api_key get 400.",
+    "Apps must ask for a model_name, not for a deployment's model or id. A request may take two hours in all.",
+    "A failing target is paused even if it is the only one. A request above a parallel limit waits for its turn.",
+    "Each key has its own cache. A key with a budget can use only the models that have a price.",
+)
 
 
 class _Member(NamedTuple):
@@ -32,19 +49,61 @@ def converted(path: Path) -> str:
     source = Source(path)
     root, deployments = source.root, Deployments(source)
     router, common = root.table("router_settings"), root.table("litellm_settings")
-    groups = _groups(_members(root, deployments), router, common)
+    direct: list[str] = []
+    groups = _groups(_members(root, deployments, direct), router, common)
     parts = {"providers": deployments.providers, "models": groups, "prices": deployments.prices}
-    section: dict[str, Any] = {"enabled": True}
+    section: dict[str, Any] = {"enabled": True, "litellm_requests": True, "direct_models": direct}
     for part, entries in (parts | _access(root.table("general_settings"), common)).items():
         section |= {part: {name: _block(entry) for name, entry in entries.items()}} if entries else {}
     section |= _timing(router, common)
+    grants(root)  # For its notes.
     comments = [f"Set these environment variables: {', '.join(sorted(source.variables))}"] if source.variables else []
-    comments += ["Keys, teams and models in LiteLLM's database are not imported.", *source.remarks()]
+    comments += [*_DIFFERENCES, *source.remarks()]
     head = "".join(f"# {''.join(filter(str.isprintable, line))}\n" for line in comments)
     return f"{head}\n{tomlkit.dumps({'plugins': {'gateway': section}})}"
 
 
-def _members(root: Table, deployments: Deployments) -> dict[str, list[_Member]]:
+def budget_period(duration: str | None) -> tuple[str, str]:
+    """The shortest period that is at least as long as LiteLLM's duration, and a remark if it is longer."""
+    found = re.fullmatch(r"(\d{1,9})(mo|[smhdw])", _DURATIONS.get(duration or "", duration or ""))
+    seconds = int(found[1]) * _UNITS_S[found[2]] if found else math.inf
+    period = next((name for name, unit in _PERIODS.items() if seconds <= _UNITS_S[unit]), "total")
+    is_same = not duration or (period in _PERIODS and seconds == _UNITS_S[_PERIODS[period]])
+    return period, "" if is_same else f"its budget has to last longer, for the period {period}"
+
+
+def grants(root: Table) -> Callable[[str], set[str]]:
+    """Gives the names that an entry in a key's `models` allows: its own, an access group's, and their aliases."""
+    listed = ((each, each.table("model_info").take("access_groups", list)) for each in root.tables("model_list"))
+    entries = [(str(each.get("model_name")), groups or [], each) for each, groups in listed]
+    granted: defaultdict[str, set[str]] = defaultdict(set)
+    for name, groups, entry in entries:
+        for group in groups:
+            if all(group in others for other, others, _ in entries if fnmatchcase(other, _escaped(name))):
+                granted[str(group)].add(name)
+            else:
+                entry.note("model_info", f"the keys of {group} lose {name}, because it covers deployments of others")
+        kind, _, model = str(entry.table("litellm_params").get("model")).partition("/")
+        if kind in KNOWN and name == model and name.startswith(KNOWN[kind].prefixes):
+            granted[f"{kind}/*"].add(name)
+    router, common = root.table("router_settings"), root.table("litellm_settings")
+    aliases = router.table("model_group_alias") | common.table("model_alias_map")
+    meant = {alias: str(value.get("model") if isinstance(value, Table) else value) for alias, value in aliases.items()}
+
+    def patterns(given: str) -> set[str]:
+        own = {_escaped(name) for name in (given, *granted[given])}
+        return own | {_escaped(alias) for alias in meant if any(fnmatchcase(meant[alias], each) for each in own)}
+
+    return patterns
+
+
+def _escaped(name: str) -> str:
+    """LiteLLM's only wildcard is the star."""
+    return re.sub(r"[\[?]", r"[\g<0>]", name)
+
+
+def _members(root: Table, deployments: Deployments, direct: list[str]) -> dict[str, list[_Member]]:
+    """The members of each name. The targets of wildcards join `direct`."""
     members: defaultdict[str, list[_Member]] = defaultdict(list)
     if not (entries := root.tables("model_list")):
         raise HostError(f"{root.places['model_list']}: expected LiteLLM's model_list, with at least one model")
@@ -53,8 +112,15 @@ def _members(root: Table, deployments: Deployments) -> dict[str, list[_Member]]:
         name, given = entry.take("model_name", str), entry.table("litellm_params")
         if not name or not given.take("model", str):
             raise HostError(f"{entry.places['model_name']}: expected model_name, and litellm_params with a model")
+        if name == given["model"] == "*":
+            direct.append(name)
+            continue
+        if any(map(entry.table("model_info").get, ("team_id", "blocked"))):
+            entry.note("model_name", f"this deployment of {name} is left out, because it is blocked or for one team")
+            continue
         if (target := deployments.target(entry)) is None:
             continue
+        direct += [target["model"]] if "*" in name else []
         if "*" in name + target["model"] and name != target["model"]:
             entry.note(
                 "model_name",
@@ -133,36 +199,41 @@ def _access(general: Table, common: Table) -> dict[str, Any]:
     """The master key stays a key. The limits of the whole proxy become those of its team."""
     team: dict[str, Any] = {}
     if budget := common.number("max_budget"):
-        if (duration := common.take("budget_duration", str)) not in _PERIODS:
-            common.note("budget_duration", "replaced by a calendar month")
-        team = {"budget_usd": budget, "budget_period": _PERIODS.get(duration, "month")}
+        period, remark = budget_period(common.take("budget_duration", str))
+        if remark:
+            common.note("budget_duration", remark)
+        team = {"budget_usd": budget, "budget_period": period}
         common.note("max_budget", "applies to the keys of the team litellm")
     if parallel := general.number("global_max_parallel_requests", 1):
         team["parallel_requests_max"] = int(parallel)
         general.note("global_max_parallel_requests", "applies to the keys of the team litellm")
-    made = {"teams": {"litellm": team}} if team else {}
+    made = {"teams": {PROXY_TEAM: team}} if team else {}
     if general.take("master_key", str):
         key: dict[str, Any] = {"key": general.source.secret(general, "master_key", "LITELLM_MASTER_KEY")}
-        made["virtual_keys"] = {"master": key | ({"team": "litellm"} if team else {})}
+        made["virtual_keys"] = {"master": key | ({"team": PROXY_TEAM} if team else {})}
+    else:
+        general.note("master_key", "missing; if apps use LITELLM_MASTER_KEY, add it to virtual_keys")
     return made
 
 
 def _timing(router: Table, common: Table) -> dict[str, Any]:
     """Timeouts, retries, the breaker and the cache. The router's settings win."""
     made: defaultdict[str, dict[str, Any]] = defaultdict(dict)
+    # LiteLLM's defaults. It has no limit for a whole request.
+    made["clocks"], made["cache"] = {"attempt": "600s", "total": f"{_TOTAL_S}s"}, {"enabled": False}
+    made["retries"] = {"attempts_max": TARGETS_MAX}
     for table, timeout in ((common, "request_timeout"), (router, "timeout")):
-        if total_s := table.number(timeout, 1, 86_400):
-            made["clocks"]["total"] = f"{total_s:g}s"
+        if timeout_s := table.number(timeout, 0.001, _TOTAL_S):
+            made["clocks"]["attempt"] = f"{timeout_s:g}s"
         if (retries := table.number("num_retries", 0, 9)) is not None:
-            made["retries"] = {"rounds": int(retries) + 1, "attempts_max": TARGETS_MAX}
+            made["retries"]["rounds"] = int(retries) + 1
         if (failures := table.number("allowed_fails")) is not None:
             made["breaker"]["failures"] = int(failures) + 1
         if pause_s := table.number("cooldown_time", 0.1, 86_400):
             made["breaker"] |= dict.fromkeys(("pause", "pause_max"), f"{pause_s:g}s")
     if isinstance(common.get("cache"), bool):
         made["cache"] = dict.fromkeys(("enabled", "sampled"), common.take("cache"))
-        if ttl_s := common.table("cache_params").number("ttl", 1, 1e8):
-            made["cache"]["ttl"] = f"{ttl_s:.0f}s"
+        made["cache"]["ttl"] = f"{common.table('cache_params').number('ttl', 1, 1e8) or 60:.0f}s"
     return made
 
 

@@ -76,6 +76,9 @@ class Deployments:
             self.providers[name].setdefault("deployments", {})[model] = base.removeprefix(f"{kind}/")
         if context := info.number("max_input_tokens", 1):
             target["context"] = int(context)
+        router = self._source.root.table("router_settings")
+        for key, table in (("timeout", given), ("stream_timeout", router), ("stream_timeout", given)):
+            target |= {key: f"{seconds:g}s"} if (seconds := table.number(key, 0.001, 86_400)) else {}
         if defaults := _defaults(given):
             target["overrides"] = {"default": defaults}
         costs = ((ours, table.number(theirs)) for table in (info, given) for theirs, ours in _PRICES.items())

@@ -14,6 +14,7 @@ _DROPPED: Final = frozenset(
     {"cache", "caching", "ttl", "tags", "no-log", "drop_params", "additional_drop_params", "allowed_openai_params"}
     | {"timeout", "request_timeout", "stream_timeout", "num_retries", "max_retries", "retry_policy", "max_fallbacks"}
     | {"context_window_fallbacks", "content_policy_fallbacks", "custom_llm_provider", "turn_off_message_logging"}
+    | {"extra_headers", "headers"}
 )
 _REFUSED: Final = frozenset({"guardrails", "policies", "prompt_id", "user_config", "api_key", "api_base", "base_url"})
 """Without these, a request would mean something else, or be paid by somebody else."""
@@ -21,11 +22,15 @@ _REFUSED: Final = frozenset({"guardrails", "policies", "prompt_id", "user_config
 
 def without_own_members(endpoint: str, body: dict[str, Any], headers: dict[bytes, bytes]) -> bytes:
     """The body for providers. Its wishes for the cache move into `headers`. Raises `ApiError` 400."""
+    if isinstance(body.get("extra_body"), dict):
+        body = body.pop("extra_body") | body
     for name, value in body.items():
         if value and (name in _REFUSED or name.startswith("mock_")):
             raise ApiError(400, "unsupported_parameter", f"This gateway lacks LiteLLM's {name[:60]!r}. Leave it out.")
     cache = body["cache"] if isinstance(body.get("cache"), dict) else {}
-    words = ["no-store"] if body.get("caching") is False else [key for key in ("no-cache", "no-store") if cache.get(key)]
+    words = (
+        ["no-store"] if body.get("caching") is False else [key for key in ("no-cache", "no-store") if cache.get(key)]
+    )
     words += [f"max-age={cache[key]}" for key in ("s-maxage", "s-max-age") if type(cache.get(key)) is int]
     if words:
         headers[b"cache-control"] = b",".join((headers.get(b"cache-control", b""), *map(str.encode, words)))
@@ -40,13 +45,17 @@ def with_own_fallbacks(route: Route, body: dict[str, Any], allowed: Callable[[st
         given = []
     if given is None:
         return route
+    if isinstance(given, list):
+        given = [each["model"] if isinstance(each, dict) and each.keys() == {"model"} else each for each in given]
     if not isinstance(given, list) or len(given) > _FALLBACKS_MAX or not all(isinstance(each, str) for each in given):
         raise ApiError(400, "invalid_type", f"'fallbacks' must list at most {_FALLBACKS_MAX} names.", param="fallbacks")
     members = {each.target.name: each for each in route.first_choices}
     for other in map(allowed, given):
         added = {each.target.name: each for each in other.first_choices if each.target.name not in members}
         members |= {name: replace(each, weight=0) for name, each in added.items()}
-        overrides = {name: found for name in members if (found := (other if name in added else route).overrides.get(name))}
+        overrides = {
+            name: found for name in members if (found := (other if name in added else route).overrides.get(name))
+        }
         route = replace(route, overrides=overrides, timeouts_s={**other.timeouts_s, **route.timeouts_s})
     return replace(route, members=tuple(members.values()), strategy="weighted", cost_bounds={})
 

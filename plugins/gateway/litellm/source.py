@@ -16,6 +16,8 @@ REFERENCE: Final = re.compile(r"os\.environ/([\w.-]+)|\$\{(\w+)\}")
 _SETTING: Final = re.compile(r"[A-Za-z]{1,40}|[a-z_]{1,60}|s3_[a-z_]+|[A-Z_]{1,60}")
 """Any other key may be a secret in the wrong place."""
 _KEY: Final = re.compile(r"sk-|AIza|.*[A-Za-z\d]{32}")
+_EXPANDED_CHARS_MAX: Final = 2_000_000
+_DEPTH_MAX: Final = 100
 _KINDS: Final = {str: "text", list: "a list", dict: "a mapping", bool: "true or false"}
 _PASTED: Final = re.compile(r"^[^#\n'\"]*?([\u00a0\u200b\ufeff]|(?<=[:\[,-] )[“„‘])", re.MULTILINE)
 
@@ -118,6 +120,8 @@ class Source:
         if pasted := _PASTED.search(text):
             raise fault(pasted.end(), f"found U+{ord(pasted[1]):04X} — write a plain space or quotation mark")
         try:
+            if (offset := _overflow_in(text)) is not None:
+                raise fault(offset, "an alias contains itself, or the file grows too large — nest fewer aliases")
             documents = [each for each in yaml.load_all(text, loader) if each is not None]
         except yaml.MarkedYAMLError as error:
             # PyYAML's own message quotes the line, which may hold a secret.
@@ -147,9 +151,28 @@ class Source:
         return table
 
 
+def _overflow_in(text: str) -> int | None:
+    """Where the text passes its limit once its aliases are written out, or None."""
+    size, opened, sizes = 0, list[tuple[str | None, int]](), dict[str | None, int]()
+    for event in yaml.parse(text, yaml.SafeLoader):
+        if isinstance(event, yaml.AliasEvent):
+            size += sizes.get(event.anchor, 0)
+        elif isinstance(event, yaml.NodeEvent):
+            opened.append((event.anchor, size))
+            size, sizes[event.anchor] = size + 4 + len(getattr(event, "value", "")), _EXPANDED_CHARS_MAX
+        if isinstance(event, yaml.ScalarEvent | yaml.CollectionEndEvent):
+            anchor, start = opened.pop()
+            sizes[anchor] = size - start
+        if size > _EXPANDED_CHARS_MAX:
+            return int(event.start_mark.index)
+        if len(opened) > _DEPTH_MAX:
+            raise RecursionError
+    return None
+
+
 def unused(name: str, taken: set[str], separator: str) -> str:
     """The name, with a number if it is taken."""
-    names = (name, *(f"{name}{separator}{number}" for number in range(2, len(taken) + 2)))
+    names = (f"{name}{separator}{number}" if number > 1 else name for number in range(1, len(taken) + 2))
     return next(each for each in names if each not in taken)
 
 

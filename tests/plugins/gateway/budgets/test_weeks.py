@@ -19,7 +19,7 @@ WEEKLY = {"budget_usd": 5, "budget_period": "week"}
 @pytest.mark.parametrize("book", ["memory", "postgres", "redis"])
 async def test_a_week_adds_up_from_monday_to_sunday(tmp_path, postgres_url, redis_url, monkeypatch, book):
     monday = now = datetime(2025, 12, 29, tzinfo=UTC)
-    monkeypatch.setattr(periods, "time", SimpleNamespace(time=lambda: now.timestamp()))
+    monkeypatch.setattr(periods, "time", SimpleNamespace(time=lambda: datetime.timestamp(now)))
     stores = {"use_postgres": book == "postgres", "use_redis": book == "redis"}
     async with open_house(tmp_path, postgres_url=postgres_url, redis_url=redis_url, **stores) as house:
         key, seen = await make(house, "app", **WEEKLY), []
@@ -42,7 +42,8 @@ def test_the_bills_of_a_release_without_weeks_count(tmp_path, postgres_url, redi
     def started(version, period):
         monkeypatch.setenv("PYTHONPATH", str(code_of(version)))
         section = {"providers_from_environment": False, f"use_{book}": True}
-        sets = (f'plugins.gateway.virtual_keys.app={{key="{SECRET}", budget_usd=5, budget_period="{period}"}}',)
+        monkeypatch.setenv("KEY", SECRET)
+        sets = (f'plugins.gateway.virtual_keys.app={{key={{env="KEY"}}, budget_usd=5, budget_period="{period}"}}',)
         urls = {"postgres_url": postgres_url, "redis_url": redis_url}
         (tmp_path / period).mkdir()
         return host_process({"gateway": section}, data_dir=tmp_path / period, sets=sets, **urls)
@@ -67,3 +68,5 @@ def test_the_bills_of_a_release_without_weeks_count(tmp_path, postgres_url, redi
                 assert (periods_at(old), periods_at(new)) == (["month", "month"], ["week", "week"])
                 http.patch(f"{old.url}/api/gateway/keys/made", json={"budget_usd": 20})
                 assert periods_at(new) == ["month", "week"]
+                with started("0.1.4", "day") as later:
+                    assert periods_at(later) == ["month", "month"]

@@ -9,7 +9,8 @@ import trio
 
 from host.api import HostError
 from host.cli import main
-from plugins.gateway.litellm.conversion import converted
+from plugins.gateway.litellm.conversion import converted, grants
+from plugins.gateway.litellm.source import Source
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.scripted import HELLO, Scripted
 
@@ -87,3 +88,26 @@ def test_a_broken_file_gets_its_line_without_its_secret(tmp_path: Path, value: s
 def test_a_secret_in_an_odd_place_is_not_printed(tmp_path: Path, line: str) -> None:
     (tmp_path / "c.yaml").write_text(f"{ONE}      {line}")
     assert "hush" not in converted(tmp_path / "c.yaml")
+
+
+@pytest.mark.parametrize("form", ["[*a{0}, *a{0}, *a{0}]", "{{<<: [*a{0}, *a{0}, *a{0}]}}", "[*a{1}]"])
+def test_nested_aliases_are_refused(tmp_path: Path, form: str) -> None:
+    lines = "".join(f"a{number + 1}: &a{number + 1} {form.format(number, number + 1)}\n" for number in range(40))
+    (tmp_path / "c.yaml").write_text(f"a0: &a0 {{x: 1}}\n{lines}{ONE}      extra_body: {{all: *a40}}")
+    with pytest.raises(HostError, match=r"c\.yaml:\d+: an alias"):
+        converted(tmp_path / "c.yaml")
+
+
+def test_names_and_timeouts_keep_their_meaning(tmp_path: Path) -> None:
+    (tmp_path / "c.yaml").write_text(f"{ONE}      timeout: 5\nrouter_settings: {{timeout: 12, stream_timeout: 2}}")
+    section = tomllib.loads(converted(tmp_path / "c.yaml"))["plugins"]["gateway"]
+    assert (section["direct_models"], section["clocks"]["attempt"], section["cache"]["enabled"]) == ([], "12s", False)
+    assert section["models"]["a"]["targets"] == [{"model": "openai/gpt-4o", "timeout": "5s", "stream_timeout": "2s"}]
+
+
+def test_an_access_group_grants_no_model_of_another(tmp_path: Path) -> None:
+    entry = "- {{model_name: {0}, litellm_params: {{model: {0}}}, model_info: {{access_groups: [{1}]}}}}\n"
+    (tmp_path / "c.yaml").write_text(f"model_list:\n{entry.format('xai/*', 'all')}{entry.format('xai/big*', 'few')}")
+    granted = grants(Source(tmp_path / "c.yaml").root)
+    assert (granted("all"), granted("few")) == ({"all"}, {"few", "xai/big*"})
+    assert "the keys of all lose xai/*" in converted(tmp_path / "c.yaml")

@@ -1,0 +1,72 @@
+"""`import-litellm-keys`, on a few of LiteLLM's columns. clients/test_litellm.py has its real database."""
+
+from pathlib import Path
+
+import psycopg
+import pytest
+
+from host.api import HostError
+from plugins.gateway.admin.key_import import import_accounts
+from plugins.gateway.litellm.accounts import Accounts
+from plugins.gateway.litellm.conversion import budget_period
+from tests.plugins.gateway.keys.kit import ask, make
+from tests.plugins.gateway.kit import open_house
+
+SAMPLE = Path(__file__).with_name("config.yaml")
+TABLES = """
+CREATE TABLE "LiteLLM_UserTable" AS SELECT 'litellm-proxy-budget' AS user_id, 7 AS spend;
+CREATE TABLE "LiteLLM_TeamTable" AS SELECT 't' AS team_id, 'R&D' AS team_alias, ARRAY['chat'] AS models;
+CREATE TABLE "LiteLLM_VerificationToken" AS
+SELECT encode(sha256(key_alias::bytea), 'hex') AS token, 5 AS max_budget, 2 AS spend, '7d' AS budget_duration, * FROM (
+    VALUES ('app', NULL, false, NULL), ('gone', NULL, false, NULL), ('of-team', 't', false, NULL),
+           ('blocked', NULL, true, NULL), ('orphan', 'x', false, NULL), ('old', NULL, false, timestamp '2020-01-01')
+) AS given (key_alias, team_id, blocked, expires)
+"""
+
+
+async def test_keys_move_once_and_later_imports_take_only_changes(tmp_path, postgres_url):
+    async def imported(*waived, applies=True):
+        lines = await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, waived), applies=applies)
+        keys = (await house.http.get("/api/gateway/keys")).json()["keys"]
+        return lines, {key["name"]: (key["budget_usd"], round(key["spent_usd"]), key["team"]) for key in keys}
+
+    def at_litellm(query):
+        with psycopg.connect(postgres_url) as connection:
+            connection.execute(query)
+
+    at_litellm(TABLES)
+    teams = {"litellm": {"budget_usd": 50}}
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True, teams=teams) as house:
+        await make(house, "app")
+        shown, own = await imported(applies=False)
+        assert list(own) == ["app"]
+        assert "leave out 'of-team': it would lose proxy.max_budget" in shown
+        moved = own | dict.fromkeys(("app-2", "gone"), (5, 2, "litellm"))
+        assert await imported() == (shown, moved)
+        assert await imported() == ([line for line in shown if line.startswith("leave")], moved)
+        assert house.gateway.keys.teams.listed()[0]["spent_usd"] == 7
+        await imported("proxy.max_budget")
+        statuses = [(await ask(house, key)).status_code for key in ("app", "of-team", "blocked", "orphan", "old")]
+        assert statuses == [200, 403, 401, 401, 401]
+
+        await house.http.delete("/api/gateway/keys/gone")
+        await house.http.patch("/api/gateway/keys/app-2", json={"budget_usd": 4})
+        at_litellm('UPDATE "LiteLLM_VerificationToken" SET spend = 3, blocked = blocked OR team_id IS NOT NULL')
+        assert (await imported("proxy.max_budget"))[1] == own | {"app-2": (4, 3, "litellm")}
+        at_litellm('UPDATE "LiteLLM_VerificationToken" SET max_budget = 3')
+        assert (await imported())[1] == own | {"app-2": (3, 3, "litellm")}
+        assert (await ask(house, "app")).status_code == 429
+
+
+def test_a_wrong_database_gets_an_error_without_its_password(postgres_url):
+    for url in (postgres_url, "hush", "postgresql://me:hush%zz@127.0.0.1/db"):
+        with pytest.raises(HostError, match=r"cannot read LiteLLM's database: (?!.*hush)"):
+            Accounts(url, SAMPLE, ())
+
+
+def test_a_budget_never_renews_sooner():
+    same = {"24h": "day", "7d": "week", "weekly": "week", "30d": "month", "1mo": "month", None: "total"}
+    longer = {"30m": "day", "2d": "week", "2w": "month", "3mo": "total", "soon": "total"}
+    for duration, period in (same | longer).items():
+        found, remark = budget_period(duration)
+        assert (found, bool(remark)) == (period, duration in longer)
