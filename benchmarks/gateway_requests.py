@@ -42,8 +42,6 @@ LATENCY_REQUESTS: Final = 300
 LATENCY_S: Final = 0.5
 LATENCY_TURNS: Final = 6
 """Each round's requests and seconds are spread over this many turns, because latency drifts within a second."""
-PAUSED_TURNS: Final = 8
-"""The seconds of each round in which every contestant gets one request."""
 _NEWS: Final = "#" * 20
 """Each request has its own number here. The agent's call ids contain `SERIAL`, and must stay as they are."""
 _HOSTS: Final = ("ours", "release", "local")
@@ -148,7 +146,7 @@ def measure_paused(rounds: Rounds, contestants: list[Contestant], direct: Contes
     everybody = [*contestants, direct]
     with ExitStack() as stack:
         socks = [stack.enter_context(connect(each.port)) for each in everybody]
-        for turn in range(count * PAUSED_TURNS + 1):
+        for turn in range(count * LATENCY_TURNS + 1):
             took_us = {}
             for each, sock in zip(everybody, socks, strict=True):
                 request, mark, _ = each.load("small")

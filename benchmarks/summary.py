@@ -21,8 +21,8 @@ ROWS: Final = (
         {"Hocuspocus": "Hocuspocus (Yjs)"},
     ),
     (
-        "Time added to a model request",
-        ("gateway_peers", "ours.added_us"),
+        "Time added to a model request, at one per second",
+        ("gateway_peers", "ours.paused_added_us"),
         {"LiteLLM": "LiteLLM", "smg": "smg (Rust)"},
     ),
     (

@@ -47,7 +47,8 @@ GATEWAY: Final = (
         "The provider answers at once. Ours has a key with rate limits and a budget, a request log, Postgres and "
         "Redis. The others only forward. Processor time is measured with 32 connections, and added time with one.",
         (
-            _cost("time added to a request", "added_us", _SMG, _RELEASE),
+            _cost("time added to one request per second", "paused_added_us", _SMG, _NGINX, _RELEASE),
+            _cost("time added to requests back to back", "added_us", _SMG, _NGINX, _RELEASE),
             _cost("time added to the first token", "added_first_token_us", _SMG, _RELEASE),
             _cost(
                 "processor time of an agent's request of 125 kB",
@@ -72,8 +73,8 @@ GATEWAY: Final = (
         (
             replace(
                 _cost(
-                    "time added to a request",
-                    "added_us",
+                    "time added to one request per second",
+                    "paused_added_us",
                     replace(_RIVALS[0], phrase="LiteLLM adds {}"),
                     replace(_SMG, phrase="smg (Rust) adds {}"),
                     _RIVALS[1],
@@ -133,19 +134,23 @@ GATEWAY: Final = (
         "gateway",
         "Token streams",
         "Streams of 400 chunks, 50 per second, from a simulated provider. The full load is as many as take 60 % of a "
-        "core in nginx. Each target is for the one of five kinds of stream that is furthest behind nginx. Under load "
-        "the gateway sends in batches, which causes the delays.",
+        "core in nginx. Its figures are for the one of five kinds of stream that is furthest behind nginx. The "
+        "gateway sends in batches only while it is short of processor time. The 100 streams arrive over TLS.",
         (
             Measure("streams of the full load", "streams"),
             *_streams("first token at full load", "full", "first_token_ms", 10),
-            *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms", 6),
+            *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms"),
+            *_streams("processor time per chunk at full load", "full", "chunk_cpu_us", 2.2),
             replace(
-                _stream("a chunk's delay with 100 streams of text, median", "light.text.delay_p50_ms"),
+                _stream("a chunk's delay with 100 streams of text, median", "light.text.delay_p50_ms", 3),
                 phrase="Among 100 streams, a chunk's median delay is {}",
             ),
+            _stream("a chunk's delay with 100 streams of text, p99", "light.text.delay_p99_ms", 4),
+            _stream("a chunk's delay with 50 streams of tool calls, median", "few.tools.delay_p50_ms"),
+            _stream("a chunk's delay with 50 streams of tool calls, p99", "few.tools.delay_p99_ms"),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
-        ("--loads", "full", "light", "--light-kinds", "text", "--seconds", "1.5"),
+        ("--loads", "full", "light", "few", "--light-kinds", "text", "--seconds", "1.5"),
         quick=("--rounds", "1", "--streams", "50"),
         limit_s=1200,
         brief=("--rounds", "1", "--no-release"),
