@@ -18,7 +18,7 @@ from plugins.raft.process.watch import STEPS_MAX, Feed
 from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.history import Change, event_of
 from quartet_raft.core.store.keyspace import is_in_range
-from quartet_raft.core.store.records import FROM_KEY, Event, StoreError
+from quartet_raft.core.store.records import FROM_KEY, Event
 
 PROGRESS_S: Final = 10.0
 """The time between progress notifications of an idle watch. etcd's ten minutes outlast the patience of proxies."""
@@ -42,6 +42,8 @@ class _Watch:
     next_revision: int
     told: int
     """The client would resume after this revision."""
+    is_too_late: bool = False
+    """Whether it began behind a compaction. The changes that linger are only for watches that were running."""
     wake: Wake | None = None
     """Set while the watch sleeps."""
 
@@ -155,11 +157,8 @@ class WatchStream:
             watch_id = self._next_id
             self._next_id += 1
         first = max(1, request.start_revision) if request.start_revision else revision + 1
-        if first < self._store.compacted:
-            await self._send(revision, watch_id, created=True)
-            await self._send(0, watch_id, canceled=True, compact_revision=self._store.compacted)
-            return
         watch = self._watches[watch_id] = self._awake[watch_id] = _Watch(watch_id, request, first, first - 1)
+        watch.is_too_late = first < self._store.compacted
         self._size_bytes += _size_of(request)
         self._note_message(watch)
         await self._send(revision, watch_id, created=True)
@@ -192,13 +191,12 @@ class WatchStream:
         """Send a watch its next events up to a revision, its progress or its end. It sleeps once it has caught up."""
         request, store = watch.request, self._store
         self._wake(watch)
-        try:
-            watcher = Watcher(store, request.key, request.range_end, watch.next_revision)
-            changes = watcher.take_changes()
-        except StoreError:
+        if watch.is_too_late or watch.next_revision < store.history.held_from:
             self._remove(watch)
             await self._send(0, watch.id, canceled=True, compact_revision=store.compacted)
             return
+        watcher = Watcher(store, request.key, request.range_end, watch.next_revision)
+        changes = watcher.take_changes()
         served = min(last_revision, watcher.next_revision - 1)
         del changes[bisect_right(changes, served, key=lambda change: change[0]) :]
         watch.next_revision = max(watch.next_revision, served + 1)
