@@ -22,7 +22,7 @@ from host.http.server.native.http2_receiver import FrameReceiver, header_list_by
 from host.http.server.native.http2_request import Fields, RequestReader
 from host.http.server.native.http2_states import STREAM_WINDOW_BYTES, State, StreamTable
 from host.http.server.native.http2_stream import StreamWire
-from host.http.server.native.http2_unary import UnaryCall, UnaryHandler
+from host.http.server.native.http2_unary import UnaryHandler, UnaryStream
 from host.http.server.native.http2_writer import FrameWriter
 from host.http.server.native.request import Refusal, Request
 
@@ -30,6 +30,9 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 # Parsed at a time, because one read can hold thousands of tiny frames.
 _SLICE_BYTES = 16 * KIB
+# Thousands of apps that end in one turn would hold the loop for seconds. A connection with more than `_CROWD_APPS`
+# therefore parses smaller slices, whose resets end fewer apps, and tells them of its own end in turns.
+_CROWD_APPS, _CROWD_SLICE_BYTES, _ENDS_PER_TURN = 512, 2 * KIB, 128
 # Bytes that wait for a client before we stop reading from it.
 _UNSENT_BYTES_MAX = MIB
 # Streams that a client may reset or have reset at once, and per second (CVE-2023-44487). nghttp2 has the same limits.
@@ -48,7 +51,7 @@ class Http2Session:
         self._wire = connection.wire
         self._server_state = connection.server_state
         self._limits = connection.server_state.limits
-        self._streams: StreamTable[StreamWire | UnaryCall] = StreamTable()
+        self._streams: StreamTable[StreamWire | UnaryStream] = StreamTable()
         self._exchanges: dict[int, Http2Exchange] = {}
         # The exchanges whose app runs. A stream that is reset at once never gets an app.
         self._apps = 0
@@ -78,10 +81,12 @@ class Http2Session:
                         await self._read(opening)
                 finally:
                     for stream in self._streams.open.values():
-                        if isinstance(stream, UnaryCall):
+                        if isinstance(stream, UnaryStream):
                             stream.is_over = True
-                for exchange in list(self._exchanges.values()):
+                for count, exchange in enumerate(list(self._exchanges.values()), 1):
                     exchange.peer_left()
+                    if not count % _ENDS_PER_TURN:
+                        await trio.lowlevel.checkpoint()
             self._wire.on_lost = cancel
             self._connection.deadline = math.inf
             self._writer.go_away(self._streams.highest)
@@ -157,8 +162,9 @@ class Http2Session:
 
     def _take(self, data: bytes) -> bool:
         """Parse one slice, and keep the rest. Returns whether the connection's task may sleep on."""
-        self._unread = data[_SLICE_BYTES:]
-        self._receiver.receive(data[:_SLICE_BYTES])
+        size = _CROWD_SLICE_BYTES if self._apps > _CROWD_APPS else _SLICE_BYTES
+        self._unread = data[size:]
+        self._receiver.receive(data[:size])
         if self._unread or self._receiver.goaway_code:
             return False
         self._writer.write_out()
@@ -180,7 +186,7 @@ class Http2Session:
         if len(self._streams.open) >= streams_max or self._apps >= 2 * streams_max:
             raise Http2StreamError(ErrorCode.REFUSED_STREAM, "too many streams are open")
         if self._serves_grpc and not is_end and (handler := self._handlers.get(tuple(fields)) or self._route(fields)):
-            self._streams.open[number] = UnaryCall(self, self._writer, number, fields, handler)
+            self._streams.open[number] = UnaryStream(self, self._writer, number, fields, handler)
             if not self._exchanges:
                 self._connection.deadline = self._server_state.now_s + _GRPC_IDLE_S
         else:
@@ -200,7 +206,7 @@ class Http2Session:
         return handler
 
     def end_call(self, number: int, state: State) -> None:
-        """Close the stream of a `UnaryCall`. Its answer leaves with those of the other calls."""
+        """Close the stream of a `UnaryStream`. Its answer leaves with those of the other calls."""
         self._streams.close(number, state)
         self._resets -= state is State.ENDED
         if self._streams.open:
@@ -278,7 +284,8 @@ class Http2Session:
         self._linger_s_max = min(self._linger_s_max, LINGER_S)
         self._reading.cancel(reason="the client has left")
         for exchange in list(self._exchanges.values()):
-            exchange.wire.lose()
+            if self._apps <= _CROWD_APPS or exchange.websocket is not None:
+                exchange.wire.lose()
 
     async def _linger(self) -> None:
         """Shut down sending, and wait until the client closes, or has everything and is silent.

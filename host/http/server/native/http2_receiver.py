@@ -8,6 +8,7 @@ import struct
 from collections.abc import Callable
 
 import structlog
+import trio
 from hpack import Decoder, HPACKError, OversizedHeaderListError
 
 from host.http.server.limits import Limits
@@ -27,7 +28,7 @@ from host.http.server.native.http2_hpack import CallHeaders, remember
 from host.http.server.native.http2_request import Fields, check_trailers
 from host.http.server.native.http2_states import State, StreamTable
 from host.http.server.native.http2_stream import StreamWire
-from host.http.server.native.http2_unary import UnaryCall
+from host.http.server.native.http2_unary import UnaryStream
 from host.http.server.native.http2_writer import FrameWriter
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
@@ -57,7 +58,7 @@ class FrameReceiver:
     def __init__(
         self,
         writer: FrameWriter,
-        streams: StreamTable[StreamWire | UnaryCall],
+        streams: StreamTable[StreamWire | UnaryStream],
         begin: Callable[[int, Fields, bool], None],
         count_resets: Callable[[int], None],
     ) -> None:
@@ -73,6 +74,7 @@ class FrameReceiver:
         self._decoder = Decoder(_HEADER_LIST_TOLERANCE * self._list_bytes_max)
         self._known_blocks: dict[bytes, Fields] = {}
         self._calls: CallHeaders | None = None
+        self._is_window_new = False
         # Bound methods would make a reference cycle.
         self._handlers = {
             frames.DATA: FrameReceiver._on_data,
@@ -87,7 +89,6 @@ class FrameReceiver:
 
     def receive(self, data: bytes) -> None:
         """Carry out the frames that these bytes complete. Raises `Http2ConnectionError`."""
-        had_window = self._writer.send_window_bytes > 0
         for frame in self._reader.read(data):
             # Frames of unknown types are ignored (§5.5).
             if (handle := self._handlers.get(frame.kind)) is not None:
@@ -95,20 +96,21 @@ class FrameReceiver:
                     handle(self, frame)
                 except Http2StreamError as error:
                     self._reset(frame.number, error)
-        if not had_window and self._writer.send_window_bytes:
+        if self._is_window_new:
+            self._is_window_new = False
             self._share_window()
 
     def _share_window(self) -> None:
         """Give the connection's new window to the streams in turn, so that downloads cannot starve an event stream."""
         streams = self._streams.open
-        waiting = [(number, one) for number, one in streams.items() if isinstance(one, StreamWire) and one.unsent]
-        # Every wait starts anew, because the client is reading.
-        for _, stream in waiting:
-            stream.look_at_window()
-        for number, stream in waiting:
-            if self._writer.send_window_bytes:
-                streams[number] = streams.pop(number)
-                stream.send_now(b"")
+        self._writer.opened_at_s = trio.current_time()
+        for number, stream in [item for item in streams.items() if item[1].unsent]:
+            if not self._writer.send_window_bytes:
+                break
+            streams[number] = streams.pop(number)
+            if isinstance(stream, StreamWire):
+                stream.look_at_window()
+            stream.send_now(b"")
 
     def _reset(self, number: int, error: Http2StreamError) -> None:
         log.debug("HTTP/2 stream reset", code=error.code.name, reason=str(error))
@@ -122,7 +124,7 @@ class FrameReceiver:
         if error.code is not ErrorCode.REFUSED_STREAM:
             self._count_resets(1)
 
-    def _stream_of(self, frame: Frame) -> StreamWire | UnaryCall | None:
+    def _stream_of(self, frame: Frame) -> StreamWire | UnaryStream | None:
         """The frame's stream, or None if it is closed."""
         stream = self._streams.open.get(frame.number)
         if stream is None and self._streams.state_of(frame.number) is State.IDLE:
@@ -237,6 +239,7 @@ class FrameReceiver:
         if not frame.number:
             if not increment:
                 raise Http2ConnectionError(ErrorCode.PROTOCOL_ERROR, "WINDOW_UPDATE grants nothing")
+            self._is_window_new |= not self._writer.send_window_bytes
             self._writer.send_window_bytes += increment
             if self._writer.send_window_bytes > INT31_MAX:
                 raise Http2ConnectionError(ErrorCode.FLOW_CONTROL_ERROR, "the connection's window is too large")

@@ -225,10 +225,15 @@ class StreamWire:
     async def _wait_for_window(self) -> None:
         stall_s = self._writer.server_state.limits.write_stall_s
         self._window = trio.Event()
-        with trio.move_on_after(stall_s) as patience:
-            await self._window.wait()
-        self._window = None
-        if patience.cancelled_caught:
+        until_s = trio.current_time() + stall_s
+        while not self._window.is_set() and trio.current_time() < until_s:
+            with trio.move_on_at(until_s):
+                await self._window.wait()
+            if self._send_window_bytes > 0:
+                # Only the connection's window is missing, and other streams may have had their turn at it.
+                until_s = max(until_s, self._writer.opened_at_s + stall_s)
+        has_stalled, self._window = not self._window.is_set(), None
+        if has_stalled:
             self._writer.server_state.counts["stalled_connections_total"] += 1
             log.info("stream cut: its client stopped reading", write_stall_s=stall_s)
             self.reset(ErrorCode.CANCEL)

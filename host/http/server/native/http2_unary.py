@@ -11,10 +11,12 @@ from host.http.server.native.http2_frames import FRAME_BYTES_MAX, INT31_MAX, Err
 from host.http.server.native.http2_request import Fields
 from host.http.server.native.http2_states import State
 from host.http.server.native.http2_stream import StreamWire
-from host.http.server.native.http2_writer import FrameWriter
+from host.http.server.native.http2_writer import GRPC_HEAD, GRPC_OK, FrameWriter
 
 # A flag for compression, and the length of the message.
 _PREFIX_BYTES = 5
+# An answer up to this size waits for the connection's window without a task. A burst of writes has thousands of them.
+_TINY_BYTES = 512
 
 UnaryHandler = Callable[["UnaryCall", bytes], None]
 UnaryRouter = Callable[[Scope], UnaryHandler | None]
@@ -25,10 +27,21 @@ class _Session(Protocol):
     def start_app(self, number: int, fields: Fields, app: ASGIApp | None) -> StreamWire: ...
 
 
-class UnaryCall:
+class UnaryCall(Protocol):
     """A call with one request. Its handler ends it with `answer` or `hand_to`, which do nothing once it `is_over`."""
 
-    __slots__ = ("_body", "_fields", "_handler", "_is_whole", "_number", "_session", "_window", "_writer", "is_over")
+    is_over: bool
+
+    def answer(self, message: bytes) -> bool:
+        """End the call with one message. Returns False, and sends nothing, if a long one would wait for the client."""
+
+    def hand_to(self, app: ASGIApp | None = None) -> None:
+        """Have an app serve the call in a task; by default the server's app."""
+
+
+class UnaryStream:
+    """A `UnaryCall` in the table of streams."""
+
     has_sent_headers = False
     taker = None
 
@@ -39,23 +52,32 @@ class UnaryCall:
         self._fields, self._handler, self._body = fields, handler, b""
         self._window = writer.first_window_bytes
         self._is_whole = self.is_over = False
+        self.unsent = b""
 
     def answer(self, message: bytes) -> bool:
-        """End the call with one message. Returns False, and sends nothing, if it would have to wait for the client."""
-        if not self.is_over:
-            writer, size = self._writer, _PREFIX_BYTES + len(message)
-            if size > self._window or size > writer.send_window_bytes or writer.wire.unsent:
-                return False
-            writer.add_grpc_answer(self._number, len(message).to_bytes(_PREFIX_BYTES) + message)
-            self._end(State.ENDED)
+        writer, size = self._writer, _PREFIX_BYTES + len(message)
+        if size > _TINY_BYTES and (size > self._window or size > writer.send_window_bytes or writer.wire.unsent):
+            return False
+        self.send_now(len(message).to_bytes(_PREFIX_BYTES) + message)
         return True
 
     def hand_to(self, app: ASGIApp | None = None) -> None:
-        """Have an app serve the call in a task; by default the server's app."""
         if not self.is_over:
             self._as_stream(app)
 
-    # The client's side, as in `StreamWire`.
+    # The connection's side, as in `StreamWire`.
+
+    def send_now(self, data: bytes) -> None:
+        writer, body = self._writer, data or self.unsent
+        if self.is_over or not writer.send_window_bytes:
+            self.unsent = body
+        elif len(body) <= self._window and len(body) <= writer.send_window_bytes:
+            writer.add_grpc_answer(self._number, body)
+            self._end(State.ENDED)
+        else:
+            wire: StreamWire = self._as_stream(lambda *_: wire.flush())
+            wire.send_headers(GRPC_HEAD)
+            wire.send_last(body, GRPC_OK)
 
     def check_is_receiving(self) -> None:
         if self._is_whole:

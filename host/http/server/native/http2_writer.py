@@ -1,5 +1,6 @@
 """What all streams of an HTTP/2 connection share for sending: the frames to write, HPACK and the windows."""
 
+import math
 import struct
 from collections.abc import Mapping, Sequence
 
@@ -21,7 +22,7 @@ from host.http.server.native.server_state import ServerState
 from host.http.server.native.wire import Wire
 
 _GRPC_WINDOW_BYTES_MAX = 1000 * STREAM_WINDOW_BYTES
-_GRPC_HEAD, _GRPC_OK = ((b":status", b"200"), (b"content-type", b"application/grpc")), ((b"grpc-status", b"0"),)
+GRPC_HEAD, GRPC_OK = ((b":status", b"200"), (b"content-type", b"application/grpc")), ((b"grpc-status", b"0"),)
 # Answers of this size together are written at once, so that a client that does not read is noticed.
 _GATHERED_BYTES_MAX = 8 * FRAME_BYTES_MAX
 
@@ -36,6 +37,8 @@ class FrameWriter:
         self.streams = 0
         # What the client lets us send on the connection, and on a new stream.
         self.send_window_bytes = self.first_window_bytes = FIRST_WINDOW_BYTES
+        # When the client last opened the connection's window, which shows that it reads.
+        self.opened_at_s = -math.inf
         bytes_max = _GRPC_WINDOW_BYTES_MAX if server_state.serves_grpc else INT31_MAX
         self.receive_window = ReceiveWindow(min(server_state.limits.http2_streams_max * STREAM_WINDOW_BYTES, bytes_max))
         # Where a task waits for a slow peer.
@@ -72,10 +75,16 @@ class FrameWriter:
 
     def add_grpc_answer(self, number: int, body: bytes) -> None:
         """Add the whole answer of a call that has succeeded. The windows must have room for it."""
-        self.add_headers(number, _GRPC_HEAD, is_end=False)
-        for at in range(0, len(body), FRAME_BYTES_MAX):
-            self.add(frames.DATA, 0, number, body[at : at + FRAME_BYTES_MAX])
-        self.add_headers(number, _GRPC_OK, is_end=True)
+        head, trailers = self._known_blocks.get(GRPC_HEAD), self._known_blocks.get(GRPC_OK)
+        if head and trailers and len(body) <= FRAME_BYTES_MAX:
+            first = frame_head(frames.HEADERS, frames.END_HEADERS, number, len(head))
+            last = frame_head(frames.HEADERS, frames.END_HEADERS | frames.END_STREAM, number, len(trailers))
+            self._parts += first, head, frame_head(frames.DATA, 0, number, len(body)), body, last, trailers
+        else:
+            self.add_headers(number, GRPC_HEAD, is_end=False)
+            for at in range(0, len(body), FRAME_BYTES_MAX):
+                self.add(frames.DATA, 0, number, memoryview(body)[at : at + FRAME_BYTES_MAX])
+            self.add_headers(number, GRPC_OK, is_end=True)
         self.send_window_bytes -= len(body)
         self._gathered_bytes += len(body)
         if self._gathered_bytes >= _GATHERED_BYTES_MAX:

@@ -16,6 +16,7 @@ import trio
 from host.api import UnaryCall, serve
 from host.http.server.native.http2_hpack import CallHeaders
 from tests.host.http.server import http2_raw as raw
+from tests.waiting import eventually
 
 
 def framed(message: bytes) -> bytes:
@@ -61,12 +62,12 @@ class Echo:
             yield client
 
 
-async def started(nursery: trio.Nursery, *, has_callbacks: bool = True) -> Echo:
+async def started(nursery: trio.Nursery, app: Any = echo, *, has_callbacks: bool = True) -> Echo:
     site, sock = Echo(), socket.create_server(("127.0.0.1", 0))
     sock.setblocking(False)
     sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     site.port, route = sock.getsockname()[1], site.route if has_callbacks else None
-    await nursery.start(partial(serve, echo, [sock], grpc=True, unary=route, drain=site.drain))
+    await nursery.start(partial(serve, app, [sock], grpc=True, unary=route, drain=site.drain))
     return site
 
 
@@ -183,3 +184,45 @@ async def test_drain_waits_for_a_taken_call_and_many_cancelled_ones_keep_the_con
             call.answer(b"late")
         await client.to_end()
         assert [one.body for one in client.answers.values() if one.body] == [framed(b"late")]
+
+
+@pytest.mark.parametrize("resets", [False, True])
+async def test_apps_of_a_crowded_connection_end_in_several_turns(nursery: trio.Nursery, resets: bool) -> None:
+    running = most = 0
+
+    async def wait(scope: Any, receive: Any, send: Any) -> None:
+        nonlocal running
+        running += 1
+        try:
+            await receive()
+        finally:
+            running -= 1
+
+    site = await started(nursery, wait)
+    async with site.connected() as client:
+        numbers = [client.next_number() for _ in range(1200)]
+        await client.send(*(client.headers(number, raw.head("/wait")) for number in numbers))
+        await eventually(lambda: running == len(numbers))
+        if resets:
+            await client.send(*(raw.word(raw.RST_STREAM, number, raw.CANCEL) for number in numbers))
+    assert running
+    while before := running:
+        await trio.lowlevel.checkpoint()
+        most = max(most, before - running)
+    assert most < 900
+
+
+async def test_short_answers_wait_for_the_window_without_tasks(nursery: trio.Nursery) -> None:
+    site, body = await started(nursery), framed(bytes(400))
+    async with site.connected() as client:
+        client.is_granting, tasks = False, trio.lowlevel.current_statistics().tasks_living
+        numbers = [client.next_number() for _ in range(400)]
+        await client.send(*(client.headers(n, raw.head("/echo")) + client.data(n, body, 1) for n in numbers))
+        await client.send(raw.word(raw.RST_STREAM, numbers.pop(), raw.CANCEL))
+        await client.ping()
+        assert (client.receive_window, trio.lowlevel.current_statistics().tasks_living - tasks) == (0, 1)
+        client.is_granting = True
+        await client.send(client.grant(0, 10_000))
+        for number in numbers:
+            found = await client.result(number)
+            assert (found.body, found.headers, found.resets) == (body, {"grpc-status": "0"}, [])
