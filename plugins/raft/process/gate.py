@@ -25,8 +25,8 @@ STREAM_GRACE_S: Final = 0.1
 """A stopping node ends its streams so long after GOAWAY, so that their clients reopen them elsewhere."""
 CALL_GRACE_S: Final = 2.5
 """The time for other calls, such as one that waits for a lock."""
-STREAMS_MAX: Final = 16_384
-"""Open streams and calls that wait for a lock. One connection carries twice as many, so other calls never wait."""
+STREAMS_MAX: Final = 8192
+"""Open streams and calls that wait for a lock. The engine allows more streams and connections, for other calls."""
 _LOCKS: Final = ("/lock", "/Lock", "/campaign", "/Campaign")
 _STREAMS: Final = ("/watch", "/Watch", "/observe", "/Observe", "/LeaseKeepAlive")
 _BACKUPS: Final = ("/snapshot", "/Snapshot")

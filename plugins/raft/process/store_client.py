@@ -58,7 +58,7 @@ class StoreClient:
         self._replica, self._runner, self._proposer = replica, replica.runner, replica.proposer
         # Random, so that no entry of another node or of an earlier run is taken for one of this run.
         self._ticket = secrets.randbits(62)
-        self._writes = Batches(replica.nursery, self._write, at_once=2)
+        self._writes = Batches(replica.nursery, self._write, at_once=1)
         self._reads = Batches(replica.nursery, partial(self._read, False), at_once=1)
         self._stale_reads = Batches(replica.nursery, partial(self._read, True), at_once=1)
         self._turn, self._scanning = trio.Lock(), trio.Lock()

@@ -106,7 +106,7 @@ def read_page(keys: Keyspace, wanted: Range) -> RangeResult | None:
             return None
     else:
         names, stamped, count = ([key], [value], 1) if (value := keys.values.get(key)) else ([], [], 0)
-    return RangeResult(keys.written_revision, Records(names, stamped), count > len(names), count)
+    return tuple.__new__(RangeResult, (keys.written_revision, Records(names, stamped), count > len(names), count))
 
 
 def scan(keys: Keyspace, wanted: Range) -> Iterator[RangeResult | None]:

@@ -13,6 +13,7 @@ from functools import wraps
 import httpx
 import pytest
 import trio
+import trio.testing
 
 from host.api import HostError
 from plugins.raft.process.local import free_addresses
@@ -200,6 +201,18 @@ async def test_leader_on_trio_learns_that_it_has_handed_over(tmp_path):
         assert [leads async for leads in new] + [leads async for leads in old] == [False]
         with pytest.raises(ReplicaStopped):
             await one.propose(b"1", 600)
+
+
+async def test_read_on_trio_that_the_end_interrupts_raises_replica_stopped(tmp_path):
+    async def read():
+        with pytest.raises(ReplicaStopped):
+            await replica.read(b"", 60)
+
+    async with trio.open_nursery() as nursery, open_replica(1, ALONE, tmp_path, Counter(), settings=QUICK) as replica:
+        await replica.propose(b"1", 60)
+        replica.runner.pause()
+        nursery.start_soon(read)
+        await trio.testing.wait_all_tasks_blocked()
 
 
 def test_slow_reader_learns_of_a_gap_and_skips_terms_that_are_over():

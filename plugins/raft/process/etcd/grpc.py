@@ -56,7 +56,7 @@ def route_unary(service: Service, scope: Scope) -> Callable[[UnaryCall, bytes], 
     def tell(call: UnaryCall, result: Any) -> None:
         message = None if isinstance(result, Exception) else protobuf.write_short(header(result.revision), result)
         if message is None or not call.answer(message):
-            call.hand_to(partial(_run, service, lambda exchange, _: exchange.finish(result)))
+            call.hand_to(partial(_run, service, lambda exchange, _: exchange.finish(message or result)))
 
     def take(call: UnaryCall, data: bytes) -> None:
         if not client.is_open:
@@ -125,14 +125,14 @@ class _Exchange:
         await self.finish(result)
 
     async def finish(self, result: Any) -> None:
-        """End the call with its fields, the result of its operation, or its exception."""
+        """End the call with its message or fields, the result of its operation, or its exception."""
         if isinstance(result, Exception):
             raise result.with_traceback(None) if isinstance(result, errors.FAILURES) else result
         service = self.service
         pieces: list[bytes | protobuf.Piece]
         with service.answers.claim() as hold:
-            if isinstance(result, dict):
-                pieces = [protobuf.write(self._answer, result)]
+            if isinstance(result, bytes | dict):
+                pieces = [protobuf.write(self._answer, result) if isinstance(result, dict) else result]
             else:
                 result = await service.read_out(result, hold)
                 header = service.member.binary_header(result.revision)
@@ -151,6 +151,8 @@ class _Exchange:
         return [protobuf.read(self._request, data) for data in await self._next_messages()]
 
     async def answer(self, fields: Fields, events: Sequence[bytes] = ()) -> None:
+        if sum(map(len, events)) <= PART_BYTES:
+            events = (b"".join(events),)
         # After this status, a client opens its stream again.
         with self.service.answers.claim(UNAVAILABLE) as hold:
             await self._write(await self._send_most([protobuf.write(self._answer, fields), *events], hold))

@@ -5,7 +5,6 @@ records of a long result are therefore written twice, piece by piece: to measure
 """
 
 from collections.abc import Awaitable, Callable, Iterator
-from functools import lru_cache
 from itertools import count
 from typing import Any, Final
 
@@ -24,9 +23,9 @@ from quartet_raft.core.store.records import DeleteResult, PutResult, RangeResult
 ANSWER_BYTES_MAX: Final = 512 * 1024 * 1024
 """One transaction can read the store many times."""
 _RECORD_OVERHEAD_BYTES: Final = 64
-_KEPT_RECORDS_MAX: Final = 16_384
-_KEPT_BYTES_MAX: Final = 1024
-"""So many written records of up to this size are kept for the next reader."""
+_KEPT_BYTES_MAX: Final = 16 * 1024 * 1024
+"""Written records that are kept for the next reader. Each counts its length and `_KEPT_OVERHEAD_BYTES`."""
+_KEPT_OVERHEAD_BYTES: Final = 160
 _DELETE: Final = 1
 _SMALL_NUMBERS: Final = [bytes((number,)) for number in range(1 << 7)]
 # The tags of the fields of the schema's Result. A tag is 8 times a field's number, plus 2 if a length follows.
@@ -85,6 +84,8 @@ def varint(number: int) -> bytes:
         return _SMALL_NUMBERS[number]
     if number < 1 << 14:
         return (number << 8 & 0x7F00 | 0x8000 | number >> 7).to_bytes(2)
+    if number < 1 << 21:
+        return ((number & 0x7F) << 16 | number << 1 & 0x7F00 | 0x808000 | number >> 14).to_bytes(3)
     return (number << 8 & 0x7F00 | 0x8080 | number >> 7 & 0x7F).to_bytes(2) + varint(number >> 14)
 
 
@@ -92,25 +93,36 @@ def _write_record(key: bytes, stamped: bytes) -> bytes:
     """A record with its length, but without a tag."""
     created, modified, version, lease = STAMP.unpack_from(stamped)
     value = stamped[STAMP.size :]
-    record = b"\x0a%b%b\x10%b\x18%b\x20%b" % (varint(len(key)), key, varint(created), varint(modified), varint(version))
-    if value:
-        record += b"\x2a" + varint(len(value)) + value
+    revisions = b"\x10%b\x18%b" % (first := varint(created), first if modified == created else varint(modified))
+    record = b"".join(
+        (b"\x0a", varint(len(key)), key, revisions, b"\x20", varint(version), b"\x2a", varint(len(value)), value)
+    )
     if lease:
         record += b"\x30" + varint(lease % 2**64)
     return varint(len(record)) + record
 
 
-_write_kept: Final = lru_cache(_KEPT_RECORDS_MAX)(_write_record)
+class _RecordWriter:
+    """Keeps what it has written, and forgets all when it is full. An LRU cache costs more for each record."""
+
+    def __init__(self) -> None:
+        self._stamped: dict[bytes, bytes] = {}
+        self._written: dict[bytes, bytes] = {}
+        self._size_bytes = 0
+
+    def write(self, tag: bytes, found: Records) -> bytes:
+        if list(map(self._stamped.get, found.keys)) != found.stamped:
+            if self._size_bytes > _KEPT_BYTES_MAX:
+                self._stamped, self._written, self._size_bytes = {}, {}, 0
+            for key, stamped in zip(found.keys, found.stamped, strict=True):
+                if self._stamped.get(key) is not stamped:
+                    self._stamped[key] = stamped
+                    self._written[key] = written = _write_record(key, stamped)
+                    self._size_bytes += _KEPT_OVERHEAD_BYTES + len(written)
+        return tag.join([b"", *map(self._written.__getitem__, found.keys)])
 
 
-def _longest(found: Records) -> int:
-    return max(map(len, found.keys)) + max(map(len, found.stamped)) if found.keys else 0
-
-
-def _write_records(tag: bytes, found: Records, longest: int) -> bytes:
-    return tag.join(
-        [b"", *map(_write_kept if longest <= _KEPT_BYTES_MAX else _write_record, found.keys, found.stamped)]
-    )
+_write_records: Final = _RecordWriter().write
 
 
 class _TooLong(Exception):
@@ -132,8 +144,7 @@ class Piece:
         return self._size
 
     def __bytes__(self) -> bytes:
-        part = self._found[self._first : self.end]
-        return _write_records(self._tag, part, _longest(part))
+        return _write_records(self._tag, self._found[self._first : self.end])
 
 
 def _write_result(header: bytes, result: Any, write_records: Callable[[bytes, Records], list[Any]]) -> list[Any]:
@@ -166,10 +177,10 @@ def write_short(header: bytes, result: records.OperationResult) -> bytes | None:
 
     def at_once(tag: bytes, found: Records) -> list[bytes]:
         nonlocal room_bytes
-        room_bytes -= len(found.keys) * (_RECORD_OVERHEAD_BYTES + (longest := _longest(found)))
+        room_bytes -= sum(map(len, found.keys + found.stamped))
         if room_bytes < 0:
             raise _TooLong
-        return [_write_records(tag, found, longest)]
+        return [_write_records(tag, found)]
 
     try:
         return b"".join(_write_result(header, result, at_once))

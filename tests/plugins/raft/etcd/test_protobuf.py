@@ -67,7 +67,7 @@ def any_records(chance: random.Random, count: int) -> Records:
         stamp = STAMP.pack(*(number(chance) for _ in range(3)), number(chance) * chance.choice((0, 1, -1)))
         return stamp + chance.randbytes(chance.choice((0, 1, 127, 128, 16384)))
 
-    return Records([chance.randbytes(chance.choice((1, 128))) for _ in range(count)], [stamped() for _ in range(count)])
+    return Records([bytes([key]) * chance.choice((1, 128)) for key in range(count)], [stamped() for _ in range(count)])
 
 
 def any_result(chance: random.Random) -> Any:
@@ -78,7 +78,8 @@ def any_result(chance: random.Random) -> Any:
     return chance.choice((put, RangeResult(revision, found, flag, len(found)), DeleteResult(revision, 300, found)))
 
 
-async def test_short_and_long_answers_equal_their_json() -> None:
+async def test_short_and_long_answers_equal_their_json(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(protobuf, "_KEPT_BYTES_MAX", 100_000)
     chance, header, shorts = random.Random(1), protobuf.write("Done", {"header": {"revision": 5}}), 0
     for _ in range(150):
         result = any_result(chance)
