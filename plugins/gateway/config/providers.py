@@ -109,6 +109,7 @@ class TargetSettings(Part):
     )
     context: int | None = Field(default=None, gt=0, description="Its context window, in tokens.")
     lacks: frozenset[Need] = Field(default=frozenset(), description="Requests that need these skip the target.")
+    allowed_as: str = Field(default="", description="A model's name. Keys that may not use it skip this target.")
     timeout: Duration = Field(default=0.0, ge=0, description='Its own `clocks.attempt`, unless this is "0s".')
     stream_timeout: Duration = Field(default=0.0, ge=0, description="The same for streams; by default `timeout`.")
     overrides: OverrideSettings = OverrideSettings()

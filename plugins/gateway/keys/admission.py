@@ -6,7 +6,7 @@ A gateway that needs no keys lets the host's administrator use all models, and e
 
 import hashlib
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -252,7 +252,7 @@ class Admission:
         return key
 
     def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> Route:
-        """The part of a model's route that this key may use: with a budget, the targets that have a price.
+        """The part of a model's route that this key may use. With a budget, a target needs a price.
 
         Raises:
             ApiError: 403, or 401 for an open gateway that is asked by a stranger.
@@ -261,7 +261,12 @@ class Admission:
             if not route.is_simulated:
                 self.check_spender(scope, headers)
             return route
-        if not key.may_use(name, route.name):
+        for member in route.members:
+            if member.allowed_as and not key.may_use(member.allowed_as):
+                route = replace(
+                    route, members=tuple(each for each in route.members if each is not member), cost_bounds={}
+                )
+        if not route.members or not key.may_use(name, route.name):
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:

@@ -141,13 +141,15 @@ def _groups(members: dict[str, list[_Member]], router: Table, common: Table) -> 
     if (strategy := _STRATEGIES.get(router.take("routing_strategy", str) or "simple-shuffle")) is None:
         router.note("routing_strategy", "replaced by weighted")
     groups: dict[str, Any] = {}
+    is_unchecked = router.source.root.table("general_settings").take("enforce_fallback_model_access") is False
     for name in [name for name in members if "*" not in name]:
         chain = [name]
         for each in chain:
             chain += [other for other in dict.fromkeys(fallbacks.get(each, fallbacks["*"])) if other not in chain]
         targets: dict[str, Any] = {}
-        for member in (member for each in chain for member in members[each]):
-            targets.setdefault(member.target["model"], member.target)
+        for each, member in ((each, member) for each in chain for member in members[each]):
+            guard = {} if each == name or is_unchecked else {"allowed_as": each}
+            targets.setdefault(member.target["model"], member.target | guard)
         group = groups[name] = {}
         first = {each.target["model"]: each.weight for each in members[name] if each.order == members[name][0].order}
         if len(first) > 1:

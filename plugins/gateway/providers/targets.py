@@ -166,6 +166,7 @@ class Member:
     weight: float = 1.0
     context: int | None = None
     lacks: frozenset[Need] = frozenset()
+    allowed_as: str = ""
 
     @property
     def all_lacks(self) -> frozenset[Need]:
@@ -321,7 +322,10 @@ class Targets:
             if not present:
                 message = f"No provider of the model {name!r} is configured. `quartet check-config` says why."
                 raise ApiError(404, "model_not_found", message, param="model")
-            members = tuple(Member(self.target(each.model), each.weight, each.context, each.lacks) for each in present)
+            members = tuple(
+                Member(self.target(each.model), each.weight, each.context, each.lacks, each.allowed_as)
+                for each in present
+            )
             shadow = None if self.absence(group.shadow) else self.target(group.shadow)
             layers = {canonical(each.model): [group.overrides, each.overrides] for each in present}
             overrides = self._overrides(({shadow.name: [group.overrides]} if shadow else {}) | layers)

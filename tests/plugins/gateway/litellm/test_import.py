@@ -32,6 +32,7 @@ def test_the_output_passes_check_config_and_lists_what_is_lost_without_secrets(
         assert re.search(rf"# .*{words}.*config.yaml:{line}\b", printed), words
     section = tomllib.loads(printed)["plugins"]["gateway"]
     assert [each["weight"] for each in section["models"]["chat"]["targets"]] == [300, 100, 0, 0]
+    assert [each.get("allowed_as") for each in section["models"]["chat"]["targets"][:3]] == [None, None, "spare"]
     assert section["prices"] == {"server/org/small": {"input": 2, "output": 4}}
     assert section["teams"] == {"litellm": {"budget_usd": 50, "budget_period": "month"}}
     for name, value in variables_of(printed, "http://127.0.0.1:9").items():

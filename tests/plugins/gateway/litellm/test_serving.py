@@ -44,6 +44,16 @@ async def test_a_key_with_a_budget_never_reaches_an_unpriced_fallback(tmp_path):
         assert scripted.names == ["a", "c", "a", "b"]
 
 
+async def test_a_key_skips_a_fallback_that_it_may_not_use(tmp_path):
+    models = {"chat": ["a/m", {"model": "b/m", "allowed_as": "dear"}, "c/m"]}
+    async with open_scripted(tmp_path, models=models) as (house, scripted):
+        scripted.scripts["a"] = lambda asked: asked.error(500, "down")
+        await house.http.put("/api/gateway/teams/cheap", json={"models": ["chat"]})
+        for key in (await make(house, "one", team="cheap"), await make(house, "two", models=["chat", "dear"])):
+            assert (await ask(house, key, "chat")).status_code == 200
+        assert scripted.names == ["a", "c", "a", "b"]
+
+
 async def test_litellms_members_take_effect_and_reach_no_provider(tmp_path):
     async with open_scripted(tmp_path, litellm_requests=True) as (house, scripted):
         scripted.scripts["a"] = lambda asked: asked.error(400, "no")
