@@ -16,7 +16,7 @@ from plugins.raft.process.etcd.member import LeaderGuard, Member
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT, WatchCancel, WatchCreate, WatchRequest, read_watches
 from plugins.raft.process.watch import STEPS_MAX, Feed
 from quartet_raft.core.store import Store, Watcher
-from quartet_raft.core.store.history import Change, event_of
+from quartet_raft.core.store.history import STAMP, Change, event_of
 from quartet_raft.core.store.keyspace import is_in_range
 from quartet_raft.core.store.records import FROM_KEY, Event
 
@@ -231,6 +231,8 @@ class WatchStream:
                 continue
             # As in etcd, the previous key is that of the revision before, even if a transaction writes it twice.
             previous = earlier.setdefault((revision, key), before) if request.prev_kv and revision > compacted else b""
+            if previous and after and STAMP.unpack_from(after)[0] == revision:
+                previous = b""  # The transaction has deleted the key, and creates it anew.
             if (NOPUT if after else NODELETE) in request.filters:
                 continue
             write = _write_kept if len(key) + len(after) + len(previous) <= _KEPT_BYTES_MAX else _write_change

@@ -96,6 +96,10 @@ async def test_a_key_written_twice_in_a_transaction_has_the_value_before_it_as_p
         await group.put("a", "a")
         assert (await group.ask("kv/txn", {"success": twice}))[0] == 200
         assert [event["prev_kv"]["value"] for event in (await messages.next())["events"]] == [A, A]
+        await group.put("a")
+        await messages.next()
+        await group.ask("kv/txn", {"success": twice[::-1]})
+        assert ["prev_kv" in event for event in (await messages.next())["events"]] == [True, False]
 
 
 @pytest.mark.slow
