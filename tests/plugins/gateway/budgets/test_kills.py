@@ -7,6 +7,7 @@ import time
 from contextlib import suppress
 
 import httpx
+import psycopg
 import pytest
 
 from host.testing import host_process
@@ -59,3 +60,33 @@ def test_key_and_spend_survive_and_the_budget_holds(tmp_path, postgres_url, mete
     assert meter.tokens["ann"] / TOKENS_PER_USD <= 1.1
     assert 1 <= row["spent_usd"] <= 1.1
     assert row["unsettled_usd"] > 0
+
+
+@pytest.mark.timeout(300)
+def test_a_kill_counts_a_used_advance_and_no_unused_one(tmp_path, postgres_url, meter):
+    sets = (f'plugins.gateway.providers.meter.base_url="{meter.url}"', "plugins.gateway.prices.m={ output = 10 }")
+
+    def host():
+        plugins = {"gateway": {"providers_from_environment": False}}
+        return host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets)
+
+    with host() as first, psycopg.connect(postgres_url, autocommit=True) as database:
+
+        def wait_for_holds(**counts_after_a_kill):
+            holds = "SELECT tenant, likely_nano_usd > 0 FROM gateway.holds"
+            while dict(database.execute(holds).fetchall()) != counts_after_a_kill:
+                time.sleep(0.01)
+
+        for name in ("idle", "asking"):
+            made = httpx.post(f"{first.url}/api/gateway/keys", json={"name": name, "budget_usd": 100}, timeout=60)
+            assert ask(first.url, key := made.json()["key"]).status_code == 200
+        wait_for_holds(idle=False, asking=False)
+        meter.is_open.clear()
+        (client := threading.Thread(target=ask, args=(first.url, key))).start()
+        wait_for_holds(idle=False, asking=True)
+        os.kill(first.pid, signal.SIGKILL)
+        client.join()
+    meter.is_open.set()
+    with host() as second:
+        rows = httpx.get(f"{second.url}/api/gateway/keys", timeout=60).json()["keys"]
+    assert {row["name"]: row["unsettled_usd"] > 0 for row in rows} == {"idle": False, "asking": True}
