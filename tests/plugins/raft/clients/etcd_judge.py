@@ -59,8 +59,14 @@ def comparable(document: Any) -> Any:
         found["TTL"] = 0 <= int(found["grantedTTL"]) - int(found["TTL"]) < 900
     # etcd lists these in the order of a hash table, or by their remaining time.
     found |= {name: sorted(found[name], key=str) for name in ("keys", "leases") if name in found}
-    if found.get("code") == 3 and not found["error"].startswith("etcdserver:"):
-        found["error"] = found["message"] = "the words of a JSON parser"
+    if "code" in found:
+        # Ours repeats the message as `error`, which older clients read.
+        is_malformed = found["code"] == 3 and not found["message"].startswith("etcdserver:")
+        return {"code": found["code"], "message": "the words of a JSON parser" if is_malformed else found["message"]}
+    # For `keys_only`, etcd 3.7 reads its index alone, which lacks the lease.
+    if not any("value" in record for record in found.get("kvs", ())):
+        for record in found.get("kvs", ()):
+            record.pop("lease", None)
     return found
 
 
@@ -119,7 +125,7 @@ class Judge:
         assert texts[0] == texts[1], (
             f"seed {self._seed}: {path} {json.dumps(body, default=repr)[:3000]}\netcd {expected}\nours {found}"
         )
-        self.seen[comparable(expected).get("error", path.split("/", 2)[2])] += 1
+        self.seen[comparable(expected).get("message", path.split("/", 2)[2])] += 1
         if "revision" in expected.get("header", ()):
             self._requests.revision = int(expected["header"]["revision"])
         return expected
@@ -133,7 +139,7 @@ class Judge:
             if is_compaction:
                 # A watch that is still behind may or may not survive a compaction.
                 self._catch_up()
-            if "error" not in self.same(path, body) and is_compaction:
+            if "code" not in self.same(path, body) and is_compaction:
                 requests.compacted = int(body.get("revision") or 0)
             if requests.random.random() < 0.02:
                 self._open_watch()

@@ -2,7 +2,7 @@
 
     python -m tests.plugins.raft.clients.installed [--only-etcd]
 
-installs them (`make test-clients-raft`), or only etcd (`make bench`).
+installs them (`make test-clients-raft`), or only etcd and the programs on its Go client (`make bench`).
 Until then, the tests that need one of them are skipped.
 `ETCD3_REPOSITORY` may name a mirror of the git repository of the npm package etcd3, whose tarball lacks its tests.
 """
@@ -17,10 +17,11 @@ from pathlib import Path
 from typing import Final
 
 FOLDER: Final = Path(__file__).parents[4] / ".cache" / "clients"
-ETCD: Final = FOLDER / "etcd" / "bin" / "etcd"
-ETCD_BUILD: Final = "etcd==3.4.16"
-"""The newest build of conda-forge."""
-ETCDCTL: Final = ETCD.resolve().with_name("etcdctl")
+GO_MODULE: Final = Path(__file__).with_name("go")
+"""Its go.mod names the version of etcd. Each of its folders becomes a program in `GO_PROGRAMS`."""
+GO_PROGRAMS: Final = FOLDER / "go"
+ETCD: Final = GO_PROGRAMS / "etcd"
+ETCDCTL: Final = GO_PROGRAMS / "etcdctl"
 KUBE_APISERVER: Final = FOLDER / "kubernetes" / "bin" / "kube-apiserver"
 KUBERNETES_BUILD: Final = "kubernetes-server==1.34.3"
 ETCD3: Final = FOLDER / "etcd3"
@@ -50,7 +51,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m tests.plugins.raft.clients.installed")
     parser.add_argument("--only-etcd", action="store_true")
     is_only_etcd = parser.parse_args().only_etcd
-    _install_program(ETCD, ETCD_BUILD)
+    _build_go_programs()
     if is_only_etcd:
         return
     for name, requirements in PYTHON.items():
@@ -59,6 +60,14 @@ def main() -> None:
         subprocess.run([*pip, *requirements], check=True)
     _install_program(KUBE_APISERVER, KUBERNETES_BUILD)
     _install_etcd3()
+
+
+def _build_go_programs() -> None:
+    """The first build takes some minutes. Later ones compile only what has changed."""
+    if not (go := shutil.which("go")):
+        sys.exit(f"etcd is built from its Go modules. Put Go on PATH, in the version of {GO_MODULE / 'go.mod'}.")
+    GO_PROGRAMS.mkdir(parents=True, exist_ok=True)
+    subprocess.run([go, "build", "-buildvcs=false", "-o", GO_PROGRAMS, "./..."], cwd=GO_MODULE, check=True)
 
 
 def _install_etcd3() -> None:

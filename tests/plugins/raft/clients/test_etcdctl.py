@@ -2,24 +2,18 @@
 
 import json
 import re
-import shlex
 import signal
 import subprocess
-import zlib
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from pathlib import Path
 from typing import Any
 
 import pytest
 import trustme
-from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorProto
-from google.protobuf.message import DecodeError
+from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorSet
 
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
-from plugins.raft.process.local import LocalGroup
-from tests.plugins.raft.clients.installed import ETCD, ETCDCTL, installed
-from tests.plugins.raft.clients.stores import PASSWORD, USER, store, wait_for
+from tests.plugins.raft.clients.installed import ETCDCTL, GO_PROGRAMS, installed
+from tests.plugins.raft.clients.stores import NEWER_STATUS, USER, Etcdctl, store, wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -32,36 +26,13 @@ put held x --lease LEASE; put held y --ignore-lease; lease timetolive LEASE --ke
 lease keep-alive --once LEASE; lease revoke LEASE; lease revoke LEASE; lease timetolive LEASE; get held
 lease keep-alive --once LEASE; compaction 3; compaction 3; compaction 99; get a --rev 2; watch a --rev 2
 lock door echo inside; alarm list; alarm disarm; endpoint health; endpoint hashkv --rev 2; endpoint hashkv --rev 99
+move-leader 1234
 """
 TRANSACTION = 'value("a") = "3"\nmod("b") > "1"\n\nput a 5\nget a z\ndel b\n\nget a\n\n'
 VARYING = re.compile(
     r'\{"level":"warn".*\n|(?i:"(cluster_?id|member_?id|raft_?term)" ?: ?\d+)|\b[0-9a-f]{12,16}\b|remaining\(\d+s\)'
     r"|127\.0\.0\.1:\d+|took = .*"
 )
-
-
-class Etcdctl:
-    """Talks to a follower."""
-
-    def __init__(self, group: LocalGroup) -> None:
-        url = group.urls[group.leader() % 3 + 1]
-        self.command = [str(ETCDCTL), f"--endpoints={url}", "--dial-timeout=30s", "--command-timeout=30s"]
-        if url.startswith("https"):
-            self.command += [f"--cacert={group.folder}/ca.pem", f"--user={USER}:{PASSWORD}"]
-
-    def run(self, words: str, given: str = "") -> str:
-        command = [*self.command, *shlex.split(words)]
-        done = subprocess.run(command, input=given, capture_output=True, text=True, check=False, timeout=60)
-        return done.stdout + done.stderr + (f"exit {done.returncode}" if done.returncode else "")
-
-    @contextmanager
-    def running(self, words: str) -> Iterator[Any]:
-        pipe = subprocess.PIPE
-        with subprocess.Popen([*self.command, *words.split()], stdin=pipe, stdout=pipe, text=True) as process:
-            try:
-                yield process
-            finally:
-                process.kill()
 
 
 def lines(process: Any, count: int, typed: str = "") -> str:
@@ -91,7 +62,9 @@ def session(etcdctl: Etcdctl) -> Iterator[str]:
     yield etcdctl.run(f"get a --user {USER}:wrong")
     yield etcdctl.run("get a --user=")
     yield str([list(member) for member in json.loads(etcdctl.run("member list -w json"))["members"]])
-    yield str([list(one["Status"]) for one in json.loads(etcdctl.run("endpoint status --cluster -w json"))])
+    yield etcdctl.run("auth status").splitlines()[0]
+    for one in json.loads(etcdctl.run("endpoint status --cluster -w json")):
+        yield str([name for name in one["Status"] if name not in NEWER_STATUS])
     hashes = [one["HashKV"] for one in json.loads(etcdctl.run("endpoint hashkv --cluster --rev 5 -w json"))]
     yield str((len({one["hash"] for one in hashes}), [one["compact_revision"] for one in hashes]))
 
@@ -107,17 +80,8 @@ def test_etcdctl_prints_what_it_prints_for_etcd(tmp_path_factory: Any, is_secure
     assert [pair for pair in zip(printed["ours"], printed["etcd"], strict=True) if pair[0] != pair[1]] == []
 
 
-def descriptors_in(program: Path) -> Iterator[FileDescriptorProto]:
-    """Go programs hold each of their protobuf files as a gzipped descriptor."""
-    data = program.read_bytes()
-    for found in re.finditer(b"\x1f\x8b\x08\0\0\0\0\0", data):
-        with suppress(zlib.error, DecodeError):
-            yield FileDescriptorProto.FromString(zlib.decompressobj(31).decompress(data[found.start() :][:100_000]))
-
-
-def test_our_schema_agrees_with_the_descriptors_of_etcdctl_and_etcd() -> None:
-    # etcdctl has no use for the services Lock and Election, so these come from etcd.
-    files = [*descriptors_in(installed(ETCD)), *descriptors_in(installed(ETCDCTL))]
+def test_our_schema_agrees_with_etcds_descriptors() -> None:
+    files = FileDescriptorSet.FromString(subprocess.check_output([installed(GO_PROGRAMS / "descriptors")])).file
     messages = {f".{file.package}.{one.name}": one for file in files for one in file.message_type}
     methods = {f"/{f.package}.{s.name}/{one.name}": one for f in files for s in f.service for one in s.method}
     compared, differences = set(), set()
@@ -143,5 +107,6 @@ def test_our_schema_agrees_with_the_descriptors_of_etcdctl_and_etcd() -> None:
         compare(request, methods[path].input_type)
         compare(answer, methods[path].output_type)
     assert {name for name, _ in compared} == set(CLASSES)
-    # etcd never sets the first, and has the second from 3.5 on.
-    assert differences == {"LeaseGrantResponse.error", "MemberListRequest.linearizable"}
+    # etcd never sets the first, and the others describe its own storage.
+    left_out = {"LeaseGrantResponse.error", "SnapshotResponse.version", "HashKVResponse.hash_revision"}
+    assert differences == left_out | {f"StatusResponse.{name}" for name in NEWER_STATUS}

@@ -1,7 +1,6 @@
 """A group of a release is upgraded node by node. The release's own code comes from git's history."""
 
 import json
-import shutil
 import threading
 from base64 import b64decode
 from collections.abc import Iterator
@@ -14,11 +13,10 @@ import httpx
 import pytest
 
 from plugins.raft.process.local import LocalGroup
+from tests.plugins.raft.process.mixed_kit import WAIT_S, MixedGroup
 from tests.released.releases import LAST, code_of
 from tests.waiting import wait_until
 
-OPTIONS = ("--group", "upgraded", "--snapshot-every", "40", "--election-timeout-ms", "600")
-WAIT_S = 60
 LONG_TTL_S = 3600
 
 pytestmark = pytest.mark.slow
@@ -27,36 +25,6 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(scope="module")
 def release() -> Path:
     return code_of("0.1.1")
-
-
-class MixedGroup(LocalGroup):
-    """The nodes in `old` start as the release."""
-
-    def __init__(self, folder: Path, release: Path) -> None:
-        super().__init__(folder, 3, OPTIONS)
-        self.old = {1, 2, 3}
-        self._release = release
-
-    def _command(self, number: int) -> list[str]:
-        command = super()._command(number)
-        if number not in self.old:
-            return command
-        # The release refuses the keys that this checkout's config.toml has gained.
-        return ["env", f"PYTHONPATH={self._release}", *command, "--config", str(self._release / "config.toml")]
-
-    def restart(self, number: int, *, is_old: bool = False, loses_disk: bool = False) -> None:
-        self.stop(number)
-        if loses_disk:
-            shutil.rmtree(self.data_dir(number))
-        self.old = self.old | {number} if is_old else self.old - {number}
-        self.start(number)
-        wait_until(lambda: httpx.get(f"{self.urls[number]}/readyz", timeout=WAIT_S).is_success)
-
-    def members(self, number: int) -> dict[str, Any]:
-        return httpx.get(f"{self.urls[number]}/members", timeout=WAIT_S).json()
-
-    def leads(self, number: int) -> bool:
-        return (self.status(number) or {}).get("role") == "leader"
 
 
 @contextmanager
