@@ -61,6 +61,7 @@ class WatchedSocket:
         self.deadline = math.inf
         # While it is set, the watch calls this with the time, and wakes the reader only if it returns False.
         self.on_news: Callable[[float], bool] | None = None
+        self.may_be_paced = True
         # The watch that reads this socket on its tick.
         self.paced_by: SocketWatch | None = None
 
@@ -240,7 +241,7 @@ class SocketWatch:
                     try:
                         if sock.on_news(now_s):
                             busy.add(number)
-                            if sock.paced_by is None and self.is_pacing:
+                            if sock.paced_by is None and self.is_pacing and sock.may_be_paced:
                                 self._pace(sock)
                             continue
                     except Exception as error:

@@ -19,17 +19,17 @@ _Item = TypeVar("_Item")
 
 
 class Batches(Generic[_Item]):
-    """Calls `serve` once for each batch, also when cancelled. A batch keeps growing while `at_once` others run."""
+    """Calls `serve` once for each batch, also when cancelled. A batch keeps growing while another runs."""
 
-    def __init__(self, nursery: trio.Nursery, serve: Callable[[list[_Item]], Awaitable[None]], at_once: int) -> None:
+    def __init__(self, nursery: trio.Nursery, serve: Callable[[list[_Item]], Awaitable[None]]) -> None:
         self._nursery = nursery
         self._serve = serve
-        self._at_once = at_once
+        self._was_alone = True
         self._open: list[_Item] = []
         self._gathering = trio.lowlevel.ParkingLot()
         self._open_bytes = self._running = self._waiting = 0
 
-    def add(self, item: _Item, size_bytes: int = 0) -> None:
+    def add(self, item: _Item, size_bytes: int) -> None:
         """Raises NotTaken."""
         if self._waiting >= WAITING_MAX:
             raise NotTaken("overloaded", 0)
@@ -42,13 +42,21 @@ class Batches(Generic[_Item]):
             self._open, self._open_bytes = [], 0
             self._gathering.unpark()
 
+    async def add_or_serve(self, item: _Item, size_bytes: int) -> None:
+        """Like `add`, but the calling task serves a lone request itself. That saves two turns of the loop."""
+        if self._waiting or not self._was_alone:
+            self.add(item, size_bytes)
+        else:
+            self._waiting = 1
+            await self._run([item])
+
     async def _run(self, batch: list[_Item]) -> None:
-        if batch is self._open and self._running >= self._at_once:
+        if batch is self._open and self._running:
             with trio.move_on_after(_GATHER_S, shield=True):
                 await self._gathering.park()
         if batch is self._open:
             self._open, self._open_bytes = [], 0
-        self._running += 1
+        self._running, self._was_alone = self._running + 1, len(batch) == 1
         try:
             await self._serve(batch)
         finally:

@@ -58,9 +58,9 @@ class StoreClient:
         self._replica, self._runner, self._proposer = replica, replica.runner, replica.proposer
         # Random, so that no entry of another node or of an earlier run is taken for one of this run.
         self._ticket = secrets.randbits(62)
-        self._writes = Batches(replica.nursery, self._write, at_once=1)
-        self._reads = Batches(replica.nursery, partial(self._read, False), at_once=1)
-        self._stale_reads = Batches(replica.nursery, partial(self._read, True), at_once=1)
+        self._writes = Batches(replica.nursery, self._write)
+        self._reads = Batches(replica.nursery, partial(self._read, False))
+        self._stale_reads = Batches(replica.nursery, partial(self._read, True))
         self._turn, self._scanning = trio.Lock(), trio.Lock()
 
     @property
@@ -70,15 +70,18 @@ class StoreClient:
 
     def submit(self, request: Request, stale: bool, caller: Caller, tell: Tell) -> None:
         """`execute` without a task, on an upgraded store. Either it raises, or `tell` is called once, later."""
+        batches, item, size_bytes = self._prepare(request, stale, caller, tell)
+        batches.add(item, size_bytes)
+
+    def _prepare(self, request: Request, stale: bool, caller: Caller, tell: Tell) -> tuple[Batches[Any], Any, int]:
         check(request)
         if not self._runner.started:
             raise NodeStopped("the node has stopped")
         if is_read(request):
-            (self._stale_reads if stale else self._reads).add((caller, tell, request))
-        else:
-            self._ticket += 1
-            self._proposer.check_size(command := encode_command(request, self._ticket))
-            self._writes.add((caller, tell, self._ticket, command), len(command))
+            return self._stale_reads if stale else self._reads, (caller, tell, request), 0
+        self._ticket += 1
+        self._proposer.check_size(command := encode_command(request, self._ticket))
+        return self._writes, (caller, tell, self._ticket, command), len(command)
 
     async def execute(self, request: Request, stale: bool = False, *, may_defer: bool = False) -> Result:
         """Carry out a request at most once. A read is linearizable unless it may be `stale`.
@@ -93,9 +96,11 @@ class StoreClient:
             check(request)
             await self.wait_for_upgrade()
         await trio.lowlevel.checkpoint_if_cancelled()
-        self.submit(request, stale, task := _Task(), _Task.finish)
+        batches, item, size_bytes = self._prepare(request, stale, task := _Task(), _Task.finish)
         try:
-            await task.arrived.wait()
+            await batches.add_or_serve(item, size_bytes)
+            if not task.arrived.is_set():
+                await task.arrived.wait()
         finally:
             task.is_over = True
         if isinstance(result := task.result, Exception):

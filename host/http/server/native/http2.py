@@ -64,6 +64,7 @@ class Http2Session:
         self._resets = self._reset_at_s = 0.0
         self._linger_s_max = self._limits.keep_alive_s
         self._serves_grpc = connection.server_state.serves_grpc
+        self._wire.may_be_paced = not self._serves_grpc
         self._requests = RequestReader(self._limits, serves_grpc=self._serves_grpc)
         self._handlers: dict[tuple[tuple[bytes, bytes], ...], UnaryHandler] = {}
 
@@ -172,7 +173,9 @@ class Http2Session:
         return not self._wire.unsent and self._may_wait()
 
     def _may_wait(self) -> bool:
-        """Whether every stream is a WebSocket that may be read on the tick."""
+        """Whether every stream is a WebSocket that may be read on the tick. gRPC never waits for a tick."""
+        if self._serves_grpc:
+            return True
         for stream in self._streams.open.values():
             if stream.taker is None:
                 return False
