@@ -11,11 +11,12 @@ from pydantic_core import from_json, to_json
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of, untranslatable
 from plugins.gateway.core.reading import Malformed, UpstreamError, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
-from plugins.gateway.core.usage import Usage, reported_by_openai
+from plugins.gateway.core.usage import Usage, nested, reported_by_openai
 
 NO_IDS: Final = (None, "", "null")
 """What providers write for a tool call without an id."""
-_NOT_MERGED: Final = frozenset({"role", "index", "type"})
+_NOT_MERGED: Final = frozenset({"role", "index", "type", "id", "format", "channel"})
+_IN_PIECES: Final = ("reasoning.text", "reasoning.summary")
 
 
 def whole_of_frames(frames: Iterable[bytes], usage: Usage | None, usage_frame: bytes) -> bytes:
@@ -26,10 +27,10 @@ def whole_of_frames(frames: Iterable[bytes], usage: Usage | None, usage_frame: b
         chunk = from_json(data)
         for name, value in chunk.items():
             if name not in ("choices", "usage", "obfuscation") and value is not None:
-                completion.setdefault(name, value)
+                completion[name] = value or completion.get(name, value)
         for part in chunk["choices"]:
-            _add(choices.setdefault(part["index"], {"index": part["index"]}), part)
-    is_chat = str(completion.get("object", "")).startswith("chat")
+            _add(choices.setdefault(index := part.get("index", 0), {"index": index}), part)
+    is_chat = any("message" in choice for choice in choices.values())
     completion["object"] = "chat.completion" if is_chat else "text_completion"
     completion["choices"] = [_completed(choices[index], is_chat) for index in sorted(choices)]
     reported = from_json(usage_frame.removeprefix(b"data: "))["usage"] if usage_frame else None
@@ -40,21 +41,27 @@ def whole_of_frames(frames: Iterable[bytes], usage: Usage | None, usage_frame: b
 
 
 def frames_of_whole(body: bytes) -> tuple[list[bytes], bytes]:
-    """The stream of a completion, and the frame of its usage: each choice in a first chunk and a last one."""
+    """The stream of a completion, and the frame of its usage.
+
+    The SDKs rely on OpenAI's order: the role, the text, one chunk per call, and the finish reasons after all choices.
+    """
     completion = from_json(body)
-    is_chat = completion.get("object") != "text_completion"
+    is_chat = "message" in completion["choices"][0]
     head = {name: value for name, value in completion.items() if name not in ("choices", "usage")}
     head["object"] = "chat.completion.chunk" if is_chat else "text_completion"
-    frames = []
-    for choice in completion["choices"]:
-        rest = {name: value for name, value in choice.items() if name not in ("message", "finish_reason", "text")}
+    parts, lasts = [], []
+    for index, choice in enumerate(completion["choices"]):
+        nothing: dict[str, Any] = {"delta": {}} if is_chat else {"text": "", "logprobs": None}
+        empty = {"index": choice.get("index", index), **nothing, "finish_reason": None}
+        lasts.append(empty | {"finish_reason": choice.pop("finish_reason", None) or "stop"})
+        said = {name: value for name, value in (choice.pop("message", None) or {}).items() if value is not None}
+        calls = said.pop("tool_calls", ())
         if is_chat:
-            first = rest | {"delta": _delta_of(choice["message"]), "finish_reason": None}
-            last: dict[str, Any] = {"index": choice["index"], "delta": {}, "finish_reason": choice["finish_reason"]}
-        else:
-            first = rest | {"text": choice["text"], "finish_reason": None}
-            last = {"index": choice["index"], "text": "", "logprobs": None, "finish_reason": choice["finish_reason"]}
-        frames += [frame(to_json(head | {"choices": [part]})) for part in (first, last)]
+            parts.append(empty | {"delta": {"role": said.pop("role", "assistant")}})
+            choice["delta"] = said
+        parts.append(empty | choice)
+        parts += [empty | {"delta": {"tool_calls": [call | {"index": at}]}} for at, call in enumerate(calls)]
+    frames = [frame(to_json(head | {"choices": [part]})) for part in parts + lasts]
     usage = completion.get("usage")
     return frames, frame(to_json(head | {"choices": [], "usage": usage})) if usage else b""
 
@@ -152,56 +159,44 @@ def _documents(frames: Iterable[bytes]) -> Iterable[bytes]:
 
 def _add(choice: dict[str, Any], part: dict[str, Any]) -> None:
     for name, value in part.items():
-        if name == "delta":
-            _merge(choice.setdefault("message", {}), value)
-        elif name == "text":
-            choice["text"] = choice.get("text", "") + value
-        elif name == "logprobs" and isinstance(value, dict):
-            _merge(choice.setdefault("logprobs", {}), value)
-        elif value is not None or name not in choice:
+        if name in ("delta", "text", "logprobs", "token_ids"):
+            merge_delta(choice, {"message" if name == "delta" else name: value})
+        elif value or name not in choice:
             choice[name] = value
 
 
-def _merge(into: dict[str, Any], delta: dict[str, Any]) -> None:
-    """Merge like the SDKs' accumulators: append strings and lists, merge indexed lists by item, recurse into
-    objects."""
+def merge_delta(into: dict[str, Any], delta: dict[str, Any]) -> None:
+    """Add a delta to those before it: append texts and lists, and recurse into objects."""
     for name, value in delta.items():
         known = into.get(name)
-        if known is None or name in _NOT_MERGED:
-            if value is not None or name not in into:
-                into[name] = _fresh(value)
+        if isinstance(value, dict):
+            into[name] = known if isinstance(known, dict) else {}
+            merge_delta(into[name], value)
+        elif isinstance(value, list):
+            into[name] = known if isinstance(known, list) else []
+            for item in value:
+                _merge_item(into[name], item, name)
         elif isinstance(known, str) and isinstance(value, str):
-            into[name] = known + value
-        elif isinstance(known, dict) and isinstance(value, dict):
-            _merge(known, value)
-        elif isinstance(known, list) and isinstance(value, list):
-            _merge_lists(known, value)
-        elif value is not None:
+            is_label = name in _NOT_MERGED or (name == "name" and value == known)
+            into[name] = value or known if is_label else known + value
+        elif value is not None or name not in into:
             into[name] = value
 
 
-def _fresh(value: Any) -> Any:
-    if isinstance(value, list) and any(_is_indexed(item) for item in value):
-        merged: list[Any] = []
-        _merge_lists(merged, value)
-        return merged
-    return value
+def _merge_item(items: list[Any], item: Any, name: str) -> None:
+    if name == "tool_calls" and item["index"] < len(items):
+        merge_delta(items[item["index"]], item)
+    elif name == "reasoning_details" and items and _continues(items[-1], item):
+        merge_delta(items[-1], item)
+    else:
+        items.append(item)
 
 
-def _merge_lists(into: list[Any], items: list[Any]) -> None:
-    for item in items:
-        if not _is_indexed(item):
-            into.append(item)
-            continue
-        known = next((other for other in into if other.get("index") == item["index"]), None)
-        if known is None:
-            into.append(dict(item))
-        else:
-            _merge(known, item)
-
-
-def _is_indexed(item: Any) -> bool:
-    return isinstance(item, dict) and type(item.get("index")) is int
+def _continues(last: Any, item: Any) -> bool:
+    """Whether a piece of reasoning continues the last one. OpenRouter may give all blocks the index 0."""
+    if nested(last, "type") not in _IN_PIECES or last["type"] != nested(item, "type") or last.get("signature"):
+        return False
+    return all(item.get(name) is None or last.get(name) in (None, item[name]) for name in ("index", "id"))
 
 
 def _completed(choice: dict[str, Any], is_chat: bool) -> dict[str, Any]:
@@ -213,10 +208,3 @@ def _completed(choice: dict[str, Any], is_chat: bool) -> dict[str, Any]:
             call.pop("index", None)
     choice.setdefault("logprobs", None)
     return choice
-
-
-def _delta_of(message: dict[str, Any]) -> dict[str, Any]:
-    delta = {name: value for name, value in message.items() if value is not None or name in ("content", "refusal")}
-    if calls := delta.get("tool_calls"):
-        delta["tool_calls"] = [{"index": index, **call} for index, call in enumerate(calls)]
-    return delta

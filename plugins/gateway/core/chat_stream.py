@@ -4,7 +4,8 @@ What comes out satisfies the accumulators of the official SDKs (openai-python `a
 `ChatCompletionStream`), which concatenate strings and refuse gaps:
 
 - one `id`, `created` and `model` on all chunks;
-- for each choice: `role` once, in its first delta; `finish_reason` exactly once, in its last;
+- for each choice: `role` once, in its first delta; `finish_reason` exactly once, in its last. The reason waits for the
+  end of the stream, because more calls or a filter's verdict may follow it;
 - for each tool call: a dense index from 0; `id`, `type` and `name` once, in its first delta; a string of arguments;
 - the usage is in none of these frames: it is a frame of its own, for those who asked for it.
 
@@ -15,35 +16,36 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.chat_forms import NO_IDS, call_id_of, flatten_content
+from plugins.gateway.core.chat_calls import ToolCalls
+from plugins.gateway.core.chat_forms import flatten_content
 from plugins.gateway.core.chunk_shape import ShapeReader
-from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of
+from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of, overrules
 from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, parse_object, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import served_as, usage_of_openai
 
 _TEXTS: Final = ("content", "reasoning_content", "reasoning", "refusal")
+_ENVELOPE: Final = frozenset({"id", "object", "created", "model", "choices", "usage", "obfuscation"})
 _NOTHING: Final[dict[str, Any]] = {}
 
 
 class _Choice:
     """The state of one choice in the stream so far."""
 
-    __slots__ = ("calls", "calls_by_id", "current_call", "finish_reason", "has_role")
+    __slots__ = ("calls", "chunk", "finish_reason", "has_role", "is_open", "last")
 
-    def __init__(self) -> None:
-        self.has_role = False
+    def __init__(self, answer_id: str) -> None:
+        self.calls = ToolCalls(answer_id)
+        self.has_role, self.is_open = False, True
         self.finish_reason = ""
-        # The upstream's index of a tool call to (our index, its id, its name).
-        self.calls: dict[Any, tuple[int, str, str]] = {}
-        self.calls_by_id: dict[str, Any] = {}
-        self.current_call: Any = None
+        # The choice as it goes out with its finish reason, and the chunk around it.
+        self.last = self.chunk = _NOTHING
 
 
 class ChatReader(ShapeReader):
     """Reads chunks in OpenAI's format, more or less."""
 
-    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_seed")
+    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_notes", "_seed")
 
     def __init__(self, seed: Seed) -> None:
         super().__init__(DONE)
@@ -52,8 +54,20 @@ class ChatReader(ShapeReader):
         self._created = 0
         self._model = ""
         self._choices: dict[int, _Choice] = {}
+        # What chunks without choices have said, such as citations. It goes out with the finish reason.
+        self._notes: dict[str, Any] = {}
         # Why the provider broke the answer off. The error waits for the usage, which may come in a later chunk.
         self._broken_by: UpstreamError | None = None
+
+    @property
+    def first_reason(self) -> str:
+        """The finish reason of the first choice."""
+        return self._choices[0].finish_reason
+
+    @property
+    def awaits_name(self) -> bool:
+        """Whether a tool call is held back."""
+        return any(choice.calls.nameless for choice in self._choices.values())
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
         if self.is_done:
@@ -86,12 +100,18 @@ class ChatReader(ShapeReader):
             # Some repeat it on every chunk: the newest counts.
             self.usage = reported
         raise_if_error(chunk)
-        self._broken_by = self._broken_by or _error_in(of_groq, chunk.get("choices"))
+        choices = chunk.get("choices")
+        self._broken_by = self._broken_by or _error_in(of_groq, choices)
         if self._broken_by:
-            if reported:
-                self._raise_if_broken()
-            return False, False
-        if not chunk.get("id") and not chunk.get("choices") and usage is None:
+            # Before the first token, another target can still take over.
+            if not self.has_started or not any(any((each.get("delta") or {}).values()) for each in choices or ()):
+                if reported:
+                    self._raise_if_broken()
+                return False, False
+            choices = [{"index": each.get("index"), "delta": each.get("delta")} for each in chunk["choices"]]
+        if not choices:
+            self._notes |= {name: value for name, value in chunk.items() if value and name not in _ENVELOPE}
+        if not chunk.get("id") and not choices and usage is None:
             # Azure's first chunk: about the prompt, with an empty id that is not the answer's.
             return False, False
         is_changed = self._unify(chunk)
@@ -100,7 +120,6 @@ class ChatReader(ShapeReader):
         if chunk.get("usage") is not None:
             chunk["usage"] = None
             is_changed = True
-        choices = chunk.get("choices")
         if not choices:
             # The chunk of the usage, or Azure's filter results: clients that read choices[0] must not see it.
             return is_changed, False
@@ -110,7 +129,7 @@ class ChatReader(ShapeReader):
         for choice in choices:
             if not isinstance(choice, dict):
                 raise Malformed("a choice is not an object")
-            changed, keep = self._regulate(choice)
+            changed, keep = self._regulate(choice, chunk)
             is_changed = is_changed or changed or not keep
             if keep:
                 kept.append(choice)
@@ -122,7 +141,7 @@ class ChatReader(ShapeReader):
         if self.is_done:
             return []
         self._raise_if_broken()
-        if not self._choices or not all(choice.finish_reason for choice in self._choices.values()):
+        if not self._choices or any(choice.is_open for choice in self._choices.values()):
             raise Malformed("its stream ended without a finish_reason")
         return self.finish()
 
@@ -131,15 +150,16 @@ class ChatReader(ShapeReader):
         self._raise_if_broken()
         if not self._choices:
             raise Malformed("its stream ended before it said anything")
+        if self.awaits_name:
+            raise Malformed("a tool call has no name")
         # An answer without a known reason may be whole, but is not cached.
         self.is_final = all(choice.finish_reason in CACHED_REASONS for choice in self._choices.values())
         frames = []
         for index, choice in self._choices.items():
-            if not choice.finish_reason:
-                # The upstream says that it is done; clients wait for the reason.
-                choice.finish_reason = "tool_calls" if choice.calls else "stop"
-                closing = {"index": index, "delta": {}, "finish_reason": choice.finish_reason}
-                frames.append(frame(to_json(self._head() | {"choices": [closing]})))
+            if choice.finish_reason in ("", "stop"):
+                choice.finish_reason = "tool_calls" if choice.calls.count else "stop"
+            last = {"index": index, "delta": {}} | choice.last | {"finish_reason": choice.finish_reason}
+            frames.append(frame(to_json((choice.chunk or self._head()) | self._notes | {"choices": [last]})))
         self.is_done = True
         return frames
 
@@ -183,7 +203,7 @@ class ChatReader(ShapeReader):
             changed = True
         return changed
 
-    def _regulate(self, choice: dict[str, Any]) -> tuple[bool, bool]:
+    def _regulate(self, choice: dict[str, Any], chunk: dict[str, Any]) -> tuple[bool, bool]:
         """Mend one choice of a chunk in place. Whether it changed, and whether anything of it is left to send."""
         changed = False
         index = choice.get("index")
@@ -192,15 +212,12 @@ class ChatReader(ShapeReader):
             changed = True
         state = self._choices.get(index)
         if state is None:
-            state = self._choices[index] = _Choice()
+            state = self._choices[index] = _Choice(self._seed.id)
         delta = choice.get("delta")
         if not isinstance(delta, dict):
             message = choice.pop("message", None)
             delta = choice["delta"] = message if isinstance(message, dict) else {}
             changed = True
-        if state.finish_reason:
-            # It was over; only clients that never look back would survive more of it.
-            return True, False
         changed |= flatten_content(delta)
         changed |= self._regulate_role(state, delta)
         if (calls := delta.get("tool_calls")) is not None:
@@ -210,10 +227,12 @@ class ChatReader(ShapeReader):
             if text:
                 if not isinstance(text, str):
                     raise Malformed(f"{name} of a delta is not text")
-                self.output_bytes += len(text)
-                self.has_started = True
-        changed |= self._regulate_finish(state, choice)
-        return changed, True
+                self.output_bytes += len(text.encode())
+                self.has_started = state.is_open = True
+        if reason := choice.get("finish_reason", ""):
+            return True, self._hold_finish(state, choice, chunk)
+        choice["finish_reason"] = None
+        return changed or reason is not None, True
 
     def _regulate_role(self, state: _Choice, delta: dict[str, Any]) -> bool:
         if not state.has_role:
@@ -227,101 +246,30 @@ class ChatReader(ShapeReader):
             return True
         return False
 
-    def _regulate_finish(self, state: _Choice, choice: dict[str, Any]) -> bool:
-        reason = choice.get("finish_reason")
-        if reason is None and "finish_reason" in choice:
-            return False
-        if not reason:
-            choice["finish_reason"] = None
+    def _hold_finish(self, state: _Choice, choice: dict[str, Any], chunk: dict[str, Any]) -> bool:
+        """Take the finish reason out of a choice. Whether the rest must go out now."""
+        reason, choice["finish_reason"] = finish_reason_of(choice["finish_reason"]), None
+        assert reason is not None, "a reason that breaks the answer off does not get here"
+        self.has_started, state.is_open = True, False
+        if not overrules(reason, state.finish_reason):
             return True
-        told = finish_reason_of(reason)
-        assert told is not None, "a chunk that breaks the answer off does not get here"
-        if told == "stop" and state.calls:
-            told = "tool_calls"
-        state.finish_reason = told
-        self.has_started = True
-        choice["finish_reason"] = told
-        return bool(told != reason)
+        state.finish_reason, state.chunk = reason, state.chunk | chunk
+        if any(choice["delta"].values()) or choice.get("logprobs"):
+            return True
+        state.last = state.last | choice
+        return False
 
     def _regulate_calls(self, state: _Choice, delta: dict[str, Any], calls: Any) -> bool:
-        if not isinstance(calls, list):
-            raise Malformed("tool_calls is not a list")
-        if not calls:
-            del delta["tool_calls"]
-            return True
-        changed = False
-        for call in calls:
-            if not isinstance(call, dict):
-                raise Malformed("a tool call is not an object")
-            changed |= self._regulate_call(state, call)
-            self.has_started = True
-        return changed
-
-    def _regulate_call(self, state: _Choice, call: dict[str, Any]) -> bool:
-        function = call.get("function")
-        changed = not isinstance(function, dict)
-        if not isinstance(function, dict):
-            function = call["function"] = {}
-        call_id, name = None if call.get("id") in NO_IDS else call["id"], function.get("name")
-        key = self._key_of_call(state, call.get("index"), call_id, name)
-        known = state.calls.get(key)
-        arguments = function.get("arguments")
-        if not isinstance(arguments, str):
-            if arguments is not None or known is None:
-                function["arguments"] = "" if arguments is None else to_json(arguments).decode()
-                changed = True
-            elif "arguments" in function:
-                del function["arguments"]
-                changed = True
-        self.output_bytes += len(function.get("arguments") or "")
-        if known is None:
-            return self._begin_call(state, key, call, function) or changed
-        if call.get("index") != known[0]:
-            call["index"] = known[0]
-            changed = True
-        for holder, member in ((call, "id"), (call, "type"), (function, "name")):
-            if member in holder:
-                del holder[member]
-                changed = True
-        return changed
-
-    def _begin_call(self, state: _Choice, key: Any, call: dict[str, Any], function: dict[str, Any]) -> bool:
-        index = len(state.calls)
-        call_id, name = call.get("id"), function.get("name")
-        changed = False
-        if not isinstance(call_id, str) or call_id in NO_IDS:
-            call_id = call["id"] = call_id_of(self._seed.id, index)
-            changed = True
-        if not isinstance(name, str):
-            name = function["name"] = ""
-            changed = True
-        if call.get("index") != index or type(call["index"]) is not int:
-            call["index"] = index
-            changed = True
-        if call.get("type") != "function":
-            call["type"] = "function"
-            changed = True
-        state.calls[key] = (index, call_id, name)
-        state.calls_by_id[call_id] = key
-        return changed
-
-    def _key_of_call(self, state: _Choice, index: Any, call_id: Any, name: Any) -> Any:
-        """Which call a delta belongs to, by its index, its id, or, with neither, by being the one under way."""
-        if isinstance(call_id, str) and call_id in state.calls_by_id:
-            state.current_call = state.calls_by_id[call_id]
-        elif type(index) is int and index not in state.calls:
-            state.current_call = index
-        elif isinstance(call_id, str) and call_id and name:
-            # Another id under an index that is taken: whole calls, each "the first" (Ollama, Gemini).
-            state.current_call = ("id", call_id)
-        elif type(index) is int:
-            latest = state.current_call
-            # Fragments that follow such a call carry the shared index only.
-            is_shared = isinstance(latest, tuple)
-            state.current_call = latest if is_shared else index
-        elif state.current_call is None or (name and state.calls.get(state.current_call)):
-            state.current_call = ("n", len(state.calls))
-        return state.current_call
+        if not isinstance(calls, list) or not all(isinstance(call, dict) for call in calls):
+            raise Malformed("tool_calls is not a list of objects")
+        del delta["tool_calls"]
+        for call, arguments in map(state.calls.regular, calls):
+            self.output_bytes += len(arguments.encode())
+            if call is not None:
+                delta.setdefault("tool_calls", []).append(call)
+                self.has_started = True
+                state.is_open |= bool(arguments) or "id" in call
+        return delta.get("tool_calls") != calls
 
 
 def only_text_in(choices: list[dict[str, Any]]) -> tuple[str, str] | None:

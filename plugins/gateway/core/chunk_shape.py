@@ -94,14 +94,14 @@ class ShapeReader(ReaderState):
         """Read one chunk of the known shape, and return its frame. For anything else, do nothing and return None."""
         if (text := self._shape.text_of(framed)) is None:
             return None
-        self.output_bytes += len(text)
+        self.output_bytes += len(text.encode())
         return [framed]
 
     def read_known(self, data: bytes, at: int) -> tuple[list[bytes], int]:
         """Read on from `at` while the chunks have the known shape. Returns their frames and their end."""
         chunks, texts, end = self._shape.split(data, at)
         for text in texts:
-            self.output_bytes += len(text)
+            self.output_bytes += len(text.encode())
         return chunks, end
 
 

@@ -7,7 +7,7 @@ Source: Amazon Transcribe and Lex developer guides, "Event stream encoding"; the
 """
 
 import struct
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 from zlib import crc32
 
@@ -46,18 +46,18 @@ class EventStreamDecoder:
             EventTooLarge: a message exceeds the limit.
             Malformed: a checksum is wrong, or a length or a header is none. The decoder is of no more use.
         """
+        return list(self.events_of(data))
+
+    def events_of(self, data: bytes) -> Iterator[Event]:
+        """Like `feed`, but the events before a broken message arrive before the error."""
         buffer = self._buffer
         buffer += data
-        events: list[Event] = []
-        at = 0
-        while len(buffer) - at >= _PRELUDE.size:
-            size, headers_size = self._lengths(buffer, at)
-            if len(buffer) - at < size:
+        while len(buffer) >= _PRELUDE.size:
+            size, headers_size = self._lengths(buffer)
+            if len(buffer) < size:
                 break
-            events.append(_event_of(bytes(buffer[at : at + size]), headers_size))
-            at += size
-        del buffer[:at]
-        return events
+            yield _event_of(bytes(buffer[:size]), headers_size)
+            del buffer[:size]
 
     def end(self) -> list[Event]:
         """End the stream, returning no events. Raises `Malformed` if it ends mid-message."""
@@ -65,10 +65,10 @@ class EventStreamDecoder:
             raise Malformed("its stream ended in the middle of a message")
         return []
 
-    def _lengths(self, buffer: bytearray, at: int) -> tuple[int, int]:
+    def _lengths(self, buffer: bytearray) -> tuple[int, int]:
         """The sizes of the message and of its headers, which count for something only with their checksum."""
-        size, headers_size, checksum = _PRELUDE.unpack_from(buffer, at)
-        if crc32(buffer[at : at + 8]) != checksum:
+        size, headers_size, checksum = _PRELUDE.unpack_from(buffer)
+        if crc32(buffer[:8]) != checksum:
             raise Malformed("the checksum of a message's prelude is wrong")
         if size > self._message_bytes_max:
             raise EventTooLarge(f"a message of more than {self._message_bytes_max} bytes")

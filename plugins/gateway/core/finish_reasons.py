@@ -34,6 +34,7 @@ _OF_PROVIDER: Final[Mapping[str, int]] = {
 _FAILURE: Final = re.compile(r"error|abort|fail|cancel|time(d_)?out|^malformed_")
 CACHED_REASONS: Final = frozenset({"stop", "length", "tool_calls", "function_call"})
 """The finish reasons of answers that may be cached."""
+_WEIGHTS: Final = {None: -2, "": -2, "stop": -1, "end": -1, "tool_calls": -1, "content_filter": 1, "filter": 1}
 
 
 class MalformedOutput(UpstreamError, Malformed):
@@ -46,6 +47,11 @@ def finish_reason_of(given: Any) -> str | None:
     if name in _REASONS:
         return _REASONS[name]
     return None if name in _OF_PROVIDER or _FAILURE.search(name) else str(given)
+
+
+def overrules(later: str, earlier: str | None) -> bool:
+    """Whether a second reason replaces the first. An answer that was blocked or cut short stays so."""
+    return _WEIGHTS.get(later, 0) > _WEIGHTS.get(earlier, 0)
 
 
 def broken_off(reason: Any, usage: Usage | None = None) -> UpstreamError:

@@ -4,6 +4,7 @@ A `Reader` takes the events of one upstream stream and returns frames: bytes as 
 server-sent event in the format of the endpoint that the client called.
 """
 
+import json
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -156,7 +157,10 @@ _SHAPE_ERRORS: Final = (AttributeError, TypeError, KeyError, IndexError, ValueEr
 def read_event(reader: Reader, name: str, data: bytes) -> list[bytes]:
     """`reader.feed`, where any surprise in the shape of an event is the upstream's fault. Raises like it."""
     try:
-        return reader.feed(name, data)
+        frames = reader.feed(name, data)
+        if name == "error" and not reader.is_done:
+            raise_if_error({"error": parse_object(data) or name})
+        return frames
     except _SHAPE_ERRORS as error:
         raise Malformed(f"a malformed event ({type(error).__name__})") from None
 
@@ -216,9 +220,20 @@ def parse_object(data: bytes) -> dict[str, Any]:
     return document
 
 
+def is_json(text: str) -> bool:
+    """Whether a text is a complete JSON object or array."""
+    if not text.rstrip().endswith(("}", "]")):
+        return False
+    try:
+        json.loads(text)
+    except (ValueError, RecursionError):
+        return False
+    return True
+
+
 def raise_if_error(document: dict[str, Any]) -> None:
     """Raise `UpstreamError` when the document is an error in the shape of OpenAI or one near to it."""
-    error = document.get("error")
+    error = document if document.get("object") == "error" and "error" not in document else document.get("error")
     if not error:
         return
     if not isinstance(error, dict):

@@ -74,8 +74,6 @@ class EventDecoder:
     def end(self) -> list[Event]:
         """The events still buffered at the end of the stream, including one that lacks only its blank line."""
         rest, self._buffer = self._buffer, b""
-        if _BARE_ERROR.match(rest):
-            return [("", rest)]
         event = _parse(rest.removeprefix(_BOM)) if rest else None
         return [event] if event is not None else []
 
@@ -90,6 +88,8 @@ def _parse(block: bytes) -> Event | None:
     """One event of one or more lines, None when it carries no data."""
     if _LF not in block and block.startswith(b"data: "):
         return "", block[6:]
+    if _BARE_ERROR.match(block):
+        return "", block
     name = ""
     data: list[bytes] = []
     for line in block.split(b"\n"):
@@ -101,6 +101,9 @@ def _parse(block: bytes) -> Event | None:
             data.append(value)
         elif field == b"event":
             name = value.decode("utf-8", "replace")
+        elif field == b"error":
+            # Older versions of llama.cpp send this, and then [DONE].
+            return "error", value
     return (name, b"\n".join(data)) if data else None
 
 

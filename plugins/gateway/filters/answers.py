@@ -7,15 +7,17 @@ from typing import Any, Final, get_args
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.reading import is_json
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.usage import nested
 from plugins.gateway.extension import ModelRequest, Role, Text
 from plugins.gateway.filters.chain import Guard, expect_none
-from plugins.gateway.filters.texts import PROSE, Found, Place, Trail, is_json
+from plugins.gateway.filters.texts import PROSE, Found, Place, Trail
 
 _ECHOED: Final = frozenset({"instructions", "tools", "tool_choice", "text", "reasoning", "truncation", "usage"})
 """The members of an answer that the model has not written."""
 _SENT_WHOLE: Final = frozenset({"annotations", "executed_tools"})
+_SEALS: Final = ("signature", "data")
 _LAST_EVENTS: Final = ("message_delta", "message_stop", "response.completed", "response.incomplete")
 
 
@@ -155,13 +157,13 @@ def _ended_by(event: dict[str, Any], kind: str) -> Iterator[tuple[str, Role]]:
     if kind.endswith((".done", "_stop")) or nested(event, "delta", "signature"):
         yield from ((_part_of(event), role) for role in get_args(Role))
     for choice in event.get("choices") or ():
-        part = _part_of(choice)
+        part, details = _part_of(choice), nested(choice, "delta", "reasoning_details") or ()
         # Clients expect the end of the reasoning before the answer, and the end of that before a tool call.
         if choice.get("finish_reason"):
             yield from ((part, role) for role in get_args(Role))
         elif nested(choice, "delta", "tool_calls"):
             yield from ((part, "reasoning"), (part, "assistant"))
-        elif nested(choice, "delta", "content"):
+        elif nested(choice, "delta", "content") or any(nested(each, name) for each in details for name in _SEALS):
             yield part, "reasoning"
 
 

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from plugins.gateway.core.compaction import encoded_summary, is_summary, summary_in
+from plugins.gateway.core.reading import is_json
 from plugins.gateway.extension import Role, Text
 
 Trail = tuple[tuple[Any, Any], ...]
@@ -188,14 +189,3 @@ class Found:
                 is_setting = not trail and member in ("reasoning", "thinking")
                 inner = "other" if is_setting else _ROLES.get(member, role)
                 self._visit(value, member, inner, (*trail, (holder, member)))
-
-
-def is_json(text: str) -> bool:
-    """Whether a text is a complete JSON object or array."""
-    if not text.rstrip().endswith(("}", "]")):
-        return False
-    try:
-        json.loads(text)
-    except (ValueError, RecursionError):
-        return False
-    return True

@@ -1,7 +1,7 @@
 """A provider's response: a complete answer, or a stream whose first token has arrived."""
 
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
@@ -16,6 +16,7 @@ from plugins.gateway.core.errors import Failure, failure_of_answer, failure_of_c
 from plugins.gateway.core.eventstream import EventStreamDecoder
 from plugins.gateway.core.reading import Malformed, Reader, UpstreamError, Whole, read_end, read_event
 from plugins.gateway.core.sse import Event, EventDecoder, EventTooLarge
+from plugins.gateway.core.surrogates import with_whole_characters
 from plugins.gateway.core.translation.codec import TranslatedReader
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
@@ -54,6 +55,9 @@ class UpstreamResponse:
     """Reads a run of events with a known shape. It is None while the decoder holds part of an event."""
     _frames_now: FramesNow | None = None
     _held: list[bytes] = field(default_factory=list)
+    """Frames that were read and not handed on. They go out before `_failure`."""
+    _failure: Failure | None = None
+    _halves: dict[str, str] = field(default_factory=dict)
 
     def passed_on(self) -> tuple[tuple[bytes, bytes], ...]:
         """Headers of the upstream that clients may see, and the names of hints that it was not given."""
@@ -73,6 +77,8 @@ class UpstreamResponse:
             StreamInterrupted: it broke off, fell silent, or said that it failed.
         """
         assert self.reader is not None
+        if self._failure is not None:
+            raise StreamInterrupted(self._failure)
         try:
             while not self.reader.is_done:
                 if frames_now is not None and self._parts is self.reply:
@@ -83,12 +89,13 @@ class UpstreamResponse:
                         return held
                 frames = await self._read_on()
                 if frames is None:
-                    return read_end(self.reader)
+                    return self._checked(read_end(self.reader))
                 if frames:
                     return frames
             return []
         except (Malformed, UpstreamError, EventTooLarge, httpx.HTTPError) as error:
-            raise StreamInterrupted(failure_of(self.target.provider, error)) from None
+            self._failure = failure_of(self.target.provider, error)
+        return self._held or await self.more()
 
     async def open_stream(
         self, event_bytes_max: int, silence_s: float, deadline_s: float, attempt: Attempt | None = None
@@ -112,7 +119,7 @@ class UpstreamResponse:
             if attempt is not None:
                 attempt.heard_s = now_s
             if frames is None:
-                self.frames += read_end(self.reader)
+                self.frames += self._checked(read_end(self.reader))
                 break
             self.frames += frames
             if self.reader.is_done:
@@ -139,7 +146,8 @@ class UpstreamResponse:
         frames, at = self._read_known(data, 0) if self._read_known else ([], 0)
         if at < len(data):
             assert self.reader is not None
-            frames += self._decode(data[at:])
+            self._held = frames
+            frames = self._decode(data[at:])
             if self.reader.is_done:
                 self._held = frames
                 return False
@@ -156,8 +164,8 @@ class UpstreamResponse:
         try:
             data = await self._parts.__anext__()
         except StopAsyncIteration:
-            events = self._decoder.end()
-            return self._without_secrets(self._frames_of(events)) if events else None
+            self._read(events := self._decoder.end())
+            return self._take() if events else None
         return self._decode(data)
 
     def _decode(self, data: bytes) -> list[bytes]:
@@ -165,28 +173,34 @@ class UpstreamResponse:
         reader, decoder = self.reader, self._decoder
         assert decoder is not None
         if not isinstance(decoder, EventDecoder) or not isinstance(reader, ShapeReader | TranslatedReader):
-            return self._without_secrets(self._frames_of(decoder.feed(data)))
-        frames, at = [], 0
+            self._read(decoder.events_of(data) if isinstance(decoder, EventStreamDecoder) else decoder.feed(data))
+            return self._take()
+        at = 0
         while at < len(data):
             if self._read_known:
                 known, at = self._read_known(data, at)
-                frames += known
+                self._held += known
                 if at == len(data):
                     break
             end = len(data) if (blank := data.find(b"\n\n", at)) < 0 else blank + 2
-            frames += self._frames_of(decoder.feed(data[at:end]))
+            self._read(decoder.feed(data[at:end]))
             self._read_known, at = reader.read_known if decoder.is_between_events else None, end
-        return self._without_secrets(frames)
+        return self._take()
 
-    def _frames_of(self, events: list[Event]) -> list[bytes]:
+    def _read(self, events: Iterable[Event]) -> None:
         assert self.reader is not None
-        frames: list[bytes] = []
         for name, payload in events:
-            frames += read_event(self.reader, name, payload)
+            data = payload if isinstance(self._decoder, NoDecoder) else with_whole_characters(payload, self._halves)
+            self._held += self._checked(read_event(self.reader, name, data))
+
+    def _checked(self, frames: list[bytes]) -> list[bytes]:
+        if self._halves and self.reader and self.reader.is_done:
+            raise Malformed("its text has half a character")
         return frames
 
-    def _without_secrets(self, frames: list[bytes]) -> list[bytes]:
+    def _take(self) -> list[bytes]:
         assert self.reader is not None
+        frames, self._held = self._held, []
         if self.reader.is_done and not self.reader.is_final:
             # An event that ends an answer may say why it failed.
             clean = self.target.provider.without_secrets

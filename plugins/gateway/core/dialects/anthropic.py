@@ -94,7 +94,7 @@ class MessagesReader(ShapeReader):
             self.has_started = True
             delta = event.get("delta")
             if isinstance(delta, dict) and (member := next(filter(delta.get, _TEXTS), None)):
-                self.output_bytes += len(delta[member])
+                self.output_bytes += len(delta[member].encode())
                 self._shape.learn(framed, delta[member], member)
         elif self.usage and (model := _MODEL_OF_BLOCK.get(str(nested(event, "content_block", "type")))) is not None:
             part = Usage(self.usage.input_tokens, PART_TOKENS, model=model)

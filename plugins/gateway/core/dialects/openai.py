@@ -14,7 +14,7 @@ from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.foreign_history import for_responses
 from plugins.gateway.core.embeddings import encode_embeddings
-from plugins.gateway.core.finish_reasons import CACHED_REASONS, MODEL_ERROR, broken_off, finish_reason_of
+from plugins.gateway.core.finish_reasons import CACHED_REASONS, MODEL_ERROR, broken_off, finish_reason_of, overrules
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import (
     Malformed,
@@ -96,10 +96,11 @@ class CompletionsReader(ReaderState):
         super().__init__(DONE)
         # The finish reason of each choice, or "".
         self._finished: dict[int, str] = {}
+        self._broken_by: UpstreamError | None = None
 
     def feed(self, name: str, data: bytes) -> list[bytes]:
-        if self.is_done:
-            return []
+        if self.is_done or self._broken_by:
+            return self.end()
         if data.startswith(b"[DONE]"):
             if not self._finished:
                 raise Malformed("its stream ended before it said anything")
@@ -123,17 +124,21 @@ class CompletionsReader(ReaderState):
             given = choice.get("finish_reason")
             reason = finish_reason_of(given) if given else ""
             if reason is None:
-                raise broken_off(given, self.usage)
-            self._finished[index] = reason or self._finished.get(index, "")
+                self._broken_by = broken_off(given, self.usage)
+                if not self.has_started or not choice.get("text"):
+                    raise self._broken_by
+                return [frame(to_json(chunk | {"choices": [each | {"finish_reason": None} for each in choices]}))]
+            if overrules(reason, self._finished.setdefault(index, "")):
+                self._finished[index] = reason
             text = choice.get("text") or ""
-            self.output_bytes += len(text)
+            self.output_bytes += len(text.encode())
             self.has_started = self.has_started or bool(text or reason)
         return [frame(data if usage is None and b"\n" not in data else to_json(chunk))]
 
     def end(self) -> list[bytes]:
         if not self.is_done:
-            if not self._finished or not all(self._finished.values()):
-                raise Malformed("its stream ended without a finish_reason")
+            if self._broken_by or not self._finished or not all(self._finished.values()):
+                raise self._broken_by or Malformed("its stream ended without a finish_reason")
             self.is_done = True
             self.is_final = CACHED_REASONS.issuperset(self._finished.values())
         return []
@@ -217,11 +222,13 @@ class ResponsesReader(ShapeReader):
                 raise_if_failed(response | {"status": "failed"} if kind == "response.failed" else response)
             self.is_done = True
             self.is_final = kind == "response.completed" and response.get("status", "completed") == "completed"
+            # The cache answers a request without a stream from this event alone.
+            self.is_final &= bool(response.get("output"))
         framed = frame(data if b"\n" not in data else to_json(event), kind.encode())
         if kind.endswith(".delta") or kind in _ENDS:
             self.has_started = True
             if isinstance(delta := event.get("delta"), str) and not self.is_done:
-                self.output_bytes += len(delta)
+                self.output_bytes += len(delta.encode())
                 self._shape.learn(framed, delta, "delta")
         return [framed]
 
@@ -249,7 +256,7 @@ def error_of(content: bytes) -> tuple[str | None, str, str, str | None]:
     """Code, message, type and param of an error body, of OpenAI's shape or of one of the shapes near to it."""
     try:
         document = parse_object(content)
-        raise_if_error(document)
+        raise_if_error({"error": document.get("error")})
     except UpstreamError as said:
         error = document["error"] if isinstance(document["error"], dict) else {}
         param = error.get("param")

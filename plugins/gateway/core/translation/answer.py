@@ -122,11 +122,11 @@ class Collector:
             self.parts.append(Thought("", thought.signature, thought.maker, thought.is_redacted))
 
     def citation(self, citation: Citation) -> None:
-        said = next((part for part in reversed(self.parts) if isinstance(part, Said)), None)
-        if said is not None:
-            end = len(said.text)
-            since = said.citations[-1][1] if said.citations else 0
-            said.citations.append((since if citation.length is None else end - citation.length, end, citation))
+        if not any(isinstance(part, Said) for part in self.parts):
+            self.text("")
+        said = next(part for part in reversed(self.parts) if isinstance(part, Said))
+        end, since = len(said.text), said.citations[-1][1] if said.citations else 0
+        said.citations.append((since if citation.length is None else max(0, end - citation.length), end, citation))
 
     def call(self, call_id: str, name: str) -> int:
         call = Call(call_id, name, "")
@@ -143,7 +143,7 @@ class Collector:
         self.stop, self.sequence, self.usage = stop, sequence, usage
 
     def _count(self, text: str) -> None:
-        self.output_bytes += len(text)
+        self.output_bytes += len(text.encode())
         self.has_started = True
 
 

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.chat_forms import call_id_of, regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader, only_text_in
-from plugins.gateway.core.finish_reasons import broken_off
+from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, Seed, parse_object
 from plugins.gateway.core.translation.answer import AnswerWriter, Citation, Delta, Stop
 from plugins.gateway.core.translation.signatures import thoughts_in
@@ -31,7 +31,7 @@ class ChatAnswers:
         self._chunks = ChatReader(seed)
         self._has_begun = False
         self._calls: dict[int, int] = {}
-        self._reason: str | None = None
+        self._names: dict[int, str | None] = {}
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
         self.usage = reported_by_openai(document)
@@ -62,9 +62,8 @@ class ChatAnswers:
         for choice in chunk["choices"]:
             if choice["index"] == 0:
                 self._say(choice["delta"], writer)
-                self._reason = choice["finish_reason"]
         said, choice = only_text_in(chunk["choices"]), chunk["choices"][0]
-        if said is None or choice["index"] != 0:
+        if said is None or choice["index"] != 0 or self._chunks.awaits_name:
             return None
         if said[1] == "arguments":
             return *said, partial(writer.arguments, self._calls[choice["delta"]["tool_calls"][0]["index"]])
@@ -77,7 +76,7 @@ class ChatAnswers:
     def _finish(self, writer: AnswerWriter) -> None:
         if not self._has_begun:
             raise Malformed("its stream ended before it said anything")
-        writer.finish(self._stop_of(self._reason), None, self.usage)
+        writer.finish(self._stop_of(self._chunks.first_reason), None, self.usage)
         self.is_done, self.is_final = True, self._chunks.is_final
 
     def _stop_of(self, reason: str | None) -> Stop:
@@ -87,7 +86,10 @@ class ChatAnswers:
         return "tool_calls" if stop == "end" and self._calls else stop
 
     def _say(self, delta: dict[str, Any], writer: AnswerWriter) -> None:
-        if thought := delta.get("reasoning_content") or delta.get("reasoning"):
+        for kind in filter(delta.get, ("images", "audio")):
+            raise untranslatable(kind)
+        details = (each.get("text") or each.get("summary") or "" for each in delta.get("reasoning_details") or ())
+        if thought := delta.get("reasoning_content") or delta.get("reasoning") or "".join(details):
             writer.thought(thought)
         if delta.get("content"):
             writer.text(delta["content"])
@@ -104,11 +106,13 @@ class ChatAnswers:
             self._call({"index": 0, "id": call_id_of(self._seed_id, 0), "function": older}, writer)
 
     def _call(self, call: dict[str, Any], writer: AnswerWriter) -> None:
-        function = call.get("function") or {}
-        number = self._calls.get(call["index"])
+        function, number = call.get("function") or {}, self._calls.get(call["index"])
+        name = self._names.setdefault(call["index"], function.get("name"))
+        if not name or function.get("name") not in (None, "", name):
+            raise broken_off("malformed_tool_name")
         if number is None:
             for thought in thoughts_in(call.get("extra_content")):
                 writer.signed(thought)
-            number = self._calls[call["index"]] = writer.call(call.get("id") or "", function.get("name") or "")
+            number = self._calls[call["index"]] = writer.call(call.get("id") or "", name)
         if function.get("arguments"):
             writer.arguments(number, function["arguments"])

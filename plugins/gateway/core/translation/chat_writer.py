@@ -181,5 +181,5 @@ class ChatWriter:
         self._frames.append(form % (self._frame_head, to_json(delta), finish_reason))
 
     def _count(self, text: str) -> None:
-        self.output_bytes += len(text)
+        self.output_bytes += len(text.encode())
         self.has_started = True

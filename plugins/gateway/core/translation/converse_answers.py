@@ -36,6 +36,7 @@ class ConverseAnswers:
         self._calls: dict[Any, tuple[int, bool]] = {}
         # The index of a content block to what it thinks: the pieces of each member.
         self._reasoning: dict[Any, dict[str, list[str]]] = {}
+        self._begun: set[Any] = set()
         self._reason: str | None = None
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
@@ -71,6 +72,7 @@ class ConverseAnswers:
             writer.begin("", "")
         elif name == "contentBlockStart":
             _check_kind(event["start"])
+            self._begun.add(event["contentBlockIndex"])
             use = event["start"].get("toolUse")
             if _is_clients(use):
                 number = writer.call(str(use.get("toolUseId")), use.get("name") or "")
@@ -87,6 +89,8 @@ class ConverseAnswers:
         """See `AnswerReader`. Without the usage the answer is whole all the same."""
         if self._reason is None:
             raise Malformed("its stream ended before messageStop")
+        for block in [*self._reasoning]:
+            self._finish_block(block, writer)
         writer.finish(self._stop_of(self._reason), None, self.usage)
         self.is_done = True
 
@@ -109,6 +113,8 @@ class ConverseAnswers:
             number, _ = self._calls[block]
             self._calls[block] = number, True
             writer.arguments(number, use["input"])
+        elif use and block not in self._begun:
+            raise Malformed("arguments came before their tool call")
         elif citation := delta.get("citation"):
             writer.citation(_citation(citation))
         else:

@@ -4,7 +4,7 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.finish_reasons import broken_off, untranslatable
+from plugins.gateway.core.finish_reasons import broken_off, overrules, untranslatable
 from plugins.gateway.core.reading import Malformed, parse_object, raise_if_error
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
 from plugins.gateway.core.translation.conversation import Thought
@@ -36,6 +36,7 @@ class GeminiAnswers:
         self._has_begun = False
         self._calls = self._searches = 0
         self._stop: Stop | None = None
+        self._broken_by: Exception | None = None
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
         self._read(document, writer)
@@ -50,8 +51,8 @@ class GeminiAnswers:
         self._finish(writer)
 
     def _finish(self, writer: AnswerWriter) -> None:
-        if self._stop is None:
-            raise Malformed("it ended without a finishReason")
+        if self._broken_by or self._stop is None:
+            raise self._broken_by or Malformed("it ended without a finishReason")
         if self.usage and self._searches:
             self.usage = self.usage._replace(kinds=(*self.usage.kinds, ("web_searches", self._searches)))
         self.is_done, self.is_final = True, self._stop in FINAL_STOPS
@@ -68,8 +69,12 @@ class GeminiAnswers:
             self._searches = 1 if str(document.get("modelVersion")).startswith("gemini-2") else len(queries)
         if (reason := candidate.get("finishReason")) and reason != "FINISH_REASON_UNSPECIFIED":
             if reason not in STOPS:
-                raise broken_off(reason, self.usage)
-            self._stop = STOPS[reason]
+                # The text of this event still goes out, unless another target can take over.
+                self._broken_by = broken_off(reason, self.usage)
+                if not self._has_begun:
+                    raise self._broken_by
+            elif overrules(STOPS[reason], self._stop):
+                self._stop = STOPS[reason]
         if not self._has_begun:
             self._has_begun = True
             writer.begin(document.get("responseId") or "", document.get("modelVersion") or "")

@@ -21,6 +21,7 @@ STOPS: Final[dict[str, Stop]] = {
     "tool_use": "tool_calls",
     "refusal": "filter",
 }
+_THOUGHTS: Final = ("thinking", "redacted_thinking")
 _OF_SEARCHES: Final = ("server_tool_use", "web_search_tool_result")
 """Blocks that record a web search. Its findings arrive as the text's citations."""
 
@@ -32,9 +33,9 @@ class MessagesAnswers:
         self.is_done = self.is_final = False
         self.usage: Usage | None = None
         self._usage: dict[str, Any] = {}
-        # The index of a content block to the number of the call that it is, and whether it has had arguments.
-        self._calls: dict[Any, tuple[int, bool]] = {}
-        self._thoughts: dict[Any, dict[str, Any]] = {}
+        # By their indexes: the blocks as they began, and the numbers of the calls.
+        self._blocks: dict[Any, dict[str, Any]] = {}
+        self._calls: dict[Any, int] = {}
         self._stop: Stop | None = None
         self._sequence: str | None = None
 
@@ -42,22 +43,9 @@ class MessagesAnswers:
         self.usage = usage_of_anthropic(document.get("usage"))
         check_message(document)
         writer.begin(document.get("id") or "", document.get("model") or "")
-        for block in document["content"]:
-            kind = block.get("type")
-            if kind == "text":
-                writer.text(block.get("text") or "")
-                for citation in block.get("citations") or ():
-                    writer.citation(_citation(citation, len(block["text"])))
-            elif kind in ("thinking", "redacted_thinking"):
-                thought = thought_of_block(block)
-                if thought.text:
-                    writer.thought(thought.text)
-                if thought.signature:
-                    writer.signed(thought)
-            elif kind == "tool_use":
-                writer.arguments(writer.call(block["id"], block["name"]), to_json(block.get("input") or {}).decode())
-            elif kind not in _OF_SEARCHES:
-                raise untranslatable(kind)
+        for index, block in enumerate(document["content"]):
+            self._begin(index, block, writer)
+            self._finish_block(index, writer)
         self._read_stop(document)
         self._finish(writer)
 
@@ -99,45 +87,47 @@ class MessagesAnswers:
     def _finish(self, writer: AnswerWriter) -> None:
         if self._stop is None:
             raise Malformed("its message stopped without a stop_reason")
+        for index in [*self._blocks]:
+            self._finish_block(index, writer)
         self.is_done, self.is_final = True, self._stop in FINAL_STOPS
         writer.finish(self._stop, self._sequence, self.usage)
 
     def _begin(self, index: Any, block: dict[str, Any], writer: AnswerWriter) -> None:
-        kind = block.get("type")
+        self._finish_block(index, writer)
+        kind, self._blocks[index] = block.get("type"), block
         if kind == "tool_use":
-            self._calls[index] = writer.call(str(block.get("id")), block.get("name") or ""), False
+            self._calls[index] = writer.call(block["id"], block["name"])
         elif kind == "text" and block.get("text"):
             writer.text(block["text"])
-        elif kind in ("thinking", "redacted_thinking"):
-            self._thoughts[index] = dict(block)
-        elif kind not in ("text", *_OF_SEARCHES):
+            for citation in block.get("citations") or ():
+                writer.citation(_citation(citation, len(block["text"])))
+        elif kind == "thinking" and block.get("thinking"):
+            writer.thought(block["thinking"])
+        elif kind not in ("text", *_THOUGHTS, *_OF_SEARCHES):
             raise untranslatable(kind)
 
     def _continue(self, index: Any, delta: dict[str, Any], writer: AnswerWriter) -> Delta | None:
         kind = delta.get("type")
         if kind == "text_delta":
             return write_delta(delta, "text", writer.text)
-        if kind == "input_json_delta" and index in self._calls and delta.get("partial_json"):
-            number, _ = self._calls[index]
-            self._calls[index] = number, True
-            return write_delta(delta, "partial_json", partial(writer.arguments, number))
+        if kind == "input_json_delta" and delta.get("partial_json") and self._blocks[index]["type"] not in _OF_SEARCHES:
+            self._blocks[index]["has_deltas"] = True
+            return write_delta(delta, "partial_json", partial(writer.arguments, self._calls[index]))
         if kind == "thinking_delta" and delta.get("thinking"):
             return write_delta(delta, "thinking", writer.thought)
         if kind == "signature_delta":
-            block = self._thoughts.setdefault(index, {"type": "thinking"})
+            block = self._blocks.setdefault(index, {"type": "thinking"})
             block["signature"] = (block.get("signature") or "") + delta["signature"]
         elif kind == "citations_delta":
             writer.citation(_citation(delta["citation"], None))
         return None
 
     def _finish_block(self, index: Any, writer: AnswerWriter) -> None:
-        thought = self._thoughts.pop(index, None)
-        if thought is not None and (signed := thought_of_block(thought)).signature:
+        block = self._blocks.pop(index, {})
+        if block.get("type") in _THOUGHTS and (signed := thought_of_block(block)).signature:
             writer.signed(signed)
-        number, has_arguments = self._calls.get(index, (0, True))
-        if not has_arguments:
-            # A call without arguments has no deltas, or empty ones, and clients parse what there is.
-            writer.arguments(number, "{}")
+        elif block.get("type") == "tool_use" and "has_deltas" not in block:
+            writer.arguments(self._calls[index], to_json(block.get("input") or {}).decode())
 
 
 def _citation(own: dict[str, Any], length: int | None) -> Citation:

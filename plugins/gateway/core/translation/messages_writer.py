@@ -5,7 +5,7 @@ from typing import Any, Final
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.finish_reasons import broken_off
-from plugins.gateway.core.reading import Seed
+from plugins.gateway.core.reading import Seed, is_json
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop
 from plugins.gateway.core.translation.conversation import Thought, pack_signature
@@ -87,6 +87,11 @@ def _message(seed: Seed, model: str) -> dict[str, Any]:
     }
 
 
+def _place_of(framed: bytes) -> tuple[int, bool]:
+    event = from_json(framed.partition(b"data: ")[2])
+    return event.get("index", -1), event["type"] == "content_block_stop"
+
+
 class MessagesWriter:
     """Writes the events of a stream, which `take` hands out."""
 
@@ -100,10 +105,17 @@ class MessagesWriter:
         self._open = ""
         self._blocks = -1
         self._calls: list[int] = []
+        self._arguments: list[str] = []
+        # Clients run a call at its block's end. If another block interrupts a call, all frames from here on wait.
+        self._held_from: int | None = None
 
     def take(self) -> list[bytes]:
         """The frames since the last call."""
-        frames, self._frames = self._frames, []
+        if self._held_from is None:
+            frames, self._frames = self._frames, []
+        else:
+            frames = self._frames[: self._held_from]
+            self._frames[: self._held_from], self._held_from = [], 0
         return frames
 
     def begin(self, answer_id: str, model: str) -> None:
@@ -134,27 +146,35 @@ class MessagesWriter:
         self._end()
 
     def citation(self, citation: Citation) -> None:
-        if self._open == "text":
-            self._delta(self._blocks, {"type": "citations_delta", "citation": _citation(citation, "")})
+        if self._open != "text":
+            self.text("")
+        self._delta(self._blocks, {"type": "citations_delta", "citation": _citation(citation, "")})
 
     def call(self, call_id: str, name: str) -> int:
         self._begin("tool_use", {"type": "tool_use", "id": call_id, "name": name, "input": {}})
         self._calls.append(self._blocks)
+        self._arguments.clear()
         self.has_started = True
         return len(self._calls) - 1
 
     def arguments(self, number: int, text: str) -> None:
         self._count(text)
+        self._arguments.append(text)
         self._delta(self._calls[number], {"type": "input_json_delta", "partial_json": text})
 
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
         self.is_filtered = stop == "filter"
         self._end()
+        if self._held_from is not None:
+            self._held_from = None
+            self._frames.sort(key=_place_of)
         delta = {"stop_reason": _STOPS[stop], "stop_sequence": sequence}
         self._event({"type": "message_delta", "delta": delta, "usage": (usage or Usage()).as_messages()})
         self._event({"type": "message_stop"})
 
     def _begin(self, kind: str, block: dict[str, Any]) -> None:
+        if self._open == "tool_use" and self._held_from is None and not is_json("".join(self._arguments)):
+            self._held_from = len(self._frames)
         self._end()
         self._blocks += 1
         self._open = kind
@@ -173,5 +193,5 @@ class MessagesWriter:
         self._frames.append(frame(to_json(event), event["type"].encode()))
 
     def _count(self, text: str) -> None:
-        self.output_bytes += len(text)
+        self.output_bytes += len(text.encode())
         self.has_started = True

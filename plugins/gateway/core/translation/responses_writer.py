@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.reading import Malformed, Seed, parse_object
+from plugins.gateway.core.reading import Malformed, Seed, is_json, parse_object
 from plugins.gateway.core.sse import frame
 from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop
 from plugins.gateway.core.translation.chat_writer import input_of
@@ -143,6 +143,8 @@ class ResponsesWriter(Collector):
         # Where the newest part is, and each call.
         self._at: dict[str, Any] = {}
         self._calls_at: list[dict[str, Any]] = []
+        # Clients run a call when it is done. So a call with open arguments, and those after it, are done at the end.
+        self._undone: list[int] = []
         self._pieces: list[str] = []
         # The bytes of the open text's deltas, before and after their number.
         self._around_number = (b"", b"")
@@ -214,6 +216,8 @@ class ResponsesWriter(Collector):
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
         super().finish(stop, sequence, usage)
         self._close()
+        for index in self._undone:
+            self._done(index)
         response = response_of(self, self._seed)
         self._event(f"response.{response['status']}", response=response)
 
@@ -235,13 +239,12 @@ class ResponsesWriter(Collector):
         part = {"type": "summary_text", "text": ""}
         self._event("response.reasoning_summary_part.added", **self._at, summary_index=0, part=part)
 
-    def _item(self) -> dict[str, Any]:
-        """The newest part."""
-        return _item(self.parts[-1], f"{self._seed.id[-24:]}_{len(self.parts) - 1}", self._tools)
+    def _item(self, index: int) -> dict[str, Any]:
+        return _item(self.parts[index], f"{self._seed.id[-24:]}_{index}", self._tools)
 
     def _open(self, nothing: dict[str, Any]) -> None:
         index = len(self.parts) - 1
-        item = self._item() | {"status": "in_progress"} | nothing
+        item = self._item(index) | {"status": "in_progress"} | nothing
         self._event("response.output_item.added", output_index=index, item=item)
         self._at = {"item_id": item["id"], "output_index": index}
 
@@ -251,7 +254,14 @@ class ResponsesWriter(Collector):
             return
         self._join()
         self._closed = len(self.parts)
-        part, place, item = self.parts[-1], dict(self._at), self._item()
+        if isinstance(last := self.parts[-1], Call) and (self._undone or not is_json(last.arguments)):
+            self._undone.append(self._closed - 1)
+        else:
+            self._done(self._closed - 1)
+
+    def _done(self, index: int) -> None:
+        part, item = self.parts[index], self._item(index)
+        place = {"item_id": item["id"], "output_index": index}
         if isinstance(part, Said):
             kind, more = _KINDS[part.is_refusal]
             place["content_index"] = 0

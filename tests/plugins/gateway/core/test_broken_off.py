@@ -117,9 +117,31 @@ def test_a_call_that_the_token_limit_cut_is_marked() -> None:
 def test_mistrals_calls_without_ids_get_one_each() -> None:
     calls = [{"id": "null", "index": index, "function": {"name": "look", "arguments": {}}} for index in range(2)]
     [whole] = received(GROQ, "chat", completion({"tool_calls": calls}, "tool_calls")).documents
-    [first] = received(GROQ, "chat", [chunk({"tool_calls": calls}, "tool_calls")]).documents
+    [first, _] = received(GROQ, "chat", [chunk({"tool_calls": calls}, "tool_calls")]).documents
     for message in (whole["choices"][0]["message"], first["choices"][0]["delta"]):
         assert len({call["id"] for call in message["tool_calls"]}) == 2
+
+
+def test_a_custom_call_and_a_name_in_pieces_pass_or_fail() -> None:
+    custom = {"type": "custom", "custom": {"name": "sh", "input": ""}}, {"custom": {"input": "ls"}}
+    pieces = (
+        {"type": "function", "function": {"name": "run", "arguments": ""}},
+        {"function": {"name": "_all", "arguments": "{}"}},
+    )
+    for first, second in (custom, pieces):
+        calls = [{"index": 0, "id": "c", **first}, {"index": 0, **second}]
+        stream = [*(chunk({"tool_calls": [call]}, None) for call in calls), chunk({}, "tool_calls")]
+        passed = received(GROQ, "chat", stream).documents[:2]
+        assert [each["choices"][0]["delta"]["tool_calls"][0] for each in passed] == calls
+        assert "malformed_tool_name" in str(received(GROQ, "messages", stream).error)
+
+
+def test_what_cannot_reach_the_client_is_an_error() -> None:
+    nameless = chunk({"tool_calls": [{"id": "c", "function": {"arguments": "{}"}}]}, "tool_calls")
+    assert "no name" in str(received(GROQ, "chat", [nameless]).error)
+    assert "images" in str(received(GROQ, "messages", [chunk({"images": [{"type": "image_url"}]}, "stop")]).error)
+    cut_after_a_finish = [chunk({"content": "a"}, "stop"), chunk({"content": "b"}, None)]
+    assert "without a finish_reason" in str(received(GROQ, "chat", cut_after_a_finish).error)
 
 
 def test_the_usage_of_message_start_is_known_when_the_stream_breaks() -> None:

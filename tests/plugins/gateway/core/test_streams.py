@@ -194,7 +194,7 @@ QUIRKS: dict[str, tuple[list[Any], str | None, list[tuple[str, str]]]] = {
         [],
     ),
     "no finish_reason but [DONE]": ([chunk({"content": "a"})], "a", []),
-    "finished twice": ([chunk({"content": "a"}, "stop"), chunk({"content": "b"}, "stop")], "a", []),
+    "finished twice": ([chunk({"content": "a"}, "stop"), chunk({"content": "b"}, "stop")], "ab", []),
     "a reason of its own": ([chunk({"content": "a"}, "eos_token")], "a", []),
     "filter results first": ([{"choices": [], "prompt_filter_results": []}, chunk({"content": "a"}, "stop")], "a", []),
 }

@@ -26,8 +26,9 @@ STREAM = [
     b"event: named\n" + event({"content": " also"}),
     *(event({"content": text}) for text in (" fünf", 'a "quote"', " sechs", " sieben")),
     event({}, "stop"),
-    event({"content": " too late"}),
+    event({"content": " acht"}),
     b"data: [DONE]\n\n",
+    event({"content": " too late"}),
 ]
 
 
@@ -77,6 +78,7 @@ async def relayed(parts: list[bytes]) -> tuple[bytes, int]:
 async def test_a_stream_is_relayed_the_same_wherever_it_is_cut() -> None:
     wire = b"".join(STREAM)
     whole = await relayed([wire])
+    assert whole[0].index(b"acht") < whole[0].index(b"stop")
     assert b"too late" not in whole[0]
     assert await relayed(STREAM) == whole
     for at in range(len(wire)):
