@@ -83,7 +83,7 @@ class Delivery:
             exchange.attempts, exchange.served_by = call.attempts, call
             if sink.meta is not None:
                 exchange.answered_by(sink.meta)
-            exchange.usage, exchange.cost_nano_usd = call.usage, call.cost_nano_usd
+            exchange.usage = call.usage
 
     async def shared(
         self, exchange: Exchange, key: bytes, call: Call, parsed: ParsedRequest, *, single_flight: bool
@@ -131,7 +131,6 @@ class Delivery:
                 exchange.answered_by(flight.meta)
             if flight.entry is not None:
                 exchange.usage = flight.entry.usage
-                exchange.cost_nano_usd = flight.entry.cost_nano_usd if exchange.cache == "miss" else 0
                 if exchange.cache == "coalesced" and exchange.status == 200:
                     self._telemetry.saved(flight.entry.usage, flight.entry.cost_nano_usd)
 

@@ -4,6 +4,7 @@ A request whose bytes were seen before is served from the cache without parsing 
 once and written in normal form. It then runs in a flight if it is cacheable, or else in its own handler.
 """
 
+import time
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import Any, Final
@@ -54,6 +55,7 @@ from plugins.gateway.litellm.requests import with_own_fallbacks, without_own_mem
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.request_log.entries import FailedAttempt
 from plugins.gateway.request_log.failures import failures_of
+from plugins.gateway.request_log.log import Capture
 from plugins.gateway.upstream.attempt import RELAYED
 from plugins.gateway.upstream.billing import patience_s
 from plugins.gateway.upstream.calls import Call
@@ -155,15 +157,22 @@ class Api:
         finally:
             telemetry.in_flight -= 1
             if endpoint:
-                telemetry.finished(record := exchange.record())
-                if exchange.is_stranger:
-                    self._request_log.append_of_stranger(record, scope)
+                if (call := exchange.paid_call) and call.after_bill is not None:
+                    call.after_bill.append(partial(self._report, exchange, capture, time.perf_counter_ns()))
                 else:
-                    raw = b"" if exchange.guards else exchange.raw
-                    failures = _failures(exchange, may_quote=exchange.send is capture)
-                    self._request_log.append(record, exchange.headers, raw, capture, failures)
+                    self._report(exchange, capture)
                 if self._spans is not None:
                     self._spans.finished(exchange)
+
+    def _report(self, exchange: Exchange, capture: Capture | None, ended_ns: int = 0) -> None:
+        """Give the metrics, the request log and the observers the one record of a request, with its whole cost."""
+        self._telemetry.finished(record := exchange.record(ended_ns))
+        if exchange.is_stranger:
+            self._request_log.append_of_stranger(record, exchange.scope)
+        else:
+            raw = b"" if exchange.guards else exchange.raw
+            failures = _failures(exchange, may_quote=exchange.send is capture)
+            self._request_log.append(record, exchange.headers, raw, capture, failures)
 
     async def _serve_others(self, exchange: Exchange, path: str) -> None:
         method = exchange.scope["method"]
@@ -347,7 +356,7 @@ class Api:
             await self.delivery.follow(exchange, background.stream(call, self._pipeline, nursery), parsed)
             return
         document = await background.begin(call, self._pipeline, nursery)
-        exchange.status = 200
+        exchange.status, exchange.served_by, call.after_bill = 200, call, []
         await send_whole(exchange.send, to_json(document), ())
 
     async def _count(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:

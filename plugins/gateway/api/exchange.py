@@ -72,10 +72,18 @@ class Exchange:
         if self.comment is not None:
             await self.comment[1].wait()
         if self.has_early_head:
-            await self.send_part(as_comments(headers))
+            await self.send_part(self.fitted(as_comments(headers)))
             return
         self.has_begun, self.content_type, self.quiet_s = True, content_type, -math.inf
         await begin_stream(self.send, headers, content_type)
+
+    def fitted(self, comment: bytes) -> bytes:
+        """A comment in a form that this client survives."""
+        if self.headers.get(b"x-stainless-lang") == b"go":
+            # Before 3.43, openai-go takes the empty line for an event.
+            return comment[:-1]
+        # go-openai takes comments for the beginning of a later error.
+        return b"\n" if self.headers.get(b"user-agent", b"").startswith(b"Go-http-client") else comment
 
     async def send_part(self, data: bytes, *, is_last: bool = False) -> None:
         """Send a part of the stream. No comment is sent beside it, or after the last part."""
@@ -107,9 +115,15 @@ class Exchange:
         """Record the error that the client gets in place of the response or its remainder."""
         self.status, self.error = error.status, error.code or error.type
 
-    def record(self) -> Record:
-        """The complete record of the finished exchange."""
-        usage = self.usage
+    @property
+    def paid_call(self) -> Call | None:
+        """The call whose cost is this request's. A request that joins another's call pays nothing."""
+        return None if self.cache == "coalesced" else self.served_by
+
+    def record(self, ended_ns: int = 0) -> Record:
+        """The complete record of an exchange that has finished now, or at `ended_ns`."""
+        call = self.paid_call
+        usage = (call and call.usage) or self.usage
         return Record(
             self.request_id,
             self.endpoint,
@@ -119,7 +133,7 @@ class Exchange:
             self.cache,
             self.stream,
             self.attempts,
-            (time.perf_counter_ns() - self.began_ns) / 1e3,
+            ((ended_ns or time.perf_counter_ns()) - self.began_ns) / 1e3,
             self.first_token_us,
             0 if usage is None else usage.input_tokens,
             0 if usage is None else usage.output_tokens,
@@ -128,7 +142,7 @@ class Exchange:
             time.time(),
             self.team,
             f"{self.provider}/{self.upstream_model}" if self.provider else "",
-            self.cost_nano_usd,
+            self.cost_nano_usd if call is None else call.cost_nano_usd,
         )
 
 
@@ -138,7 +152,12 @@ async def abort_stream(exchange: Exchange, error: ApiError) -> None:
     if not exchange.content_type.lower().startswith(EVENTS):
         return
     exchange.call = None
-    await exchange.send_part(error_frame(error, exchange.endpoint, exchange.request_id))
+    event = error_frame(error, exchange.endpoint, exchange.request_id)
+    if exchange.headers.get(b"user-agent", b"").lower().startswith(b"langchain4j"):
+        # Java's HTTP client discards the unread part of an unfinished body. LangChain4j raises an event of this name.
+        await exchange.send_part(b"event: error\n" + event.removeprefix(b"event: error\n"), is_last=True)
+    else:
+        await exchange.send_part(event)
 
 
 def is_leaving(error: BaseException) -> bool:

@@ -4,9 +4,10 @@ The filtered request replaces the client's bytes, so routing, budgets, the cache
 Answers are filtered as they are sent, wherever they come from.
 """
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 from host.api import Message
 from plugins.gateway.api.exchange import Exchange
@@ -28,6 +29,8 @@ from plugins.gateway.filters.unseen import READABLE, WITHOUT_TEXT, unseen_in
 from plugins.gateway.responses.guard import not_found
 from plugins.gateway.responses.state import recall
 from plugins.gateway.upstream.attempt import ANSWER_BYTES_MAX
+
+_COMMENTS: Final = re.compile(rb"(?::[^\r\n]*\n)*\n?")
 
 
 async def filter_request(exchange: Exchange, shared: SharedState, bytes_max: int, *, is_visitor: bool) -> None:
@@ -115,9 +118,8 @@ class _FilteredSend:
             headers = [pair for pair in self._head["headers"] if pair[0] != b"content-length"]
             await self._send({**self._head, "headers": [*headers, (b"content-length", b"%d" % len(data))]})
         elif self._events is not None:
-            is_comment = data.startswith(b":") and self._events.is_between_events
-            events = self._events.feed(data) + ([] if has_more else self._events.end())
-            if events or not (is_comment and self._events.is_between_events):
+            if not (self._events.is_between_events and _COMMENTS.fullmatch(data)):
+                events = self._events.feed(data) + ([] if has_more else self._events.end())
                 data = b"".join([await self._answer.event(*event) for event in events])
             data += b"" if has_more else await self._answer.end()
         await self._send({"type": "http.response.body", "body": data, "more_body": has_more})

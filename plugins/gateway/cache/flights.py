@@ -38,7 +38,7 @@ class Flight:
         self._on_answer = on_answer
         self._on_over = on_over
         self.key = key
-        self.call = call
+        self.call, call.after_bill = call, []
         self.meta: Meta | None = None
         self.entry: Entry | None = None
         self.failure: Exception | None = None

@@ -37,7 +37,7 @@ from plugins.gateway.core.sse import EventTooLarge
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.usage import CHARACTERS
 from plugins.gateway.providers.targets import Target
-from plugins.gateway.upstream.billing import charge_for, note_unused
+from plugins.gateway.upstream.billing import charge_for, cost_so_far, note_unused
 from plugins.gateway.upstream.calls import RELAYED as RELAYED
 from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink, Unused
 from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
@@ -191,7 +191,8 @@ async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) ->
     reader, whole = opened.reader, opened.whole
     if whole is not None or opened.target.price.unit == CHARACTERS:
         usage, cost = charge_for(opened, call)
-        meta.cost_nano_usd = cost if opened.target.price.is_known or usage.cost_nano_usd is not None else None
+        if opened.target.price.is_known or usage.cost_nano_usd is not None:
+            meta.cost_nano_usd = cost_so_far(call) + cost
     await sink.begin(meta)
     if whole is not None:
         await sink.whole(whole)

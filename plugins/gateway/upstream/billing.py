@@ -127,10 +127,19 @@ def bill_unused(telemetry: Telemetry, call: Call) -> None:
     """Bill the attempts whose answers the client did not get."""
     answered = call.usage
     for unused in call.unused:
-        usage = unused.reported if unused.reported is not None and not unused.was_left else _estimate(call, unused)
-        bill(telemetry, call, unused.target, usage, cost_of(call, unused.target, usage))
+        bill(telemetry, call, unused.target, *_charge_of_unused(call, unused))
     call.unused.clear()
     call.usage = answered or call.usage
+
+
+def cost_so_far(call: Call) -> int:
+    """What the call's finished attempts have cost, whether they are billed yet or not."""
+    return call.cost_nano_usd + sum([_charge_of_unused(call, unused)[1] for unused in call.unused])
+
+
+def _charge_of_unused(call: Call, unused: Unused) -> tuple[Usage, int]:
+    usage = unused.reported if unused.reported is not None and not unused.was_left else _estimate(call, unused)
+    return usage, cost_of(call, unused.target, usage)
 
 
 def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_nano_usd: int) -> None:

@@ -98,6 +98,8 @@ class Call:
     """Has the other models that a provider may put to work, such as an advisor."""
     shortened: dict[str, tuple[tuple[str, ...], int]] = field(default_factory=dict)
     """For each target whose request lacked something: the names of what was left out, and the bytes that were sent."""
+    after_bill: list[Callable[[], None]] | None = field(default=None, init=False)
+    """A list while the call runs outside its request's task. These functions are called once its cost is complete."""
 
     def caller(self) -> Caller:
         """The call's description for breakers and rests. The first use reads the whole request."""
@@ -131,7 +133,7 @@ class Meta:
     first_token_us: float = 0.0
     content_type: bytes = b"text/event-stream"
     cost_nano_usd: int | None = None
-    """The cost of the answer, if it is known before the answer is passed on."""
+    """The cost of all attempts, if it is known before the answer is passed on."""
 
 
 @dataclass(slots=True)

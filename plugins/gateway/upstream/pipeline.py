@@ -72,6 +72,9 @@ class Pipeline:
             return await self._hand_on(opened, call, sink)
         finally:
             settle(self._telemetry, call)
+            waiting, call.after_bill = call.after_bill, None
+            for report in waiting or ():
+                report()
             if len(call.route.members) > 1 and self._means.settings.standbys.enabled:
                 self.standbys.note_attempts(call, opened.target if opened else None)
 

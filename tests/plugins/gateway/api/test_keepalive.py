@@ -1,10 +1,13 @@
 """A silent stream gets comments, and fallback and errors still work after its head has gone out."""
 
+import re
 from collections.abc import AsyncIterator
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
 import anthropic
+import httpx
 import openai
 import pytest
 import trio
@@ -16,6 +19,7 @@ from plugins.gateway.api.keepalive import COMMENT, KeepAlive
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.calls import Call
+from tests.plugins.gateway.extension.kit import open_extended
 from tests.plugins.gateway.kit import House
 from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted
 from tests.waiting import eventually
@@ -94,6 +98,33 @@ async def test_the_sdks_read_such_streams_and_raise_their_errors(opened: Opened)
             has_head = trio.Event()
             with pytest.raises((openai.APIError, anthropic.APIError), match="not here"):
                 await trio.to_thread.run_sync(ask, "a/m")
+
+
+@pytest.mark.parametrize(
+    ("headers", "before"),
+    [
+        ({"x-stainless-lang": "go"}, rb"(: keep-alive\n)+"),
+        ({"user-agent": "Go-http-client/1.1"}, rb"\n+"),
+        ({"user-agent": "langchain4j-openai"}, rb"(: keep-alive\n\n)+event: error\n"),
+    ],
+)
+async def test_go_and_java_get_a_late_error_in_their_form_also_through_a_filter(
+    tmp_path: Path, headers: dict[str, str], before: bytes
+) -> None:
+    received = bytearray()
+
+    async def fail_late(asked: Asked) -> None:
+        await eventually(lambda: received.count(b"\n") > 1)
+        await asked.error(400, "not here")
+
+    body = {"model": "a/m", "messages": HELLO, "stream": True}
+    async with open_extended(tmp_path, clocks={"keepalive": 0.02}) as (house, providers, _):
+        providers.scripts["a"] = fail_late
+        with nullcontext() if b"event" in before else pytest.raises(httpx.RemoteProtocolError):
+            async with house.http.stream("POST", "/v1/chat/completions", json=body, headers=headers) as answer:
+                async for part in answer.aiter_bytes():
+                    received += part
+    assert re.fullmatch(before + rb'data: \{"error".*not here.*\n\n', received)
 
 
 async def test_after_the_head_the_gateway_waits_out_a_rate_limit_itself(opened: Opened) -> None:

@@ -7,6 +7,7 @@ installs them (`make test-clients`). They are large, and their dependencies do n
 
 import asyncio
 import json
+import shutil
 import subprocess
 import tempfile
 import venv
@@ -34,6 +35,13 @@ LLAMA_CPP: Final = "llama.cpp ==9222 cpu*"
 LLAMA_SERVER: Final = FOLDER / "llama.cpp" / "bin" / "llama-server"
 CONVERTER: Final = ("gguf==0.19.0", "huggingface-hub==2.8.0")
 MODEL: Final = FOLDER / "smol.gguf"
+GO_SDKS: Final = {
+    "openai-go": ("openai_go", "github.com/openai/openai-go/v3 v3.111.0"),
+    "openai-go-3.42": ("openai_go", "github.com/openai/openai-go/v3 v3.42.0"),
+    "go-openai": ("go_openai", "github.com/sashabaranov/go-openai v1.44.0"),
+}
+"""The source and the module of each program. Each of these SDKs reads comments in another way."""
+JAVA_SDK: Final = FOLDER / "openai-java"
 NOT_INSTALLED: Final = "NOT RUN: the gateway's real clients and model are not installed: make test-clients-gateway"
 
 
@@ -49,9 +57,23 @@ def main() -> None:
     NODE.mkdir(parents=True, exist_ok=True)
     (NODE / "package.json").write_text(json.dumps({"private": True, "dependencies": NPM}))
     subprocess.run(["npm", "install", "--no-audit", "--no-fund"], cwd=NODE, check=True)
+    _build_on_sdks()
     asyncio.run(_install_llama_cpp())
     if not MODEL.exists():
         subprocess.run([_environment("gguf", *CONVERTER), Path(__file__).with_name("make_gguf.py"), MODEL], check=True)
+
+
+def _build_on_sdks() -> None:
+    """Build the programs in Go and Java. That needs Go, a JDK and Maven."""
+    java = Path(__file__).with_name("openai_java")
+    for name, (source, module) in GO_SDKS.items():
+        with tempfile.TemporaryDirectory() as folder:
+            shutil.copy(java.with_name(source) / "main.go", folder)
+            Path(folder, "go.mod").write_text(f"module ask\nrequire {module}\n")
+            subprocess.run(["go", "build", "-mod=mod", "-o", FOLDER / name], cwd=folder, check=True)
+    shutil.rmtree(JAVA_SDK, ignore_errors=True)
+    subprocess.run(["mvn", "-q", "dependency:copy-dependencies", f"-DoutputDirectory={JAVA_SDK}"], cwd=java, check=True)
+    subprocess.run(["javac", "-cp", f"{JAVA_SDK}/*", "-d", JAVA_SDK, *java.glob("*.java")], check=True)
 
 
 def _environment(name: str, *requirements: str) -> Path:
