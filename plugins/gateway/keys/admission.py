@@ -261,12 +261,13 @@ class Admission:
             if not route.is_simulated:
                 self.check_spender(scope, headers)
             return route
-        for member in route.members:
+        is_allowed = key.may_use(name, route.name)
+        for member in route.members if is_allowed else ():
             if member.allowed_as and not key.may_use(member.allowed_as):
                 route = replace(
                     route, members=tuple(each for each in route.members if each is not member), cost_bounds={}
                 )
-        if not route.members or not key.may_use(name, route.name):
+        if not is_allowed or not route.members:
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:

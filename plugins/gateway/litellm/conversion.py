@@ -147,8 +147,8 @@ def _groups(members: dict[str, list[_Member]], router: Table, common: Table) -> 
         for each in chain:
             chain += [other for other in dict.fromkeys(fallbacks.get(each, fallbacks["*"])) if other not in chain]
         targets: dict[str, Any] = {}
-        for each, member in ((each, member) for each in chain for member in members[each]):
-            guard = {} if each == name or is_unchecked else {"allowed_as": each}
+        for owner, member in ((each, member) for each in chain for member in members[each]):
+            guard = {} if owner == name or is_unchecked else {"allowed_as": owner}
             targets.setdefault(member.target["model"], member.target | guard)
         group = groups[name] = {}
         first = {each.target["model"]: each.weight for each in members[name] if each.order == members[name][0].order}
