@@ -1,66 +1,82 @@
-"""Puts, ranges and watches from one gRPC client, on three of our nodes and three of etcd.
+"""Puts, ranges, watches and transactions from etcd's Go client, on three of our nodes and three of etcd.
 
-    python -m benchmarks.raft_grpc [--seconds S] [--rounds N] [--only LOAD ...]
+    python -m benchmarks.raft_grpc [--seconds S] [--rounds N] [--keys N] [--only LOAD ...]
 
 Each load has a rate by the clock (`per_s`) and by the processor time of all three nodes (`per_cpu_s`).
 """
 
 import argparse
 import json
+import subprocess
 import sys
+import time
 from contextlib import ExitStack
 from typing import Final
 
-from benchmarks.grpc_load import Load, many_calls, puts
-from benchmarks.raft_etcd import CLIENTS, group_cpu_seconds, ready_port, start_group
+from benchmarks.raft_etcd import group_cpu_seconds, ready_port, start_group
 from benchmarks.rounds import Rounds
-from plugins.raft.process.etcd.schema import CLASSES
-from tests.plugins.raft.clients.installed import ETCD
+from plugins.raft.process.local import LocalGroup
+from tests.plugins.raft.clients.installed import ETCD, GO_PROGRAMS
 
-PAGE_KEYS: Final = 100
-WATCHERS: Final = 50
-WARM_UP_S: Final = 0.3
+PROGRAM: Final = GO_PROGRAMS / "load"
 LOADS: Final = {
-    "puts": puts(),
-    "puts_with_deadline": puts()._replace(has_deadline=True),
-    "reads": Load("KV/Range", CLASSES["Range"](key=b"one").SerializeToString),
-    "pages": Load("KV/Range", CLASSES["Range"](key=b"r", range_end=b"s").SerializeToString),
-    "events": puts(),
+    "puts": (),
+    "reads": ("-work=read",),
+    "pages": ("-work=page",),
+    "watched_puts": ("-watchers=20",),
+    "transactions": ("-work=update",),
+    "spread_puts": (),
+    "single_puts": ("-callers=1",),
 }
+_LOOK_S: Final = 0.1
+_LOOKS_MAX: Final = 30
+_IDLE_SHARE: Final = 0.15
 
 
-def measure(names: list[str], seconds: float, rounds: int) -> Rounds:
-    """Both stores get each load in turn. Every round begins on fresh folders."""
-    stores, figures = ["ours", "etcd"] if ETCD.exists() else ["ours"], Rounds()
-    if not ETCD.exists():
-        print("etcd is not measured: python -m tests.plugins.raft.clients.installed --only-etcd", file=sys.stderr)
-    for _ in range(rounds):
-        with ExitStack() as stack:
-            groups = {store: start_group(store, stack) for store in stores}
-            ports = {store: ready_port(group) for store, group in groups.items()}
-            for port in ports.values():
-                many_calls(port, Load("KV/Put", CLASSES["Put"](key=b"one", value=b"x" * 64).SerializeToString), 1, 0)
-                many_calls(port, puts(b"r"), PAGE_KEYS, 0)
-            for name in names:
-                for store, group in groups.items():
-                    many_calls(ports[store], LOADS[name], CLIENTS, WARM_UP_S)
-                    before_s, watchers = group_cpu_seconds(group), WATCHERS if name == "events" else 0
-                    count, elapsed_s = many_calls(ports[store], LOADS[name], CLIENTS, seconds, watchers)
-                    used_s = group_cpu_seconds(group) - before_s
-                    rates = {"per_s": round(count / elapsed_s), "per_cpu_s": round(count / used_s)}
-                    figures.add_all(f"{store}.{name}.", rates)
-                    print(name, store, rates, file=sys.stderr, flush=True)
-        stores.reverse()
+def _run(group: LocalGroup, *arguments: str, is_spread: bool = False) -> dict[str, int]:
+    numbers = group.running if is_spread else [group.leader()]
+    endpoints = ",".join(str(group.http[number]) for number in numbers)
+    before_s = group_cpu_seconds(group)
+    calls, elapsed_s = map(float, subprocess.check_output([PROGRAM, f"-endpoints={endpoints}", *arguments]).split())
+    # A snapshot under way counts for this store, and must not slow the other one.
+    for _ in range(_LOOKS_MAX):
+        after_s = group_cpu_seconds(group)
+        time.sleep(_LOOK_S)
+        if group_cpu_seconds(group) - after_s < _IDLE_SHARE * _LOOK_S:
+            break
+    return {"per_s": round(calls / elapsed_s), "per_cpu_s": round(calls / (after_s - before_s))}
+
+
+def measure(names: list[str], seconds: float, rounds: int, keys: int) -> Rounds:
+    """Both stores get each load in turns, and keep all that was written."""
+    figures = Rounds()
+    with ExitStack() as stack:
+        groups = {store: start_group(store, stack) for store in ("etcd", "ours")}
+        for group in groups.values():
+            ready_port(group)
+            _run(group, "-work=fill", f"-keys={keys}")
+        for name in names:
+            arguments = (*LOADS[name], f"-keys={keys}", f"-seconds={seconds}")
+            for store in Rounds.turns(groups, rounds):
+                rates = _run(groups[store], *arguments, is_spread=name == "spread_puts")
+                figures.add_all(f"{store}.{name}.", rates)
+            ratios = [figures.ratio(f"ours.{name}.{rate}", f"etcd.{name}.{rate}") for rate in rates]
+            print("{}: {} of etcd by the clock, {} by processor time".format(name, *ratios), file=sys.stderr)
     return figures
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seconds", type=float, default=2)
+    parser.add_argument("--seconds", type=float, default=1)
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--keys", type=int, default=10_000, help="reads and ranges choose among so many")
     parser.add_argument("--only", nargs="+", choices=LOADS, default=list(LOADS))
     options = parser.parse_args()
-    print(json.dumps(measure(options.only, options.seconds, options.rounds).output()))
+    if not (ETCD.exists() and PROGRAM.exists()):
+        sys.exit(
+            "etcd and its client need Go. Install it, then: python -m tests.plugins.raft.clients.installed --only-etcd"
+        )
+    print(json.dumps(measure(options.only, options.seconds, options.rounds, options.keys).output()))
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ from typing import Final
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 
-def _over_grpc(label: str, load: str, *, is_headline: bool = False) -> tuple[Measure, ...]:
+def _over_grpc(label: str, load: str, times: float | None = None, *, is_headline: bool = False) -> tuple[Measure, ...]:
     return tuple(
         Measure(
             label + words,
@@ -15,7 +15,7 @@ def _over_grpc(label: str, load: str, *, is_headline: bool = False) -> tuple[Mea
                 Beside(
                     "etcd",
                     f"etcd.{load}.{rate}",
-                    times=1 if is_headline and rate == "per_s" else None,
+                    times=times if rate == "per_s" else None,
                     phrase="etcd serves {}",
                 ),
             ),
@@ -51,40 +51,44 @@ RAFT: Final = (
                 "put_p50_ms",
                 "ms",
                 is_less_better=True,
-                beside=(Beside("etcd", "etcd_put_p50_ms", times=1),),
+                beside=(Beside("etcd", "etcd_put_p50_ms"),),
             ),
         ),
         ("--only", "etcd", "--seconds", "1", "--rounds", "5"),
         quick=("--rounds", "1"),
         limit_s=600,
-        brief=("--rounds", "2"),
-        run="bench",
     ),
     Entry(
         "raft_grpc",
         "raft",
         "etcd's gRPC",
-        "One client with 64 connections sends values of 64 bytes to the leader of three nodes.",
-        _over_grpc("durable puts over gRPC", "puts", is_headline=True),
-        ("--only", "puts"),
-        quick=("--seconds", "0.5", "--rounds", "1"),
+        "etcd's Go client sends values of 256 bytes from 64 callers to the leader of three nodes. "
+        "Reads are linearizable, and choose among 10,000 keys.",
+        (
+            *_over_grpc("durable puts over gRPC", "puts", 1.2, is_headline=True),
+            *_over_grpc("reads of one key", "reads", 1.2),
+            *_over_grpc("ranges of 100 keys", "pages", 1.5),
+            *_over_grpc("puts that reach 20 watchers", "watched_puts", 1.2),
+            *_over_grpc("Kubernetes' transactions", "transactions", 1),
+        ),
+        ("--only", "puts", "reads", "pages", "watched_puts", "transactions"),
+        quick=("--seconds", "0.3", "--rounds", "1", "--keys", "1000"),
         limit_s=600,
-        brief=("--seconds", "1", "--rounds", "2"),
+        brief=("--rounds", "2"),
         run="bench",
     ),
     Entry(
         "raft_grpc_more",
         "raft",
-        "Reads and watches over gRPC",
-        "The same client and nodes. Reads are linearizable. A deadline adds a header that differs in each call.",
+        "Other loads over gRPC",
+        "The same client and nodes. Its ranges choose among 100,000 keys, which are more than a node keeps encoded.",
         (
-            *_over_grpc("puts with a deadline", "puts_with_deadline"),
-            *_over_grpc("reads of one key", "reads"),
-            *_over_grpc("ranges of 100 keys", "pages"),
-            *_over_grpc("events to 50 watchers", "events"),
+            *_over_grpc("puts spread over all nodes", "spread_puts"),
+            *_over_grpc("puts of a single caller", "single_puts"),
+            *_over_grpc("ranges of 100 rarely read keys", "pages"),
         ),
-        ("--only", "puts_with_deadline", "reads", "pages", "events"),
-        quick=("--seconds", "0.5", "--rounds", "1"),
+        ("--keys", "100000", "--only", "spread_puts", "single_puts", "pages"),
+        quick=("--seconds", "0.3", "--rounds", "1", "--keys", "1000"),
         limit_s=600,
         module="raft_grpc",
     ),
