@@ -143,6 +143,8 @@ class Share:
         money.held = max(0, money.held - written)
         money.room -= written
         money.recorded -= written
+        if written:
+            self.renew_at = -math.inf
 
     def tick(self) -> None:
         """Begin the next tick."""

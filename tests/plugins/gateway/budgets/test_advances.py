@@ -1,5 +1,7 @@
 """A key that asks now and then does not wait for the book, and its budget stays exact."""
 
+from random import Random
+
 import pytest
 import trio
 
@@ -68,11 +70,13 @@ async def test_only_the_first_request_after_a_quiet_minute_waits(autojump_clock,
     assert await process.ask()
 
 
-async def test_a_kill_counts_an_open_request_and_no_unused_advance(autojump_clock, process):
+@pytest.mark.parametrize("cost", [0, 10, 100, 150])
+async def test_a_kill_counts_an_open_request_and_no_unused_advance(autojump_clock, process, cost):
     assert process.book.holds["a"] == (200, 0)
     reservation = await process.reserve()
     await trio.sleep(0.01)
     assert process.book.holds["a"][1] == 40
+    process.budgets.bill("a", cost)
     reservation.release()
     await trio.sleep(0.01)
     assert process.book.holds["a"] == (200, 0)
@@ -82,6 +86,23 @@ async def test_a_second_request_waits_until_the_book_knows_both(autojump_clock, 
     await process.reserve()
     await process.reserve()
     assert process.book.holds["a"][1] == 80
+
+
+@pytest.mark.parametrize("seed", range(20))
+async def test_the_book_soon_counts_the_open_requests_and_nothing_else(autojump_clock, process, seed):
+    chance, running = Random(seed), []
+    for _ in range(40):
+        for _ in range(chance.choice((1, 1, 2, 3))):
+            if running and chance.random() < 0.55:
+                process.budgets.bill("a", chance.choice((0, 10, 100)))
+                running.pop().release()
+            else:
+                running.append(await process.reserve())
+            await trio.sleep(chance.choice((0, 0.001, 0.006)))
+        await trio.sleep(0.01)
+        assert process.book.holds["a"][1] >= 40 * len(running)
+        await trio.sleep(chance.choice((0.7, 2.99)))
+        assert process.book.holds["a"][1] == 40 * len(running)
 
 
 async def test_nothing_counts_after_a_burst(autojump_clock, process):

@@ -74,12 +74,17 @@ def test_a_kill_counts_a_used_advance_and_no_unused_one(tmp_path, postgres_url, 
 
         def wait_for_holds(**counts_after_a_kill):
             holds = "SELECT tenant, likely_nano_usd > 0 FROM gateway.holds"
-            while dict(database.execute(holds).fetchall()) != counts_after_a_kill:
+            until_s = time.monotonic() + 30
+            while (found := dict(database.execute(holds).fetchall())) != counts_after_a_kill:
+                assert time.monotonic() < until_s, found
                 time.sleep(0.01)
 
         for name in ("idle", "asking"):
             made = httpx.post(f"{first.url}/api/gateway/keys", json={"name": name, "budget_usd": 100}, timeout=60)
-            assert ask(first.url, key := made.json()["key"]).status_code == 200
+            key = made.json()["key"]
+            # The first load of a new key counts as a change, which ends an advance.
+            httpx.get(f"{first.url}/api/gateway/keys", timeout=60)
+            assert ask(first.url, key).status_code == 200
         wait_for_holds(idle=False, asking=False)
         meter.is_open.clear()
         (client := threading.Thread(target=ask, args=(first.url, key))).start()
