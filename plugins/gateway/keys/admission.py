@@ -35,6 +35,7 @@ NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres i
 NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
 """OpenRouter and other gateways take further models in these parameters."""
+_TOOLS_WITH_MODELS: Final = tuple(f"openrouter:{it}" for it in ("advisor", "subagent", "fusion", "image_generation"))
 
 
 @dataclass(slots=True)
@@ -287,6 +288,11 @@ class Admission:
             if body.get(name) and (key.has_budget or any(account.models for account in key.accounts)):
                 message = f"A key with a budget or a list of models may not send '{name}'. Use a model group instead."
                 raise ApiError(403, "model_not_allowed", message, param=name)
+        if isinstance(tools := body.get("tools"), list) and any(account.models for account in key.accounts):
+            for tool in tools:
+                if isinstance(tool, dict) and tool.get("type") in _TOOLS_WITH_MODELS:
+                    message = f"A key with a list of models may not use '{tool['type']}', which calls other models."
+                    raise ApiError(403, "model_not_allowed", message, param="tools")
 
     def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
         """Whether an open gateway lets this request reach real providers."""

@@ -104,6 +104,15 @@ async def test_what_a_provider_would_ignore_or_bill_apart_is_refused(site):
     assert not providers.asked
 
 
+async def test_a_list_of_models_excludes_the_tools_that_call_other_models(tmp_path):
+    async with open_scripted(tmp_path, PROVIDERS) as (house, _):
+        key = (await house.http.post("/api/gateway/keys", json={"name": "ann", "models": ["b/m"]})).json()["key"]
+        for kind, status in (("openrouter:subagent", 403), ("openrouter:datetime", 200)):
+            body = {"model": "b/m", "messages": HELLO, "tools": [{"type": kind}]}
+            answered = await house.http.post("/v1/chat/completions", json=body, headers={"x-api-key": key})
+            assert answered.status_code == status
+
+
 async def test_a_text_document_and_a_proxy_without_the_path_get_a_translation(site):
     ask, providers = site
     document = {"type": "document", "source": {"type": "text", "data": "Notes"}}
