@@ -372,6 +372,7 @@ MOVED_NAMES: Final = {
     "plugins.raft.sim.world:MESSAGE TICK SYNCED CLIENT FAULT END": "quartet.former.raft",
     "quartet_raft.core.node:Base Elections Follower Leader": "quartet_raft.core.node:Node",
     "quartet_raft.core.node:Membership Reads Replication ResponsiveNode Snapshots": "quartet_raft.core.node:Node",
+    "quartet_raft.digests:ALIKE JSON_BYTES_MAX UNPACKED_BYTES_MAX": "quartet.former.digests",
     "quartet_raft.network.members:CAUGHT_UP": "quartet_raft.core.refill",
     "quartet_raft.network.transport:Address": "quartet_raft.network.directory",
     "quartet_raft.replica:PROCESS_SETTINGS": "quartet_raft.network.options",

@@ -11,7 +11,7 @@ from zlib import crc32
 
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.quorum import joint_vote
-from quartet_raft.digests import ALIKE, Digest, Relation, hash_in_steps, relate
+from quartet_raft.digests import Digest, Relation, hash_in_steps, relate
 from quartet_raft.machine import CheckedSessions
 
 COMPARE: Final = b"compare"
@@ -34,22 +34,23 @@ class Comparison:
         self._start_index = start_index
         self._results: int | None = 0
         self._hashed_at_s = self._cost_s = 0.0
-        self._wants_content = self._wants_another = False
+        self._wants_another = False
         self._agreed: dict[int, int] = {}
         """By member, the last index at which it agreed with this one."""
-        self._differing: dict[int, tuple[int, Relation]] = {}
-        """By member, the first index at which it differed from this one, and the latest proof."""
+        self._differing: dict[int, int] = {}
+        """By member, the first index at which it differed from this one."""
         self._refuted: set[int] = set()
         """Those of them that differed at an index at which a majority backed this member."""
         self.steps: Iterator[Digest | None] | None = None
         """The hash under way. The caller runs it, and gives its digest to `finish`."""
         self.digests: deque[Digest] = deque(maxlen=DIGESTS_KEPT)
-        self.outvoted_at = outvoted_at
+        # Without a canonical state, a stored finding may be a guess of 0.1.4 that no agreement would ever clear.
+        self.outvoted_at = outvoted_at if machine.is_canonical else 0
         """The index at which a majority had another state; 0 once a majority agrees again."""
-        self.is_in_doubt = bool(outvoted_at)
+        self.is_in_doubt = bool(self.outvoted_at)
         """Whether there is a difference, and no majority shares this member's state."""
-        self.is_reordered = False
-        """Whether a peer's last snapshot had this one's content in another order."""
+        self.is_incomparable = False
+        """Whether a peer's last snapshot had other bytes, which proves nothing without `canonical_state`."""
         self.agreed_index = 0
         """The last index at which a majority shared this member's state."""
         self.cost_total_s = 0.0
@@ -84,7 +85,7 @@ class Comparison:
         is_rested = not self.digests or now_s >= self._hashed_at_s + self._cost_s * REST_FACTOR
         if self.steps is None and is_rested and not machine.is_frozen and machine.applied_index > self._start_index:
             head = Digest(machine.applied_index, machine.version, machine.is_canonical, results)
-            self.steps = hash_in_steps(head, machine.freeze_state(), with_content=self._wants_content)
+            self.steps = hash_in_steps(head, machine.freeze_state())
             self._hashed_at_s, self._cost_s = now_s, 0.0
 
     def charge(self, cost_s: float) -> None:
@@ -107,20 +108,19 @@ class Comparison:
         relations = {member: relate(own, one) for member, one in theirs.items()}
         self._note(own.index, relations, group)
         is_complete = len(theirs) == len(asked)
-        self.is_reordered = Relation.REORDERED in relations.values()
-        self._wants_content |= not own.is_canonical and any(one is not Relation.EQUAL for one in relations.values())
-        self._wants_another = not is_complete or Relation.NEEDS_CONTENT in relations.values()
+        self.is_incomparable = not own.is_canonical and Relation.INCOMPARABLE in relations.values()
+        self._wants_another = not is_complete
 
         opposed = {member: one for member, one in theirs.items() if member in self._differing}
         for digest in opposed.values():
-            if _is_majority([member for member, one in opposed.items() if relate(digest, one) in ALIKE], group):
+            if _is_majority([member for member, one in opposed.items() if one.state == digest.state], group):
                 self.outvoted_at = self.outvoted_at or own.index
         if self._is_backed(own.index, group):
             self.agreed_index, self.outvoted_at = own.index, 0
             # Any other difference may have been this member's own, which a snapshot has replaced since.
             self._refuted.update(opposed)
             self._differing = {member: found for member, found in self._differing.items() if member in self._refuted}
-        found_at = max((index for index, _ in self._differing.values()), default=0)
+        found_at = max(self._differing.values(), default=0)
         # A member that still hashes may yet back this one, so it gets until the next comparison.
         is_decided = is_complete or found_at < own.index or self.is_in_doubt
         self.is_in_doubt = bool(self.outvoted_at or (found_at and is_decided and not self._is_backed(found_at, group)))
@@ -128,12 +128,10 @@ class Comparison:
 
     def _note(self, index: int, relations: Mapping[int, Relation], group: Configuration) -> None:
         for member, relation in relations.items():
-            first, proof = self._differing.get(member, (index, None))
             if relation in (Relation.OTHER_STATE, Relation.OTHER_RESULTS):
-                self._differing[member] = (first, relation)
+                self._differing.setdefault(member, index)
                 self._agreed.pop(member, None)
-            # Other results have shown that the order matters.
-            elif relation is Relation.EQUAL or (relation is Relation.REORDERED and proof is not Relation.OTHER_RESULTS):
+            elif relation is Relation.EQUAL:
                 self._differing.pop(member, None)
                 self._agreed[member] = index
         self._differing = {member: found for member, found in self._differing.items() if member in group.members}
@@ -146,7 +144,7 @@ class Comparison:
         """The members whose state is wrong or in doubt, each with the index at which that was found."""
         if self.outvoted_at:
             return {self._member: self.outvoted_at}
-        found = {member: index for member, (index, _) in self._differing.items()}
+        found = self._differing
         if self.is_in_doubt:
             return found | {self._member: min(found.values())}
         return {member: index for member, index in found.items() if member in self._refuted}
@@ -156,14 +154,15 @@ class Comparison:
         if not (found := self.differences()):
             return ""
         who, index = " and ".join(f"node {number}" for number in sorted(map(number_of, found))), min(found.values())
-        if self.is_in_doubt and not self.outvoted_at:
-            text = f"the states of {who} differ at entry {index}, and no majority agrees. Choose the node to keep"
-            text += ", and refill the others from it"
-        else:
-            text = f"the state of {who} differs from the majority's at entry {index}. Stop such a node, move its "
-            text += "folder away and start it again: the group refills it"
         if not self._machine.is_canonical:
-            text += ". Look for the cause with quartet_raft.testing.check_machine"
+            text = f"the results of apply() on {who} differ from another node's, up to entry {index}. Keep every "
+            text += "folder, and look for the cause with quartet_raft.testing.check_machine"
+        elif self.is_in_doubt and not self.outvoted_at:
+            text = f"the states of {who} differ at entry {index}, and no majority agrees. Copy every folder, then "
+            text += "choose the node to keep, and refill the others from it"
+        else:
+            text = f"the state of {who} differs from the majority's at entry {index}. A majority can be wrong, so "
+            text += "keep a copy of every folder before you refill a node"
         return f"{text} (see docs/raft/differences.md)"
 
 

@@ -52,7 +52,7 @@ class Health:
         """Which members' states differ, with the position and the remedy; "" when none is known to."""
         self.stall = ""
         """`problem` without the differences."""
-        self._has_warned_of_order = False
+        self._has_said_incomparable = False
         self._damages_logged = 0
         self.leader_changes = 0
         self.lease_commit_s = 0.0
@@ -100,11 +100,11 @@ class Health:
         if (difference := comparison.describe()) != self.difference:
             self.difference = difference
             self._log(difference or f"the states agree again at entry {comparison.agreed_index}")
-        if comparison.is_reordered and not difference and not self._has_warned_of_order:
-            self._has_warned_of_order = True
+        if comparison.is_incomparable and not difference and not self._has_said_incomparable:
+            self._has_said_incomparable = True
             self._log(
-                f"the snapshots at entry {comparison.digests[-1].index} have the same content in another order. That "
-                "is harmless for a set. Add canonical_state() to the state machine to have the order checked, too"
+                f"the states cannot be compared: the snapshots at entry {comparison.digests[-1].index} have other "
+                "bytes, which may be a mistake or only a set's order. Add canonical_state() to the state machine"
             )
 
     def _find_problem(self) -> str:

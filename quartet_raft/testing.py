@@ -1,6 +1,7 @@
 """Checks that a state machine behaves alike in separate processes, also through snapshots and restores."""
 
 import os
+import warnings
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack
@@ -46,7 +47,8 @@ def check_machine(
     """Apply the commands in four processes, and compare results, states and the answers to `queries` after each.
 
     `factory` is a class, or a function at the top of a module. `previous` makes the code that is deployed now, which
-    then runs in the first process. Raises ReplicasDiffer, MachineError.
+    then runs in the first process. Raises ReplicasDiffer, MachineError. Warns if the snapshots have other bytes
+    and the machine lacks `canonical_state`, because only the answers were compared then.
     """
     commands, queries = list(commands), list(queries)
     if not callable(factory) or not all(isinstance(one, bytes) for one in commands + queries):
@@ -62,6 +64,7 @@ def check_machine(
                 runs.append(pool.submit(_run, factory if seed else previous or factory, life, commands, queries))
     # A run ends early at its first error, which may only be the result of an earlier difference.
     traces, errors = zip(*[run.result() for run in runs], strict=True)
+    doubt = ""
     for position, (command, first, *others) in enumerate(zip([b"", *commands], *traces, strict=False)):
         for who, step in zip(_LIVES.values(), others, strict=True):
             for name, answer in step.answers.items():
@@ -70,8 +73,12 @@ def check_machine(
                     raise ReplicasDiffer(position, command, detail)
             if relate(first.digest, step.digest) is Relation.OTHER_STATE:
                 raise ReplicasDiffer(position, command, f"{who} has another state")
+            if not doubt and not step.digest.is_canonical and first.digest.state != step.digest.state:
+                doubt = f"after {position} commands, the snapshot has other bytes in {who}"
     if error := errors[traces.index(min(traces, key=len))]:
         raise error
+    if doubt:
+        warnings.warn(f"the states cannot be compared: {doubt}. Add canonical_state() to the machine", stacklevel=2)
 
 
 def _run(
@@ -109,5 +116,5 @@ def _start(factory: Callable[[], Machine]) -> CheckedSessions:
 
 def _look(machine: CheckedSessions, result: bytes, queries: list[bytes]) -> _Step:
     head = Digest(machine.applied_index, machine.version, machine.is_canonical, None)
-    digest = next(filter(None, hash_in_steps(head, machine.freeze_state(), with_content=not machine.is_canonical)))
+    digest = next(filter(None, hash_in_steps(head, machine.freeze_state())))
     return _Step({"apply": result} | {f"read({query!r})": machine.read(query) for query in queries}, digest)

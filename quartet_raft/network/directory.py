@@ -160,7 +160,7 @@ def load_directory(folder: Path) -> Directory | None:
         return None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise StorageDamaged(
-            f"{path} cannot be read: {error} — if a majority of the other nodes runs, delete the folder, and the group "
+            f"{path} cannot be read: {error} — if a majority of the other nodes runs, rename the folder, and the group "
             "refills it. If not, `quartet raft recover` keeps this node's data"
         ) from None
 

@@ -203,6 +203,6 @@ async def find_group_conflict(options: NodeOptions, directory: Directory, member
             return (
                 f"{options.data_dir} holds a group of node {_list(members)}, but node {number} of --peers belongs to a "
                 f"group of nodes {_list(answer.members)}: they were started apart. To keep this node's data, take "
-                "the others out of --peers. To join them, delete the folder (its data is lost) and start it again"
+                "the others out of --peers. To join them, rename the folder (they lack its data) and start it again"
             )
     return ""

@@ -25,7 +25,7 @@ CHANGE_TIMEOUT_S: Final = 10.0
 ANSWER_TIMEOUT_S: Final = 5.0
 NON_MEMBER_S: Final = 10.0
 """How long a node keeps a connection that it opened to answer a node outside its list of members."""
-REJOIN_HINT: Final = "To add it again, delete its folder and start it with --join"
+REJOIN_HINT: Final = "To add it again, rename its folder and start it with --join"
 
 
 class MembershipError(HostError):

@@ -199,7 +199,8 @@ def read_snapshot(folder: Path, index: int, term: int) -> Snapshot:
             raise Malformed("it is another snapshot")
         return snapshot
     except (OSError, struct.error, Malformed) as error:
-        raise StorageDamaged(f"{path} cannot be read: {error} — delete the folder, and the group refills it") from None
+        advice = "if a majority of the other nodes runs, rename the folder, and the group refills it"
+        raise StorageDamaged(f"{path} cannot be read: {error} — {advice}") from None
 
 
 def read_file(path: Path, size_bytes: int = 0) -> tuple[Snapshot, int]:

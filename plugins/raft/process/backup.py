@@ -125,7 +125,7 @@ def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], na
 def require_no_log(folder: Path) -> None:
     """Raise StorageError if a folder belongs to a node."""
     if holds_a_log(folder):
-        raise StorageError(f"{folder} holds the log of a node already: delete it, or choose another folder")
+        raise StorageError(f"{folder} holds the log of a node already: rename it, or choose another folder")
 
 
 def make_folder(folder: Path, number: int, peers: dict[int, Address], name: str, snapshot: Snapshot, crc: int) -> None:

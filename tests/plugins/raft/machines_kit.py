@@ -24,6 +24,9 @@ class Rooms:
     def snapshot(self) -> bytes:
         return json.dumps([list(self.free), self.given]).encode()
 
+    def canonical_state(self) -> bytes:
+        return json.dumps([sorted(self.free), self.given]).encode()
+
     def restore(self, data: bytes) -> None:
         free, self.given = json.loads(data or "[[], {}]")
         self.free = set(free)

@@ -1,6 +1,5 @@
 """What hashes prove, who is blamed, and the helper that finds the command."""
 
-import gzip
 import pickle
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,6 +8,7 @@ import pytest
 from quartet_raft.comparison import COMPARE, Comparison
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.messages import COMMAND, Entry
+from quartet_raft.digests import Digest, Relation, relate
 from quartet_raft.machine import CheckedSessions, MachineError
 from quartet_raft.testing import ReplicasDiffer, check_machine
 from tests.plugins.raft.machines_kit import AnyRoom, Forgetful, NewRegister, Register, Rooms
@@ -46,39 +46,40 @@ class Views:
         return [sorted(view.differences()) for view in views.values()]
 
 
-def pickled_ring(*values: int) -> bytes:
-    links: list[list[object]] = [[value] for value in values]
-    for at, link in enumerate(links):
-        link.append(links[at - 1])
-    return pickle.dumps(links)
+def in_parts(*parts: str) -> bytes:
+    return b"".join(pickle.dumps(list(part)) for part in parts)
 
 
 @pytest.mark.parametrize(
-    ("state", "reordered", "other"),
+    ("state", "other"),
     [
-        (b'[["a", "b"], {"x": 1, "y": 2}]', b'[["b", "a"], {"y": 2, "x": 1}]', b'[["a", "b"], {"x": 2, "y": 1}]'),
-        (b"12", b"12", b"21"),
-        (b"ab,cd,\xff", b"\xff,cd,ab", b"ab,ce,\xff"),
-        (pickle.dumps(["ab", "ab", 1]), pickle.dumps([1, "ab", "AB".lower()]), pickle.dumps(["ab", "ab", 2])),
-        tuple(map(pickle.dumps, ({"x": [1], "y": [2]}, {"y": [2], "x": [1]}, {"x": [2], "y": [1]}))),
-        (pickled_ring(1, 2, 3), pickled_ring(2, 3, 1), pickled_ring(1, 2, 4)),
-        (gzip.compress(b"[1, 2]", mtime=1), gzip.compress(b"[2, 1]", mtime=2), gzip.compress(b"[1, 3]", mtime=1)),
+        (in_parts("ab", "c"), in_parts("ab", "d")),
+        (in_parts("ab", "c"), in_parts("ca", "b")),
+        (b"[1, 2]", b"[2, 1]"),
+        (b'{"saved": 1}', b'{"saved": 2}'),
     ],
-    ids=["json", "number", "bytes", "pickle", "swap", "cycle", "gzip"],
+    ids=["other item", "same set", "order", "local time"],
 )
-def test_other_order_is_no_difference_and_other_content_is(state: bytes, reordered: bytes, other: bytes) -> None:
+def test_snapshots_with_other_bytes_are_neither_equal_nor_different(state: bytes, other: bytes) -> None:
     views = Views(Register, Register, Register)
-    assert [views.compare(state, state, reordered) for _ in range(2)] == [[[], [], []]] * 2
-    views.compare(state, reordered, other)
-    assert views.compare(state, reordered, other) == [[3]] * 3
-    assert (views.of[3].is_in_doubt, views.of[3].is_proven_wrong) == (True, False)
-    assert views.compare(state, state, reordered) == [[]] * 3
+    assert [views.compare(state, state, other) for _ in range(3)] == [[[], [], []]] * 3
+    assert (views.of[3].agreed_index, views.of[3].is_incomparable) == (0, True)
+    views.compare(state, state, state)
+    assert (views.of[3].agreed_index, views.of[3].is_incomparable) == (4, False)
+
+
+def test_guesses_of_an_earlier_release_count_for_nothing() -> None:
+    assert relate(Digest(1, 1, False, 0, "a", "x"), Digest(1, 1, False, 0, "b", "y")) is Relation.INCOMPARABLE
+    stored = [Comparison(1, CheckedSessions(kind()), outvoted_at=7).differences() for kind in (Register, Canonical)]
+    assert stored == [{}, {1: 7}]
 
 
 def test_other_order_stays_a_difference_once_it_has_changed_a_result() -> None:
     views = Views(Register, Register, Register)
     views.of[3].note_results([b"2"])
     assert [views.compare(b"[1, 2]", b"[1, 2]", b"[2, 1]") for _ in range(3)] == [[[3]] * 3] * 3
+    assert "Keep every folder" in views.of[3].describe()
+    assert not views.of[3].is_proven_wrong
 
 
 @pytest.mark.parametrize(
@@ -151,6 +152,13 @@ def test_helper_finds_what_a_restore_or_a_deploy_changes(monkeypatch: pytest.Mon
         check_machine(Rooms, COMMANDS, previous=type("Old", (Rooms,), {"apply": lambda *_: b"?"}))
     with pytest.raises(MachineError, match=r"Rooms.apply raised .* at entry 1"):
         check_machine(Rooms, [b"take a"])
+
+
+def test_helper_says_when_it_cannot_compare_states(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("quartet_raft.testing.ProcessPoolExecutor", lambda *_: ThreadPoolExecutor(1))
+    check_machine(Register, [b"a"])
+    with pytest.warns(UserWarning, match="cannot be compared: after 1 commands.*restarts"):
+        check_machine(type("Deaf", (Register,), {"restore": lambda *_: None}), [b"a"])
 
 
 def test_factory_that_other_processes_cannot_import_is_refused():

@@ -1,0 +1,9 @@
+"""Former constants of the replicas' comparison."""
+
+from typing import Final
+
+from quartet_raft.digests import Relation
+
+ALIKE: Final = (Relation.EQUAL,)
+JSON_BYTES_MAX: Final = 8 * 2**20
+UNPACKED_BYTES_MAX: Final = 64 * 2**20
