@@ -164,7 +164,7 @@ def _overflow_in(text: str) -> int | None:
             anchor, start = opened.pop()
             sizes[anchor] = size - start
         if size > _EXPANDED_CHARS_MAX:
-            return int(event.start_mark.index)
+            return event.start_mark.index if event.start_mark else 0
         if len(opened) > _DEPTH_MAX:
             raise RecursionError
     return None
