@@ -118,7 +118,7 @@ def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None
     if len(operations) == 1 and type(operations[0]) is Put:
         _check_put(keys, operations[0])
         return
-    puts = {one.key: _value_to_put(keys, one) for one in operations if type(one) is Put}
+    puts: dict[bytes, bytes] = {}
     deleted_from: bytes | None = None
     for one in operations:
         if type(one) is DeleteRange and one.end == FROM_KEY:
@@ -126,6 +126,8 @@ def _check(keys: Keyspace, operations: list[Operation], *, is_txn: bool) -> None
         elif type(one) is Put and (one.ignore_value or one.ignore_lease) and deleted_from and one.key >= deleted_from:
             # The key will be gone by then. `check` has refused all other puts into a deleted range.
             raise StoreError("key-not-found")
+        elif type(one) is Put:
+            puts[one.key] = _value_to_put(keys, one)
         elif type(one) is Range:
             check_revision(keys, one.revision, is_txn=is_txn)
     if puts:
@@ -146,11 +148,11 @@ def _keys_in_any(keys: Keyspace, ranges: list[DeleteRange]) -> list[bytes]:
 
 def _value_to_put(keys: Keyspace, put: Put) -> bytes:
     """The value that the key will have. Raises StoreError if the put needs a key or a lease that is not there."""
+    if put.lease and keys.timers.get(lease_owner(put.lease)) is None:
+        raise StoreError("lease-not-found")
     value = keys.value_of(put.key) if put.ignore_value or put.ignore_lease else put.value
     if value is None:
         raise StoreError("key-not-found")
-    if put.lease and keys.timers.get(lease_owner(put.lease)) is None:
-        raise StoreError("lease-not-found")
     return value if put.ignore_value else put.value
 
 

@@ -86,6 +86,7 @@ def test_limits_and_rare_requests_are_answered_as_by_etcd(tmp_path: Path) -> Non
             ("kv/txn", nested(128)),
             ("kv/txn", nested(129)),
             ("kv/txn", b""),
+            ("kv/put", {"key": "eg==", "lease": 5, "ignore_value": True}),
             ("kv/compaction", {}),
             ("kv/compaction", {}),
             ("lease/grant", {"ID": 8}),
