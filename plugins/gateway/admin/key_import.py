@@ -3,6 +3,7 @@
 import hashlib
 import json
 import re
+from datetime import UTC, datetime
 from typing import Any, Final
 
 import psycopg
@@ -67,12 +68,8 @@ class _Import:
 
     async def store(self, account: Account, prefix: str) -> None:
         name = re.sub(r"[^A-Za-z0-9._]+", "-", account.name).strip("._-")[:56] or "imported"
-        tenant, before, counted, resets = self._known.get(account.source) or (
-            unused(prefix + name, self._taken, "-"),
-            "",
-            0,
-            "",
-        )
+        known = self._known.get(account.source)
+        tenant, before, counted, resets = known or (unused(prefix + name, self._taken, "-"), "", 0, "")
         limits = account.limits | ({"team": self._known[account.team][0].removeprefix(TEAM)} if account.team else {})
         text, period = json.dumps(limits), limits["budget_period"]
         if account.source == PROXY_TEAM:
@@ -81,7 +78,12 @@ class _Import:
             tenant, period = TEAM + PROXY_TEAM, self._settings.teams[PROXY_TEAM].budget_period
         elif text != before and await self._write(account.source, tenant, limits, is_new=not before):
             self.lines.append(f"{'change' if before else 'create'} {tenant} {text} {account.remark}".strip())
-        if (due := account.nano_usd - (counted if resets == account.resets else 0)) > 0:
+        # An edit of the duration also moves the time of renewal, but keeps the spend.
+        counted = 0 if resets != account.resets and "" < resets < datetime.now(UTC).isoformat() else counted
+        earlier = json.loads(before)["budget_period"] if before and account.source != PROXY_TEAM else period
+        if period not in (earlier, "total") and (earlier, period) != ("day", "week"):
+            self.charges.append((tenant, period, period_of(period), min(counted, account.nano_usd)))
+        if (due := account.nano_usd - counted) > 0:
             self.charges += [(tenant, kind, period_of(kind), due) for kind in {period, "total"}]
             self.lines.append(f"add ${due / NANO:f} to the spend of {tenant}")
         self._taken.add(tenant)

@@ -70,3 +70,20 @@ def test_a_budget_never_renews_sooner():
     for duration, period in (same | longer).items():
         found, remark = budget_period(duration)
         assert (found, bool(remark)) == (period, duration in longer)
+
+
+async def test_spend_counts_again_only_after_litellm_has_renewed_the_budget(tmp_path, postgres_url):
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True, teams={"litellm": {}}) as house:
+        with psycopg.connect(postgres_url, autocommit=True) as connection:
+            connection.execute(f'{TABLES}; ALTER TABLE "LiteLLM_VerificationToken" ADD budget_reset_at timestamp')
+
+            async def spent_after(*changed):
+                query = 'UPDATE "LiteLLM_VerificationToken" SET budget_duration = %s, budget_reset_at = %s'
+                connection.execute(query, changed)
+                await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, ()), applies=True)
+                return (await house.http.get("/api/gateway/keys")).json()["keys"][0]["spent_usd"]
+
+            for duration, day in (("1d", 1), ("7d", 2), ("7d", 3), ("30d", 4), (None, None)):
+                assert await spent_after(duration, day and f"2999-01-0{day}") == 2, (duration, day)
+            connection.execute("UPDATE gateway.imported SET resets = '2020-01-01T00:00:00'")
+            assert await spent_after("3mo", "2999-01-01") == 4
