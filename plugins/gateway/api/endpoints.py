@@ -226,8 +226,8 @@ class Api:
         parsed = self._memo.get(digest) if is_seen and not controls.no_cache else None
         if parsed is not None and parsed.key is not None:
             exchange.set_request(parsed)
-            self._admission.check(key, parsed.model, parsed.route, exchange.scope, exchange.headers)
-            hit = self._store.get(parsed.key, now_ms(), controls.age_ms_max)
+            allowed = self._admission.check(key, parsed.model, parsed.route, exchange.scope, exchange.headers)
+            hit = self._store.get(parsed.key, now_ms(), controls.age_ms_max) if allowed is parsed.route else None
             if hit is not None and hit[0].can_be(stream=parsed.stream):
                 await self.delivery.hit(exchange, parsed, *hit)
                 return
@@ -281,7 +281,7 @@ class Api:
             check = partial(self._admission.check, key, scope=exchange.scope, headers=headers)
             route = with_own_fallbacks(route, body, lambda other: check(other, self._targets.resolve(other)))
             raw = normal_form(body)
-        self._admission.check_fallbacks(key, body)
+        self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)
         names_file = not exchange.is_form and may_name_file(raw)
@@ -302,7 +302,7 @@ class Api:
             cache,
             wants_repeats=controls.wants_repeats,
         )
-        if parsed.key is not None and exchange.endpoint != "responses":
+        if parsed.key is not None and exchange.endpoint != "responses" and not route.is_of_client:
             # A cached response may have to be stored again, which needs the request's body.
             self._remember(digest or _digest(exchange, controls), len(exchange.raw), parsed)
         exchange.set_request(parsed)
@@ -338,9 +338,11 @@ class Api:
     def _check_advisors(self, exchange: Exchange, key: Key, route: Route, body: dict[str, Any]) -> None:
         """An advisor is a second model, so the key must be allowed to use it too."""
         for tool in advisors_in(body):
+            group = self._targets.groups.get(name := str(tool["model"]))
+            is_offered = group is not None and any(each.model.partition("/")[2] == name for each in group.targets)
             for target in (each.target for each in route.members if "claude" in each.target.traits):
-                advisor = self._targets.resolve(f"{target.provider.name}/{tool['model']}")
-                self._admission.check(key, str(tool["model"]), advisor, exchange.scope, exchange.headers)
+                advisor = self._targets.resolve(f"{target.provider.name}/{name}", is_offered=is_offered)
+                self._admission.check(key, name, advisor, exchange.scope, exchange.headers)
 
     def _check_storage(self, key: Key, exchange: Exchange, body: dict[str, Any]) -> None:
         is_stored = exchange.endpoint == "responses" and body.get("store") is not False

@@ -18,6 +18,7 @@ from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Bucket, Spending
+from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.providers.price_list import REMEDY
@@ -262,13 +263,10 @@ class Admission:
             if not route.is_simulated:
                 self.check_spender(scope, headers)
             return route
-        is_allowed = key.may_use(name, route.name)
-        for member in route.members if is_allowed else ():
-            if member.allowed_as and not key.may_use(member.allowed_as):
-                route = replace(
-                    route, members=tuple(each for each in route.members if each is not member), cost_bounds={}
-                )
-        if not is_allowed or not route.members:
+        members = [each for each in route.members if not each.allowed_as or key.may_use(each.allowed_as)]
+        if len(members) < len(route.members):
+            route = replace(route, members=tuple(members), cost_bounds={})
+        if not members or not key.may_use(name, route.name):
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:
@@ -278,21 +276,17 @@ class Admission:
             raise ApiError(403, "model_without_price", message, param="model")
         return route
 
-    def check_fallbacks(self, key: Key, body: Mapping[str, Any]) -> None:
-        """Refuse a restricted key the parameters that let a provider answer with a model that was not checked.
-
-        Raises:
-            ApiError: 403.
-        """
+    def check_fallbacks(self, key: Key, body: Mapping[str, Any], *, is_confined: bool = False) -> None:
+        """Raise `ApiError` 403 if a provider could use a model past a key's limits, or past `direct_models`."""
+        has_list = is_confined or key.models or (key.team and key.team.models)
         for name in _PROVIDER_FALLBACKS:
-            if body.get(name) and (key.has_budget or any(account.models for account in key.accounts)):
-                message = f"A key with a budget or a list of models may not send '{name}'. Use a model group instead."
+            if body.get(name) and (key.has_budget or has_list):
+                message = f"A key with a budget or limited models may not send '{name}'. Use a model group instead."
                 raise ApiError(403, "model_not_allowed", message, param=name)
-        if isinstance(tools := body.get("tools"), list) and any(account.models for account in key.accounts):
-            for tool in tools:
-                if isinstance(tool, dict) and tool.get("type") in _TOOLS_WITH_MODELS:
-                    message = f"A key with a list of models may not use '{tool['type']}', which calls other models."
-                    raise ApiError(403, "model_not_allowed", message, param="tools")
+        for tool in all_tools(body) if has_list else ():
+            if tool.get("type") in _TOOLS_WITH_MODELS:
+                message = f"This key may use only some models, and '{tool['type']}' calls others."
+                raise ApiError(403, "model_not_allowed", message, param="tools")
 
     def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
         """Whether an open gateway lets this request reach real providers."""

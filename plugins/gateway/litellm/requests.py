@@ -23,7 +23,7 @@ _REFUSED: Final = frozenset({"guardrails", "policies", "prompt_id", "user_config
 def without_own_members(endpoint: str, body: dict[str, Any], headers: dict[bytes, bytes]) -> bytes:
     """The body for providers. Its wishes for the cache move into `headers`. Raises `ApiError` 400."""
     if isinstance(body.get("extra_body"), dict):
-        body = body.pop("extra_body") | body
+        body = {name: value for name, value in body.pop("extra_body").items() if name != "stream"} | body
     for name, value in body.items():
         if value and (name in _REFUSED or name.startswith("mock_")):
             raise ApiError(400, "unsupported_parameter", f"This gateway lacks LiteLLM's {name[:60]!r}. Leave it out.")
@@ -53,11 +53,11 @@ def with_own_fallbacks(route: Route, body: dict[str, Any], allowed: Callable[[st
     for other in map(allowed, given):
         added = {each.target.name: each for each in other.first_choices if each.target.name not in members}
         members |= {name: replace(each, weight=0) for name, each in added.items()}
-        overrides = {
-            name: found for name in members if (found := (other if name in added else route).overrides.get(name))
-        }
-        route = replace(route, overrides=overrides, timeouts_s={**other.timeouts_s, **route.timeouts_s})
-    return replace(route, members=tuple(members.values()), strategy="weighted", cost_bounds={})
+        overrides = {name: each for name, each in route.overrides.items() if name not in added}
+        overrides |= {name: each for name, each in other.overrides.items() if name in added}
+        timeouts_s, cache = {**other.timeouts_s, **route.timeouts_s}, route.cache and other.cache
+        route = replace(route, strategy="weighted", overrides=overrides, timeouts_s=timeouts_s, cache=cache)
+    return replace(route, members=tuple(members.values()), cost_bounds={}, is_of_client=True)
 
 
 def health_mounts(ctx: PluginContext) -> Iterator[Mount]:

@@ -201,6 +201,8 @@ class Route:
     """What plain requests can cost, by endpoint, prompt tokens, output limit and minute."""
     timeouts_s: Mapping[str, tuple[float, float]] = field(default_factory=dict, hash=False)
     """By target name: its own `clocks.attempt` without and with a stream, or 0."""
+    is_of_client: bool = False
+    """A request has chosen the fallbacks, so nothing is remembered under `name`."""
 
     def overridden(self, target: Target, endpoint: str, body: dict[str, Any]) -> dict[str, Any]:
         """The client's request as it goes to a target: `body` itself if the target has no overrides."""
@@ -305,12 +307,8 @@ class Targets:
             with suppress(ApiError):
                 self.resolve(name)
 
-    def resolve(self, name: str) -> Route:
-        """The route of a name.
-
-        Raises:
-            ApiError: 404, nobody serves it.
-        """
+    def resolve(self, name: str, *, is_offered: bool = False) -> Route:
+        """The route of a name. One that `is_offered` need not be in `direct_models`. Raises `ApiError` 404."""
         route = self._routes.get(name)
         if route is not None:
             for member in route.members:
@@ -333,12 +331,17 @@ class Targets:
             route = Route(name, members, group.strategy, group.hedge, shadow, group.cache, overrides, {}, timeouts)
             self._routes[name] = route
             return route
-        if not self._is_direct(full_name := self.names.full_name(name)):
+        if not self._is_direct(full_name := self.names.full_name(name)) and not is_offered:
             raise not_found(name)
         target = self.target(full_name)
         if target.route is None:
             target.route = Route(target.name, (Member(target),), overrides=self._overrides({target.name: []}))
         return target.route
+
+    def confines(self, route: Route) -> bool:
+        """Whether `direct_models` keeps clients from some models of the route's providers."""
+        names = (f"{each.target.provider.name}/*" for each in route.members)
+        return "*" not in self._settings.direct_models and not all(map(self._is_direct, names))
 
     def _is_direct(self, name: str) -> bool:
         patterns, provider = self._settings.direct_models, self.providers[name.partition("/")[0]]

@@ -75,7 +75,7 @@ class Pipeline:
             waiting, call.after_bill = call.after_bill, None
             for report in waiting or ():
                 report()
-            if len(call.route.members) > 1 and self._means.settings.standbys.enabled:
+            if len(call.route.members) > 1 and not call.route.is_of_client and self._means.settings.standbys.enabled:
                 self.standbys.note_attempts(call, opened.target if opened else None)
 
     def _search(self, call: Call) -> Search:
@@ -118,7 +118,7 @@ class Pipeline:
             if not is_billed:
                 bill(self._telemetry, call, target, *charge_for(opened, call))
             await opened.aclose()
-            if len(call.route.members) > 1 and self._means.settings.standbys.enabled:
+            if len(call.route.members) > 1 and not call.route.is_of_client and self._means.settings.standbys.enabled:
                 self.standbys.sample(call, target)
 
 
