@@ -3,20 +3,24 @@
 import socket
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 import trio
 
-from host.api import ASGIApp, ClientDisconnected, Receive, Scope, Send, serve
+from host.api import ASGIApp, ClientDisconnected, HttpProblem, Receive, Scope, Send, send_problem, serve
 from plugins.raft.process.client_port import ClientPort, behind_login
+from plugins.raft.process.etcd.errors import EtcdError
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
 from plugins.raft.process.etcd.grpc import route_unary
 from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.etcd.operating import Operating
+from plugins.raft.process.etcd.room import Room, hold_body
 from plugins.raft.process.gate import CALL_GRACE_S, Gate
 from plugins.raft.process.http import listen, make_app, waiting_app
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
+from plugins.raft.process.store_routes import BODY_BYTES_MAX
 from plugins.raft.process.upkeep import run_upkeep
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Limits, Store
@@ -109,11 +113,30 @@ class NodeProcess(Replica):
         port, options = self._port, self.options
         login = Login(port.users, self.directory.group, options.secret, port.token_ttl_s) if port.users else None
         app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
-        self._app = app if login is None else behind_login(app, login)
         member = Member(runner, self.directory, members, self._store)
         calls = Operating(self, member, has_login=login is not None).calls
         self._gateway = gateway = Gateway(StoreClient(self, self._store), self._feed, member, self.health, login, calls)
+        limited = partial(_serve_within, gateway.service.requests, gateway.service.answers, app)
+        self._app = limited if login is None else behind_login(limited, login)
         nursery.start_soon(gateway.run)
         nursery.start_soon(self._feed.run)
         nursery.start_soon(self._gate.run)
         nursery.start_soon(run_upkeep, runner, self._store, members, self._limits, self.health)
+
+
+async def _serve_within(
+    requests: Room, answers: Room, app: ASGIApp, scope: Scope, receive: Receive, send: Send
+) -> None:
+    """A read of keys holds its answer. Any other request holds its body, so no write is refused after it happened."""
+
+    async def send_held(message: Any) -> None:
+        hold(int(dict(message.get("headers", ())).get(b"content-length", 0)))
+        await send(message)
+
+    is_read = scope.get("method") == "GET" and scope["path"].startswith("/kv")
+    try:
+        with (answers if is_read else requests).claim() as hold:
+            await app(scope, hold_body(scope, receive, hold, BODY_BYTES_MAX), send_held if is_read else send)
+    except EtcdError:
+        reason = "this node holds too many large requests or answers: try again"
+        await send_problem(send, HttpProblem(503, reason, type="overloaded", headers={"Retry-After": "1"}))

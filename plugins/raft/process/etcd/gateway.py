@@ -14,7 +14,7 @@ from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX, parse, parse
 from plugins.raft.process.etcd.grpc import is_grpc, serve_grpc
 from plugins.raft.process.etcd.member import VERSIONS, Member
 from plugins.raft.process.etcd.messages import BODY_BYTES_MAX, OPEN_BODY_BYTES_MAX, parse_transaction
-from plugins.raft.process.etcd.room import Hold
+from plugins.raft.process.etcd.room import Hold, hold_body
 from plugins.raft.process.etcd.service import Service
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
@@ -99,10 +99,8 @@ class Gateway:
             await call.serve(stream, needs_leader=needs_leader)
             return None
         with self.service.requests.claim() as hold_request:
-            hold_request(declared := min(int(dict(scope["headers"]).get(b"content-length", 0)), bytes_max))
+            request.receive = hold_body(scope, request.receive, hold_request, bytes_max)
             body = await request.body(bytes_max)
-            if not declared:
-                hold_request(len(body))
             document = parse_transaction(body) if scope["path"].endswith("/txn") else parse(body)
             answer = await call.serve(Asked(document, len(body), scope))
         if isinstance(answer, dict):

@@ -96,7 +96,6 @@ class _Exchange:
         self._receive = receive
         self._send = send
         self._unread = bytearray()
-        self._bytes_max = REQUEST_BYTES_MAX
         self._hold_request: Hold | None = None
         self._has_begun = self._has_client_ended = False
 
@@ -108,12 +107,11 @@ class _Exchange:
         name, self._request, self._answer = METHODS[path]
         call, needs_leader = service.calls[name], _NEEDS_LEADER in scope["headers"]
         service.admit(call, scope, needs_leader=needs_leader)
+        self._bytes_max = OPEN_BODY_BYTES_MAX if call.is_open else REQUEST_BYTES_MAX
         if call.is_stream:
             await call.serve(self, needs_leader=needs_leader)
             await self._end(b"", _OK)
             return
-        if call.is_open:
-            self._bytes_max = OPEN_BODY_BYTES_MAX
         with service.requests.claim() as self._hold_request:
             found = await self._next_messages()
             if len(found) != 1 or await self._next_messages():

@@ -2,8 +2,9 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Final
+from typing import Any, Final
 
+from host.api import Receive, Scope
 from plugins.raft.process.etcd.errors import RESOURCE_EXHAUSTED, EtcdError
 
 REQUESTS_BYTES_MAX: Final = 128 * 1024 * 1024
@@ -37,3 +38,14 @@ class Room:
             yield hold
         finally:
             self._free_bytes += held_bytes
+
+
+def hold_body(scope: Scope, receive: Receive, hold: Hold, bytes_max: int) -> Receive:
+    """Hold a request's declared length at once. Without one, the returned function holds each part that arrives."""
+
+    async def receive_held() -> Any:
+        hold(len((message := await receive()).get("body", b"")))
+        return message
+
+    hold(declared := min(int(dict(scope["headers"]).get(b"content-length", 0)), bytes_max))
+    return receive if declared else receive_held

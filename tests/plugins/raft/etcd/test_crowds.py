@@ -167,6 +167,35 @@ async def test_large_newcomers_are_refused_until_there_is_room(tmp_path: Path, m
         await eventually(lambda: _is_answered(crowd, "Range", ALL))
 
 
+@pytest.mark.parametrize("path", ["/kv/a", "/kv"])
+async def test_unread_native_answers_take_room(tmp_path: Path, monkeypatch: Any, path: str) -> None:
+    monkeypatch.setattr(f"{PROCESS}.etcd.room.ANSWERS_BYTES_MAX", 150_000)
+    async with served(tmp_path) as group, crowd_at(group) as slow:
+        await group.put("a", "x" * 100_000)
+        slow.is_granting = False
+        await slow.send(slow.headers(number := slow.next_number(), raw.head(path, method="GET")))
+        await slow.until(lambda: slow.answers[number].body)
+        assert (await group.client.get(group.url(path))).status_code == 503
+        assert (await group.client.get(group.url("/kv?prefix=b"))).status_code == 200
+        await slow.cancel([number])
+        while not (await group.client.get(group.url(path))).is_success:
+            pass
+
+
+@pytest.mark.parametrize(("method", "path", "status"), [("PUT", "/kv/a", "503"), ("POST", "/v3/kv/put", "429")])
+async def test_bodies_take_room_before_they_end(
+    tmp_path: Path, monkeypatch: Any, method: str, path: str, status: str
+) -> None:
+    monkeypatch.setattr(f"{PROCESS}.etcd.room.REQUESTS_BYTES_MAX", 30_000)
+    async with served(tmp_path) as group, crowd_at(group) as crowd:
+        for length in ([], [("content-length", "40000")]):
+            head = raw.head(path, ("content-type", "application/json"), *length, method=method)
+            number = crowd.next_number()
+            await crowd.send(crowd.headers(number, head), *(crowd.data(number, b" " * 16_000) for _ in range(2)))
+            assert (await crowd.result(number)).headers[":status"] == status
+        assert (await group.client.put(group.url("/kv/a"), json={"value": "x" * 29_000})).is_success
+
+
 class FewFiles(LocalGroup):
     def _command(self, number: int) -> list[str]:
         return ["sh", "-c", 'ulimit -n 128 && exec "$@"', "sh", *super()._command(number)]

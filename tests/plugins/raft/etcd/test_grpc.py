@@ -100,7 +100,7 @@ async def test_locks_and_elections_go_to_one_contender_at_a_time(tmp_path: Path,
                 await trio.sleep(10)
                 writes.append("outlasted the node")
 
-            monkeypatch.setattr(group.nodes[1], "propose", stalled)
+            monkeypatch.setattr(group.nodes[1].proposer, "propose_all", stalled)
             await group.stop(1)
             assert ((await waiter.next())[:11], writes) == ("UNAVAILABLE", [])
 

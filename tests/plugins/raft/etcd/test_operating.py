@@ -97,6 +97,8 @@ async def test_grpcs_health_service_follows_the_node(tmp_path: Path) -> None:
             changes = client.start("/grpc.health.v1.Health/Watch")
             assert (await client.ask("Check")).status == (await changes.next()).status == 1
             assert await client.ask("Check", service="other") == "NOT_FOUND: unknown service"
+            large = client.start("/grpc.health.v1.Health/Watch", service="x" * 70_000)
+            assert "larger than max" in str(await large.next())
             group.nodes[1].health.poll = lambda: None
             group.nodes[1].health.problem = "its disk hangs"
             assert (await client.ask("Check")).status == (await changes.next()).status == 2
