@@ -15,9 +15,11 @@ from plugins.raft.process.etcd import protobuf
 from plugins.raft.process.watch import KEPT_BYTES_MAX
 from plugins.raft.sim.history import Seen
 from plugins.raft.sim.linearizability import judge
-from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP
+from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP, History
 from quartet_raft.core.store.ranges import Records
 from quartet_raft.core.store.records import DeferredRange, DeleteResult, RangeResult, TxnResult
+from quartet_raft.network.forward import Forwarder
+from quartet_raft.requests import Applied
 
 KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
 MESSAGE, TICK, SYNCED, CLIENT, FAULT, END = range(6)
@@ -114,3 +116,16 @@ async def write_operation(header: dict[str, Any], result: Any, room_bytes: int) 
 
     written = protobuf.write("Done", {"header": header})
     return list(map(bytes, await protobuf.write_long(written, todays(result), room_bytes, trio.lowlevel.checkpoint)))
+
+
+def copy_from(self: History, revision: int) -> History:
+    """The changes from a revision on, for reading only."""
+    twin = History()
+    for change in self.all_from(revision):
+        twin.add(change)
+    return twin
+
+
+async def propose(self: Forwarder, leader: int, command: bytes, timeout_s: float) -> Applied:
+    """Send one command to the leader and wait for its result."""
+    return await self.propose_all(leader, (command,), timeout_s)

@@ -40,10 +40,6 @@ class Forwarder:
         self._opening = trio.Lock()
         self._tag = 0
 
-    async def propose(self, leader: int, command: bytes, timeout_s: float) -> Applied:
-        """Send a command to the leader and wait for its result. Raises NotTaken, OutcomeUnknown."""
-        return await self.propose_all(leader, (command,), timeout_s)
-
     async def propose_all(self, leader: int, commands: Sequence[bytes], timeout_s: float) -> Applied:
         """As `NodeRunner.propose_all`. The commands share a tag, and must fit into one frame."""
         link, deadline = None, trio.current_time() + timeout_s

@@ -15,6 +15,9 @@ from plugins.frontrow.orders.demo_payments import DemoPaymentProvider
 from plugins.frontrow.orders.desk_payments import DeskPaymentProvider
 from plugins.frontrow.orders.payments import Refused
 from quartet_raft import runner
+from quartet_raft.comparison import Comparison
+from quartet_raft.core.store.history import History
+from quartet_raft.network.forward import Forwarder
 
 ROOT = Path(__file__).parents[2]
 
@@ -79,3 +82,15 @@ async def test_problem_page_takes_the_arguments_of_both_releases():
         assert (page.instead_of(start), page.instead_of(body)[1]["body"]) == ([], sent)
     page = ProblemPage(pages, SimpleNamespace(path="/y", method="GET"))
     assert (await page.instead_of(start), (await page.instead_of(body))[1]["body"]) == ([], b"404 /y")
+
+
+async def test_rafts_classes_keep_their_former_members():
+    async def propose_all(*arguments):
+        return arguments
+
+    assert await Forwarder.propose(SimpleNamespace(propose_all=propose_all), 2, b"a", 5) == (2, (b"a",), 5)
+    history, changes = History(), [(revision, revision, b"a", b"new", b"") for revision in (2, 3)]
+    for change in changes:
+        history.add(change)
+    assert history.copy_from(3).all_from(0) == changes[1:]
+    assert Comparison(1, SimpleNamespace(is_canonical=False), 0, 0).is_reordered is False

@@ -187,9 +187,3 @@ class History:
 
     def _end_of_entry(self, place: int) -> int:
         return bisect_right(self._changes, self._changes[place][1], place, key=lambda change: change[1])
-
-    def copy_from(self, revision: int) -> "History":
-        """The changes from a revision on, for reading only."""
-        twin = History()
-        twin._changes = self.all_from(revision)
-        return twin
