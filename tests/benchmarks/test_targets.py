@@ -13,7 +13,7 @@ from benchmarks.report import markdown
 from tests.benchmarks.cases import ENTRY, measured, printed, recorded
 
 
-def test_about_twelve_figures_have_a_target_and_each_stands_beside_another_program():
+def test_few_figures_have_a_target_and_each_stands_beside_another_program():
     assert len(command.reread(recorded()).targets) <= 16
     for entry in CATALOGUE:
         for measure in entry.measures:
