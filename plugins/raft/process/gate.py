@@ -30,7 +30,6 @@ STREAMS_MAX: Final = 8192
 _LOCKS: Final = ("/lock", "/Lock", "/campaign", "/Campaign")
 _STREAMS: Final = ("/watch", "/Watch", "/observe", "/Observe", "/LeaseKeepAlive")
 _BACKUPS: Final = ("/snapshot", "/Snapshot")
-_BEHIND: Final = ("starting", "this node has not caught up with its group yet: use another node")
 _STOPPING: Final = ("stopping", "this node is stopping: use another node")
 _SHORT: Final = ("/etcdserverpb.KV/", "/v3/kv/", "/kv/")
 """These calls end soon by themselves, so they are spared the cost of a cancel scope."""
@@ -44,12 +43,18 @@ class Gate:
         self._app = app
         self._open: dict[trio.CancelScope, float] = {}
         """The requests that may last, each with its grace."""
-        self._caught_up = trio.Event()
+        self._has_caught_up = False
         self.stopping = trio.Event()
 
     def is_ready(self) -> bool:
         """Whether the node has caught up since its start, and its state does not differ."""
-        return self._caught_up.is_set() and not self._is_closed
+        return self._has_caught_up and not self._is_closed
+
+    async def catch_up(self) -> None:
+        """Wait until the node has what the group committed before its start. Raises NotTaken."""
+        if not self._has_caught_up:
+            await self._replica.read(b"", self._replica.options.timeout_s)
+            self._has_caught_up = True
 
     def stop(self) -> None:
         """Set `stopping`, and end the requests that outlast their grace."""
@@ -64,10 +69,8 @@ class Gate:
     async def run(self) -> None:
         """Watch the node until cancelled."""
         while True:
-            if not self._caught_up.is_set():
-                with suppress(NotTaken):
-                    await self._replica.read(b"", self._replica.options.timeout_s)
-                    self._caught_up.set()
+            with suppress(NotTaken):
+                await self.catch_up()
             await trio.sleep(POLL_S)
             for request in self._open if self._is_closed else ():
                 request.cancel(reason=REFUSAL)
@@ -86,13 +89,6 @@ class Gate:
             await send(message)
 
         is_stream = path.endswith(_STREAMS)
-        if is_stream and self._replica.runner is not None and not self._caught_up.is_set():
-            # A watch "from now" would get the changes that the node has missed as if they were new.
-            with trio.move_on_after(CALL_GRACE_S) as waiting:
-                await self._caught_up.wait()
-            if waiting.cancelled_caught:
-                await _refuse(scope, send, *_BEHIND, has_begun=False)
-                return
         if len(self._open) >= STREAMS_MAX and (is_stream or path.endswith(_LOCKS)):
             reason = f"this node has {STREAMS_MAX:,} open streams: close some, or use another node"
             await _refuse(scope, send, "too-many-streams", reason, has_begun=False)

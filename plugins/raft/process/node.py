@@ -56,6 +56,7 @@ class NodeProcess(Replica):
         self._gate = Gate(
             self, lambda scope, *ends: (self._gateway if is_for_gateway(scope) else self._app)(scope, *ends)
         )
+        self._feed.catch_up = self._gate.catch_up
 
     async def drain(self) -> None:
         """Prepare a stop: hand the leadership over, send clients elsewhere, and answer the calls that were taken."""

@@ -209,7 +209,12 @@ class StoreRoutes(KvRoutes):
     async def watch(self, request: Request) -> None:
         """Tell of changes after an index: by default, of those from now on."""
         prefix = request.query.get("prefix", "").encode()
-        text = request.headers.get("last-event-id") or request.query.get("after") or str(self._feed.index())
+        if not (text := request.headers.get("last-event-id") or request.query.get("after")):
+            try:
+                await self._feed.catch_up()
+            except NotTaken as error:
+                raise kv_client.problem_of(error) from None
+            text = str(self._feed.index())
         if not text.isascii() or not text.isdigit() or len(text) > 18:
             raise HttpProblem(422, f"{text[:40]!r} is not an index")
         index = told = int(text)

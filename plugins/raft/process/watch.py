@@ -1,6 +1,6 @@
 """Wakes the tasks that follow the store, and gives them its changes by log index."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Final, NamedTuple
 
 import trio
@@ -40,6 +40,8 @@ class Feed:
         """Follow `store` and read its history. Without a store, the feed keeps the changes that it is told of."""
         self.index: Callable[[], int] = lambda: 0
         """The index that is being applied."""
+        self.catch_up: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint_if_cancelled
+        """A watch "from now" waits for this, or it would get old changes as new ones. Raises NotTaken."""
         self._store = store
         self._history = History() if store is None else store.history
         self._woken: trio.Event | None = None

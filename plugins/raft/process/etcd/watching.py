@@ -140,6 +140,8 @@ class WatchStream:
 
     async def _create(self, request: WatchCreate) -> None:
         request = request._replace(key=request.key or FROM_KEY)
+        if not request.start_revision:
+            await self._feed.catch_up()
         revision, watch_id = self._store.revision, request.watch_id
         refusal = ""
         if request.range_end not in (b"", FROM_KEY) and request.key >= request.range_end:

@@ -3,6 +3,7 @@
 import hashlib
 import re
 import ssl
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -27,8 +28,7 @@ ALL = {"key": "AA==", "range_end": "AA=="}
 SECRET = "0123456789abcdef"
 
 
-async def test_a_node_keeps_clients_waiting_until_it_can_serve_them(tmp_path: Path, monkeypatch: Any) -> None:
-    monkeypatch.setattr(gate, "CALL_GRACE_S", 0.05)
+async def test_a_node_keeps_clients_waiting_until_it_can_serve_them(tmp_path: Path) -> None:
     async with served(tmp_path, 2, started=1) as group:
         with connected(group.nodes[1].http_url) as client:
             put = client.start("Put", key=b"a")
@@ -41,7 +41,8 @@ async def test_a_node_keeps_clients_waiting_until_it_can_serve_them(tmp_path: Pa
         await group.start(1)
         while (await group.ask("maintenance/status", {}))[0] != 200:
             pass
-        assert "has not caught up" in str(await group.ask("watch", {"create_request": ALL}))
+        group.nodes[1].options = replace(group.nodes[1].options, timeout_s=0.05)
+        assert "no leader" in str(await group.ask("watch", {"create_request": ALL}))
         assert (await group.client.get(group.url("/watch"))).status_code == 503
 
 
