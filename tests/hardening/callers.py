@@ -73,6 +73,9 @@ GET /gateway/providers
 GET /gateway/requests
 GET /gateway/requests/{number}
 GET /gateway/spend
+GET /health/liveliness
+GET /health/liveness
+GET /health/readiness
 GET /healthz
 OPTIONS /healthz
 OPTIONS /readyz

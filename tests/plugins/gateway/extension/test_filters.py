@@ -65,6 +65,7 @@ FILTERED: dict[str, Any] = {
 }
 OTHER_ROUTES = re.compile(
     r"/mcp|/v1/(realtime|balance|models(/{\w+})?|(files|batches|responses)(/{\w+}(/content|/cancel|/input_items)?)?)"
+    r"|/v1/health/\w+"
 )
 """The routes that the tests below try one by one, or that send no text to a provider."""
 
