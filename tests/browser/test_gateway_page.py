@@ -289,7 +289,10 @@ def test_unknown_model_is_refused_in_the_gateways_own_words(open_page: Open) -> 
 
 def test_no_note_of_a_figure_leaves_a_phones_screen(open_page: Open) -> None:
     page = live(open_page, width=360, height=740)
-    for number in page.locator(".figure-row live-number").all():
+    # Two figures are hidden until the gateway has had a request of its own.
+    numbers = page.locator(".figure-row live-number:visible").all()
+    assert numbers
+    for number in numbers:
         number.focus()
         expect(number.get_by_role("tooltip")).to_be_visible()
         assert page.evaluate("document.documentElement.scrollWidth") <= 360

@@ -31,7 +31,9 @@ LEFT_OUT = {
         "quartet raft shrink": "needs the link of a failing run",
     },
     "raft/patroni.md": {"patronictl": "needs Patroni, which `make test-clients-raft` installs"},
-    "raft/etcd.md": {"etcdctl": "needs etcd: `make test-clients-raft` installs it"},
+    "raft/etcd.md": dict.fromkeys(
+        ("etcdctl", "quartet raft import"), "needs etcd: `make test-clients-raft` installs it"
+    ),
     "liveboard/operating.md": {"quartet liveboard soak": MINUTES},
     "gateway/guide.md": {"quartet run": "the test's host is this command, on a free port", "OPENAI_API_KEY=": PROVIDER},
     "gateway/litellm.md": {"quartet gateway import": "needs a file of LiteLLM; tests/plugins/gateway/litellm has one"},

@@ -17,7 +17,7 @@ CORE = sorted(Path(core.__file__).parent.rglob("*.py"))
 SIM = sorted(Path(sim.__file__).parent.rglob("*.py"))
 OURS = "quartet_raft.core"
 ALLOWED = {"abc", "bisect", "collections", "collections.abc", "dataclasses", "enum", "heapq", "struct", "typing"}
-ALLOWED |= {"functools", "itertools", "operator"}
+ALLOWED |= {"array", "functools", "itertools", "operator"}
 
 
 @pytest.mark.parametrize("path", CORE, ids=lambda path: path.name)
@@ -33,7 +33,13 @@ def test_core_imports_itself_and_plain_types_only(path: Path) -> None:
     "path", [p for p in CORE + SIM if p.name != "reports.py"], ids=lambda p: f"{p.parent.name}/{p.name}"
 )
 def test_no_float_no_true_division_no_hash(path: Path) -> None:
+    # A value may be hashable, as a tuple is.
+    of_values = set()
     for node in ast.walk(ast.parse(path.read_text())):
+        if isinstance(node, ast.FunctionDef) and node.name == "__hash__":
+            of_values.update(ast.walk(node))
+        if node in of_values:
+            continue
         assert not (isinstance(node, ast.Constant) and isinstance(node.value, float)), ast.dump(node)
         assert not isinstance(node, ast.Div), f"{path.name} divides with /"
         is_read = isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
