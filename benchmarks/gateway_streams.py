@@ -8,7 +8,7 @@ has 400 chunks, 50 in a second. The loads are:
 
 - `full`: as many streams as take 60 % of a core in nginx, which is measured first and printed as `streams`;
 - `light`: 100 streams, with TLS to the provider;
-- `few`: 50 streams of tool calls;
+- `plain`, `few`: 100 and 50 streams of tool calls, without TLS;
 - `one`: one stream of text.
 
 Prints a line for each turn, then one JSON object with the medians by relay, load and kind:
@@ -50,7 +50,7 @@ KINDS: Final = {
     "translated": ("responses", "anthropic", "messages"),
 }
 """The client's endpoint, the kind of provider, and the shape of its stream."""
-LOADS: Final = ("full", "light", "few", "one")
+LOADS: Final = ("full", "light", "plain", "few", "one")
 LIGHT_STREAMS: Final = 100
 NGINX_SHARE: Final = 0.6
 STREAMS_USUAL: Final = 500
@@ -178,6 +178,7 @@ def main() -> None:
             scheme, count, kinds = {
                 "full": ("http", full, options.kinds),
                 "light": ("https", LIGHT_STREAMS, options.light_kinds or options.kinds),
+                "plain": ("http", LIGHT_STREAMS, ["tools"]),
                 "few": ("http", LIGHT_STREAMS // 2, ["tools"]),
                 "one": ("http", 1, ["text"]),
             }[load]

@@ -26,7 +26,7 @@ ROWS: Final = (
         {"LiteLLM": "LiteLLM", "smg": "smg (Rust)"},
     ),
     (
-        "Median delay of a chunk among 100 streams",
+        "Median delay of a chunk among 100 streams over TLS",
         ("gateway_streams", "ours.light.text.delay_p50_ms"),
         {"nginx": "nginx, which only forwards"},
     ),

@@ -89,7 +89,7 @@ GATEWAY: Final = (
         ),
         (
             *("--only", "ours", "smg", "litellm", "portkey"),
-            *("--loads", "agent", "small", "stream", "latency", "--starts", "0"),
+            *("--loads", "agent", "small", "stream", "latency", "--starts", "0", "--rounds", "3"),
         ),
         quick=_QUICK,
         limit_s=1800,
@@ -135,22 +135,24 @@ GATEWAY: Final = (
         "Token streams",
         "Streams of 400 chunks, 50 per second, from a simulated provider. The full load is as many as take 60 % of a "
         "core in nginx. Its figures are for the one of five kinds of stream that is furthest behind nginx. The "
-        "gateway sends in batches only while it is short of processor time. The 100 streams arrive over TLS.",
+        "gateway sends in batches only while it is short of processor time. Only the rows that say so use TLS.",
         (
             Measure("streams of the full load", "streams"),
             *_streams("first token at full load", "full", "first_token_ms", 10),
             *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms"),
             *_streams("processor time per chunk at full load", "full", "chunk_cpu_us", 2.2),
             replace(
-                _stream("a chunk's delay with 100 streams of text, median", "light.text.delay_p50_ms", 3),
+                _stream("a chunk's delay with 100 streams over TLS, median", "light.text.delay_p50_ms"),
                 phrase="Among 100 streams, a chunk's median delay is {}",
             ),
-            _stream("a chunk's delay with 100 streams of text, p99", "light.text.delay_p99_ms", 4),
+            _stream("a chunk's delay with 100 streams over TLS, p99", "light.text.delay_p99_ms"),
+            _stream("a chunk's delay with 100 streams of tool calls, median", "plain.tools.delay_p50_ms", 3),
+            _stream("a chunk's delay with 100 streams of tool calls, p99", "plain.tools.delay_p99_ms", 4),
             _stream("a chunk's delay with 50 streams of tool calls, median", "few.tools.delay_p50_ms"),
             _stream("a chunk's delay with 50 streams of tool calls, p99", "few.tools.delay_p99_ms"),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
-        ("--loads", "full", "light", "few", "--light-kinds", "text", "--seconds", "1.5"),
+        ("--loads", "full", "light", "plain", "few", "--light-kinds", "text", "--seconds", "1.5"),
         quick=("--rounds", "1", "--streams", "50"),
         limit_s=1200,
         brief=("--rounds", "1", "--no-release"),

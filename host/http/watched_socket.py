@@ -34,8 +34,8 @@ BUSY_S: Final = 0.2
 PACE_S: Final = 0.016
 """The longest tick, unless its reading takes longer. New requests run between the slices of that reading."""
 _PACE_MIN_S: Final = 0.002
-_LOAD_HIGH: Final = 0.9
-_LOAD_LOW: Final = 0.75
+_LOAD_HIGH: Final = 0.97
+_LOAD_LOW: Final = 0.9
 """The tick grows while the loop works for more than the first share of its time, and shrinks below the second."""
 _PACED_AT_ONCE: Final = 8
 _SLICE_S: Final = 0.0003
@@ -258,7 +258,7 @@ class SocketWatch:
         if load > _LOAD_HIGH:
             self._pace_s = min(self._pace_max_s, 2 * max(_PACE_MIN_S, self._pace_s))
         elif load < _LOAD_LOW:
-            shorter_s = self._pace_s * load
+            shorter_s = self._pace_s * load**2
             self._pace_s = shorter_s if shorter_s >= _PACE_MIN_S else 0.0
         self.is_pacing = self._pace_s > 0
 

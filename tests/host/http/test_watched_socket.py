@@ -94,14 +94,14 @@ async def test_only_many_busy_sockets_wait_for_a_tick(relays, mock_clock, load):
 
 
 async def test_the_tick_runs_only_while_the_loop_is_short_of_time(relays, mock_clock, load):
-    for load.share, is_at_once in ((0.3, True), (0.8, True), (1.0, False), (0.5, True)):
+    for load.share, is_at_once in ((0.3, True), (0.93, True), (1.0, False), (0.5, True)):
         await keep_busy(relays, mock_clock)
         assert await relays[0].gets_at_once(b"a") == is_at_once
 
 
 async def test_the_tick_stops_growing_when_the_loop_has_time_left(relays, mock_clock, load):
     await keep_busy(relays, mock_clock, windows=2.5)
-    load.share = 0.8
+    load.share = 0.93
     await keep_busy(relays, mock_clock)
     assert not await relays[0].gets_at_once(b"a")
     mock_clock.jump(PACE_S / 3)
