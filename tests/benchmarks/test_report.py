@@ -77,15 +77,15 @@ def test_a_figure_just_ahead_of_its_peer_is_not_called_far_behind():
     ("peers", "ending"),
     [
         (
-            {"litellm": {"added_us": 21_000}, "smg": {"added_us": 360}},
+            {"litellm": {"paused_added_us": 21_000}, "smg": {"paused_added_us": 360}},
             "; LiteLLM adds 21 ms, and smg (Rust) adds 0.36 ms.",
         ),
-        ({"portkey": {"added_us": 900}}, "."),
+        ({"portkey": {"paused_added_us": 900}}, "."),
     ],
 )
 def test_a_headline_is_a_sentence_with_the_peers_that_were_measured(peers, ending):
     (entry,) = (each for each in CATALOGUE if each.name == "gateway_peers")
-    results, _ = results_of(entry, {"ours": {"added_us": 649}} | peers)
+    results, _ = results_of(entry, {"ours": {"paused_added_us": 649}} | peers)
     found = measured({})
     found = found.model_copy(update={"benchmarks": [found.benchmarks[0].model_copy(update={"results": results})]})
     assert [each.speed for each in standings(found)] == [f"Adds 0.65 ms to a request{ending}"]
