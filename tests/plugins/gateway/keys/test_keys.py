@@ -147,7 +147,7 @@ def test_identify_compares_digests_and_never_keeps_the_key(tmp_path: Path) -> No
     admission = Admission({}, lambda scope: None, tmp_path / "mark")
     assert admission.identify({}).is_open
     key = Key("k", b"d", models=("gpt-*",))
-    route: Any = type("R", (), {"name": "mine/llama"})
+    route: Any = type("R", (), {"name": "mine/llama", "members": [type("M", (), {"allowed_as": ""})]})
     with pytest.raises(ApiError, match="may not") as refused:
         admission.check(key, "llama", route, {}, {})
     assert refused.value.status == 403
