@@ -62,6 +62,7 @@ from host.base.passwords import PasswordHasher as PasswordHasher
 from host.base.passwords import hash_password as hash_password
 from host.base.passwords import is_password as is_password
 from host.base.polling import OutageLog as OutageLog
+from host.base.polling import SideJob as SideJob
 from host.base.polling import run_polling as run_polling
 from host.base.results import print_result as print_result
 from host.base.secret import Secret as Secret

@@ -1,11 +1,13 @@
 """The loop of a task that polls a service for work, and the log of that service's outages."""
 
 from collections.abc import Awaitable, Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, ClassVar
+from weakref import WeakSet
 
 import trio
 
-from host.base.errors import ServiceError
+from host.base.crashes import first_line, leaves
+from host.base.errors import HostError, ServiceError
 
 if TYPE_CHECKING:
     import structlog
@@ -31,6 +33,40 @@ class OutageLog:
             self._log.info("it goes on", after=self._text)
         self._has_failed = False
 
+    def __enter__(self) -> None:
+        """The block is one attempt. Its `ServiceError` is noted and suppressed."""
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> bool:
+        if error is None:
+            self.recovered()
+        elif isinstance(error, ServiceError):
+            self.failed(error)
+        return isinstance(error, ServiceError)
+
+
+class SideJob(OutageLog):
+    """The log of work that its plugin can serve without. It suppresses every `Exception`, so the job fails alone."""
+
+    _broken: ClassVar["WeakSet[SideJob]"] = WeakSet()
+    _cause = ""
+
+    @classmethod
+    def failing(cls, log: "structlog.stdlib.BoundLogger") -> dict[str, str]:
+        """The text and cause of each job with this logger whose last attempt raised anything but a `ServiceError`."""
+        return {job._text: job._cause for job in cls._broken if job._log is log and job._cause}
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> bool:
+        before, self._cause = self._cause, ""
+        if not isinstance(error, Exception):
+            return super().__exit__(kind, error, traceback)
+        for leaf in leaves(error):
+            if not super().__exit__(kind, leaf, traceback):
+                self._cause, self._has_failed = first_line(leaf), True
+                self._broken.add(self)
+        if self._cause not in ("", before):
+            self._log.error(self._text, error=self._cause, exc_info=None if isinstance(error, HostError) else error)
+        return True
+
 
 async def run_polling(
     work: Callable[[], Awaitable[int | None]],
@@ -42,15 +78,12 @@ async def run_polling(
     """Call `work` until cancelled. Between two calls, sleep for `interval_s` and then await `wait_for_work`.
 
     With `batch_max`, `work` returns how many items it handled, and the loop does not pause after a full batch. A
-    `ServiceError` goes to `outage`, and the loop continues after its pause. Any other error ends the loop.
+    `ServiceError` goes to `outage`, and the loop continues after its pause. Any other error ends the loop, unless
+    `outage` is a `SideJob`.
     """
     while True:
-        try:
+        with outage:
             done = await work()
-        except ServiceError as error:
-            outage.failed(error)
-        else:
-            outage.recovered()
             if batch_max is not None and (done or 0) >= batch_max:
                 await trio.lowlevel.checkpoint_if_cancelled()
                 continue

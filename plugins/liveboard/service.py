@@ -10,11 +10,11 @@ import trio
 
 from host.api import (
     Figure,
-    OutageLog,
     OutcomeUnknown,
     PluginContext,
     Router,
     ServiceUnavailable,
+    SideJob,
     next_tick,
     run_polling,
 )
@@ -92,7 +92,7 @@ class Liveboard:
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve the rooms until cancelled; ask all clients to reconnect when the plugin drains."""
         expire_s = min(EXPIRE_INTERVAL_S, self.settings.room_ttl / 4, self.settings.demo_ttl / 4)
-        outage = OutageLog(self.ctx.log, "expired rooms could not be deleted")
+        outage = SideJob(self.ctx.log, "expired rooms could not be deleted")
         async with trio.open_nursery() as nursery:
             await nursery.start(self.rooms.run)
             nursery.start_soon(self._leave_when_draining)
@@ -101,7 +101,7 @@ class Liveboard:
             nursery.start_soon(self.faults.run)
             nursery.start_soon(self._simulator.run)
             if self.settings.shares_demo:
-                unreported = OutageLog(self.ctx.log, "the demo board's visitors could not be counted")
+                unreported = SideJob(self.ctx.log, "the demo board's visitors could not be counted")
                 nursery.start_soon(run_polling, self._demo_routes.report_presence, REPORT_INTERVAL_S, unreported)
             task_status.started()
 
@@ -172,12 +172,11 @@ class Liveboard:
 
     async def _keep_counts(self) -> None:
         """Add the rooms' counters to the totals in the database, every second and at shutdown."""
+        job = SideJob(self.ctx.log, "the totals are not counted now")
         try:
-            while True:
-                await self._count()
-                await next_tick(COUNTS_INTERVAL_S)
+            await run_polling(self._count, 0, job, wait_for_work=lambda: next_tick(COUNTS_INTERVAL_S))
         finally:
-            with trio.move_on_after(LAST_COUNTS_S, shield=True):
+            with trio.move_on_after(LAST_COUNTS_S, shield=True), job:
                 await self._count()
 
     async def _count(self) -> None:

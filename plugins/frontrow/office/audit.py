@@ -10,7 +10,7 @@ import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import Postgres, ServiceError
+from host.api import Postgres, SideJob
 from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS, judge_sale
 from plugins.frontrow.office.repeats import doubtful_repeats
 from plugins.frontrow.seats.wall_clock import WallClock
@@ -52,16 +52,16 @@ class Auditor:
 
     async def run(self) -> None:
         """Audit whenever the newest one is `interval_s` old, until cancelled."""
+        job = SideJob(self._log, "the invariants are not counted now")
         while True:
-            try:
+            pause_s = self._interval_s
+            with job:
                 age_s = await self._postgres.fetch_value(_AGE)
                 if age_s is None or age_s >= self._interval_s:
                     await self.check("timer")
-                    age_s = 0.0
-            except ServiceError as error:
-                self._log.warning("the invariants are not counted now", error=str(error))
-                age_s = 0.0
-            await trio.sleep(max(self._interval_s - age_s, 0.05))
+                else:
+                    pause_s -= age_s
+            await trio.sleep(max(pause_s, 0.05))
 
     async def check(self, cause: str) -> dict[str, Any]:
         """Run all counts now and store the results."""

@@ -5,7 +5,7 @@ from typing import Final
 import structlog
 import trio
 
-from host.api import OutageLog, Postgres, run_polling
+from host.api import Postgres, SideJob, run_polling
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
@@ -47,7 +47,7 @@ class Cancellations:
         self._postgres = postgres
         self._checkout = checkout
         self._free_bookings = free_bookings
-        self._outage = OutageLog(log, "cancelled performances are not refunded now")
+        self._outage = SideJob(log, "cancelled performances are not refunded now")
 
     async def run(self, wait_for_work: WaitForWork = trio.lowlevel.checkpoint) -> None:
         """Refund until cancelled."""

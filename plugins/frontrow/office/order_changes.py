@@ -12,7 +12,7 @@ from typing import Any, Final
 import structlog
 from psycopg.types.json import Jsonb
 
-from host.api import HostError, OutageLog, Postgres, run_polling
+from host.api import HostError, Postgres, SideJob, run_polling
 from plugins.frontrow.core.items import Item
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.core.tokens import Hold
@@ -116,7 +116,7 @@ class OrderChanges:
     ) -> None:
         self._postgres = postgres
         self._refunds = Refunds(postgres, OrderStore(postgres), provider, hold_service, log)
-        self._outage = OutageLog(log, "parts of orders are not refunded now")
+        self._outage = SideJob(log, "parts of orders are not refunded now")
         self._hold_service = hold_service
 
     async def give_back(

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import trio
 
-from host.api import OutageLog, PluginContext, Router, run_polling
+from host.api import PluginContext, Router, SideJob, run_polling
 from plugins.frontrow.accounts.accounts import Accounts
 from plugins.frontrow.office.audit import Auditor
 from plugins.frontrow.office.audit_routes import AuditRoutes
@@ -62,7 +62,7 @@ def open_office(
     cancellations = Cancellations(ctx.postgres, orders.checkout, orders.free_bookings, ctx.log)
     nursery.start_soon(cancellations.run, seats.queues.waiter("cancellations"))
     desk = Desk(ctx.postgres, sale.venues, sale.hold_service, orders.checkout, operators)
-    outage, ended = OutageLog(ctx.log, "ended reservations are not closed now"), seats.queues.waiter("reservations")
+    outage, ended = SideJob(ctx.log, "ended reservations are not closed now"), seats.queues.waiter("reservations")
     nursery.start_soon(run_polling, desk.reservations.close_ended, LOOK_INTERVAL_S, outage, 1, ended)
     order_changes = OrderChanges(ctx.postgres, orders.checkout.provider, sale.hold_service, ctx.log)
     accounts = Accounts(ctx.postgres)

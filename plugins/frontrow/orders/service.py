@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import OutageLog, PluginContext, PoolLimits, Router, TrioTransport, run_polling
+from host.api import PluginContext, PoolLimits, Router, SideJob, TrioTransport, run_polling
 from plugins.frontrow.orders import demo_reset
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.demo_reset import DemoReset
@@ -86,8 +86,8 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
         (checkout.refunds.settle_due, REFUNDS_AT_ONCE_MAX, "refunds are not sent now", seats.queues.waiter("refunds")),
         (invoices.issue_due, INVOICES_AT_ONCE_MAX, "invoices are not issued now", seats.queues.waiter("invoices")),
     ):
-        nursery.start_soon(run_polling, work, QUEUE_INTERVAL_S, OutageLog(ctx.log, text), batch_max, wait_for_work)
-    reset, outage = DemoReset(ctx.postgres, sale.hold_service), OutageLog(ctx.log, "samples are not reset now")
+        nursery.start_soon(run_polling, work, QUEUE_INTERVAL_S, SideJob(ctx.log, text), batch_max, wait_for_work)
+    reset, outage = DemoReset(ctx.postgres, sale.hold_service), SideJob(ctx.log, "samples are not reset now")
     nursery.start_soon(run_polling, reset.delete_due, demo_reset.INTERVAL_S, outage, demo_reset.AT_ONCE_MAX)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)
     routes = OrderRoutes(

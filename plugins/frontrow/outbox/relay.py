@@ -24,7 +24,7 @@ import trio
 from pydantic_core import to_json
 from redis.exceptions import RedisError
 
-from host.api import OutageLog, OutcomeUnknown, Postgres, Redis, ServiceError, ServiceUnavailable
+from host.api import OutcomeUnknown, Postgres, Redis, ServiceError, ServiceUnavailable, SideJob
 from plugins.frontrow.queue_watch import RELAY_LOCK, QueueWatch
 
 BATCH_MAX: Final = 500
@@ -225,7 +225,7 @@ class Relay:
         self._sinks = sinks
         self._streams = [sink for sink in sinks if isinstance(sink, RedisStream)]
         self._log = log
-        self._outage = OutageLog(log, "events wait in the outbox")
+        self._outage = SideJob(log, "events wait in the outbox")
         self._has_mail = has_mail
         self._before_marking = before_marking
         self.sent_total = 0

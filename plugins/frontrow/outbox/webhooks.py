@@ -15,7 +15,7 @@ import structlog
 import trio
 from pydantic_core import to_json
 
-from host.api import OutageLog, Postgres, ServiceError, run_polling
+from host.api import Postgres, ServiceError, SideJob, run_polling
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
 from plugins.frontrow.outbox.relay import OutboxEvent
@@ -75,7 +75,7 @@ class Webhooks:
         self._postgres = postgres
         self._http = http
         self._log = log
-        self._outage = OutageLog(log, "subscribers wait")
+        self._outage = SideJob(log, "subscribers wait")
         self.delivered_total = 0
         self.failed_total = 0
 

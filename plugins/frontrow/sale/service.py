@@ -5,7 +5,7 @@ from typing import Final
 
 import trio
 
-from host.api import PluginContext, Router, ServiceError
+from host.api import PluginContext, Router, SideJob
 from plugins.frontrow.sale.booking_routes import BookingRoutes
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.event_routes import EventRoutes
@@ -83,11 +83,10 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
 
 
 async def _put_samples_on_sale(ctx: PluginContext, venues: Venues) -> None:
+    job = SideJob(ctx.log, "the samples are not on sale yet")
     while True:
-        try:
+        with job:
             if names := await put_samples_on_sale(venues):
                 ctx.log.info("the samples are on sale", venues=names)
             return
-        except ServiceError as error:
-            ctx.log.warning("the samples are not on sale yet", error=str(error))
         await trio.sleep(SAMPLES_RETRY_S)

@@ -20,7 +20,7 @@ from typing import Any, Final
 import structlog
 import trio
 
-from host.api import HttpProblem, Postgres, ServiceError, ServiceUnavailable, next_tick
+from host.api import HttpProblem, Postgres, ServiceError, ServiceUnavailable, SideJob, next_tick, run_polling
 from plugins.frontrow.core import documents, outcome
 from plugins.frontrow.core.arrivals import SEED_MAX
 from plugins.frontrow.core.history import History, to_lines
@@ -125,9 +125,8 @@ class RunService:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
                 task_status.started()
-                while True:
-                    await self._verify_abandoned_runs()
-                    await next_tick(ABANDONED_INTERVAL_S)
+                job = SideJob(self._log, "abandoned stampedes are not verified now")
+                await run_polling(self._verify_abandoned_runs, 0, job, None, lambda: next_tick(ABANDONED_INTERVAL_S))
         finally:
             self._nursery = None
 

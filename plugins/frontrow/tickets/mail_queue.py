@@ -14,7 +14,7 @@ import structlog
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import OutageLog, Postgres, ServiceError, run_polling
+from host.api import Postgres, ServiceError, SideJob, run_polling
 from plugins.frontrow.last_answer import LastAnswer
 from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
@@ -140,7 +140,7 @@ class MailQueue:
         self._settings = settings
         self._compose = compose
         self._log = log
-        self._outage = OutageLog(log, "e-mails wait")
+        self._outage = SideJob(log, "e-mails wait")
         account = settings.mail_server, settings.mail_security, settings.mail_username, settings.mail_from
         self.last_answer = LastAnswer(postgres, "mail", *account)
         self._lease_s = 3 * settings.mail_timeout

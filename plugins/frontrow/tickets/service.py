@@ -8,7 +8,7 @@ from typing import Any
 
 import trio
 
-from host.api import OutageLog, PluginContext, Router, run_polling
+from host.api import PluginContext, Router, SideJob, run_polling
 from plugins.frontrow.core.desk import DESK_METHODS
 from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.orders.invoices import Invoice, newest_invoice
@@ -108,7 +108,7 @@ def open_tickets(
 
     mails = MailQueue(ctx.postgres, settings, compose, ctx.log)
     router.include(TicketRoutes(tickets, orders, print_tickets))
-    lost, outage = LostTickets(ctx), OutageLog(ctx.log, "requests for lost tickets wait")
+    lost, outage = LostTickets(ctx), SideJob(ctx.log, "requests for lost tickets wait")
     router.include(lost)
     if settings.mail_server:
         waiter = seats.queues.waiter("lost_tickets")

@@ -8,7 +8,7 @@ from typing import Final
 import structlog
 import trio
 
-from host.api import ServiceError
+from host.api import ServiceError, SideJob
 from plugins.gateway.batch.batch_run import Ask, BatchRun
 from plugins.gateway.batch.records import Batch
 from plugins.gateway.batch.store import BatchStore
@@ -57,18 +57,16 @@ class Runner:
         """Take batches as they come. Returns when the gateway stops and no line is under way any more."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._wake_at_end)
-            swept_at = -SWEEP_S
+            swept_at, job = -SWEEP_S, SideJob(log, "batches wait")
             while not self._draining.is_set():
                 self._news = trio.Event()
-                try:
+                with job:
                     if trio.current_time() - swept_at >= SWEEP_S:
                         swept_at = trio.current_time()
                         await self._store.sweep(int(time.time()), self._settings.kept)
                     while self._has_room() and (batch := await self._store.claim(self._holder, LEASE_S)):
                         self._running += 1
                         nursery.start_soon(self._work_on, batch)
-                except ServiceError as error:
-                    log.warning("batches wait for Postgres", reason=str(error))
                 with trio.move_on_after(POLL_S):
                     await self._news.wait()
 
@@ -81,19 +79,16 @@ class Runner:
 
     async def _work_on(self, batch: Batch) -> None:
         """Process one batch. After a failure, the next host to claim it retries."""
-        run = BatchRun(batch, self._store, self._ask, self._turns, self._settings)
-        try:
+        with SideJob(log.bind(batch=batch.id), "a batch was left for later"):
+            run = BatchRun(batch, self._store, self._ask, self._turns, self._settings)
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._hold, run)
                 nursery.start_soon(self._stop_at_end, run)
                 await run.run()
                 nursery.cancel_scope.cancel("there is nothing left to do")
             await self._store.release(batch.id, self._holder)
-        except* ServiceError as errors:
-            log.warning("a batch was left for later", batch=batch.id, reason=str(errors.exceptions[0]))
-        finally:
-            self._running -= 1
-            self._news.set()
+        self._running -= 1
+        self._news.set()
 
     async def _hold(self, run: BatchRun) -> None:
         """Renew the batch's lease and watch for its end. No host can claim it while Postgres is unavailable."""

@@ -167,7 +167,7 @@ class ToolServer:
             listing = self._listing = self._listing or _Listing()
             try:
                 self._tools = await self._list()
-            except (ToolServerUnavailable, MCPError) as error:
+            except Exception as error:
                 log.warning("an MCP server did not list its tools", server=self.name, reason=str(error))
             finally:
                 self._listing = None

@@ -19,7 +19,7 @@ import trio
 from packaging.version import Version
 from pydantic import TypeAdapter
 
-from host.api import HostError, OutageLog, PluginContext, ServiceError, next_tick, open_client
+from host.api import HostError, PluginContext, SideJob, next_tick, open_client
 from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.providers.price_list import PriceList, read_price_list
 from plugins.gateway.workers import Workers
@@ -97,7 +97,7 @@ class PriceUpdates:
 
     async def run(self, may_load_later: bool, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Take over the stored lists, then follow other hosts and the timer until cancelled."""
-        outage = OutageLog(self._ctx.log, "new prices wait for Postgres")
+        outage = SideJob(self._ctx.log, "prices are not updated now")
         for kind in self.loaded:
             try:
                 await self._take(kind, _FILE.validate_json(await trio.Path(self._path(kind)).read_bytes()))
@@ -107,17 +107,14 @@ class PriceUpdates:
                 command = "quartet gateway prices update" + (" --file" if kind == "own" else "")
                 self._faults[kind] = f"{self._path(kind).name} in the data folder is damaged. Run `{command}`."
         if not may_load_later:
-            with suppress(ServiceError):
+            with outage:
                 await self.follow()
         task_status.started()
         while True:
             await next_tick(FOLLOW_INTERVAL_S)
-            try:
+            with outage:
                 await self.follow()
                 await self._update_if_due()
-                outage.recovered()
-            except ServiceError as error:
-                outage.failed(error)
 
     async def update(self) -> None:
         """Load the list from the configured source. Raises `PriceListError` or `ServiceError`."""

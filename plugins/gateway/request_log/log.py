@@ -19,12 +19,12 @@ from host.api import (
     ClientLimiter,
     HttpProblem,
     Message,
-    OutageLog,
     RateLimit,
     Scope,
     Send,
     ServiceError,
     ServiceUnavailable,
+    SideJob,
     next_tick,
     run_polling,
 )
@@ -197,7 +197,7 @@ class RequestLog:
         tick = partial(next_tick, WRITE_INTERVAL_S)
         try:
             await tick()
-            await run_polling(work, 0, OutageLog(log, "the log of requests waits for Postgres"), wait_for_work=tick)
+            await run_polling(work, 0, SideJob(log, "the log of requests is not written now"), wait_for_work=tick)
         finally:
             with trio.move_on_after(WRITE_INTERVAL_S, shield=True):
                 try:

@@ -9,15 +9,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeGuard
 
 import structlog
-import trio
 from pydantic_core import from_json
 
 from plugins.gateway.config.settings import StoredResponsesSettings
-from plugins.gateway.core.errors import ApiError
 from plugins.gateway.responses.owners import Owners, unavailable
 
 if TYPE_CHECKING:
-    from host.api import Postgres
+    from host.api import Postgres, SideJob, run_polling
 
 MEMORY_BYTES_MAX: Final = 64 * 2**20
 """Without Postgres the responses that were used last are kept, up to this size."""
@@ -152,12 +150,7 @@ class ResponseStore:
 
     async def run(self) -> None:
         """Delete expired responses until cancelled."""
-        while True:
-            try:
-                await self._prune()
-            except ApiError as error:
-                log.warning("old responses could not be deleted yet", reason=error.message)
-            await trio.sleep(PRUNE_INTERVAL_S)
+        await run_polling(self._prune, PRUNE_INTERVAL_S, SideJob(log, "old responses could not be deleted yet"))
 
     async def _prune(self) -> None:
         oldest = time.time() - self.settings.kept

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import ServiceError
+from host.api import SideJob
 from plugins.liveboard.core.admission import Rules
 from plugins.liveboard.core.frames import (
     ByeReason,
@@ -356,10 +356,8 @@ class Room:
             with trio.move_on_after(wait_s):
                 await self._purged.wait()
             self._purged, wait_s = trio.Event(), self.settings.compact_interval
-            try:
+            with SideJob(self._logger.bind(room=self.id), "a board was not pruned"):
                 await self.compact()
-            except ServiceError as error:
-                self._logger.warning("a board was not pruned", room=self.id, error=str(error))
 
 
 def _halves(payload: bytes) -> tuple[bytes, bytes]:
