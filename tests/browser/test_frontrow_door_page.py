@@ -9,7 +9,7 @@ from random import Random
 import httpx
 import pytest
 from PIL import Image, ImageChops, ImageFilter
-from playwright.sync_api import Browser, BrowserContext, Page, expect
+from playwright.sync_api import Browser, BrowserContext, Page, Route, expect
 
 from plugins.frontrow.door.pictures import code_in
 from plugins.frontrow.tickets.qr import runs
@@ -139,6 +139,42 @@ def test_two_phones_go_on_while_one_is_offline_and_the_office_sees_the_double(br
         front.route("**/tickets", lambda route: route.abort())
         httpx.post(f"{host_url}/api/frontrow/orders/{tickets[0]['booking_id']}/refund", json={}).raise_for_status()
         let_in(front, tickets[2]["number"], "This ticket was given back")
+
+
+def test_group_gets_in_by_its_name_in_parts_and_without_a_network(open_page: Open, host_url: str) -> None:
+    event, _ = buy(host_url, 1)
+    page = open_page("/frontrow/office/sign-in", allowed=("device not found", "ERR_")).page
+    sign_in(page.context, host_url)
+    seats = [seat["id"] for seat in httpx.get(f"{host_url}/api/frontrow/events/{event}/seats").json()["seats"][1:31]]
+    desk = f"{host_url}/frontrow/office/performances/{event}/sell"
+    with httpx.Client(cookies={each["name"]: each["value"] for each in page.context.cookies()}, timeout=30) as clerk:
+        form = {"form_token": TOKEN.findall(clerk.get(desk).text)[0], "method": "free", "language": "en"}
+        order = clerk.post(desk, data=form | {"seat": seats, "name": "Hill School"}).headers["location"]
+        ticket = {"form_token": form["form_token"], "ticket": f"{seats[0]}-0"}
+        page.goto("/frontrow/door")
+        page.get_by_label("Performance").select_option(str(event))
+        page.get_by_role("button", name="Start scanning").click()
+        page.get_by_label("Name or seat").fill("hill")
+        page.get_by_role("button", name="Show more tickets").click()
+        expect(page.get_by_role("button", name="Let in")).to_have_count(30)
+
+        def check_in_elsewhere_first(route: Route) -> None:
+            assert clerk.post(f"{host_url}{order.partition('?')[0]}/check-in", data=ticket).status_code == 303
+            route.continue_()
+
+        page.route("**/admissions", check_in_elsewhere_first, times=1)
+        page.get_by_label("Guests").fill("4")
+        page.get_by_role("button", name="Let this many in").click()
+        expect(page.locator("#verdict")).to_contain_text("Let in: 4")
+    expect(page.locator(".door-group")).to_contain_text("5 of 30 are in.")
+
+    page.context.set_offline(True)
+    page.get_by_role("button", name="Let all 25 in").click()
+    expect(page.locator("#verdict")).to_contain_text("Let in: 25")
+    page.context.set_offline(False)
+    expect(page.locator("#state")).to_have_text("30 of 31 are in. Connected.")
+    page.goto(f"/frontrow/office/performances/{event}/guests")
+    expect(page.get_by_text("30 of 31 guests are inside.")).to_be_visible()
 
 
 READ = """async (picture) => {

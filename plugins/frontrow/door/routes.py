@@ -151,7 +151,8 @@ class DoorRoutes:
         event_id = await self._event_of(request)
         found = await self._admitting(event_id, language_of(request))
         rows = [[ticket.code, ticket.label, ticket.holder, ticket.tier] for ticket in found]
-        details = {ticket.code: _details(ticket) for ticket in found}
+        parties = {ticket.booking_id: ticket.number for ticket in found}
+        details = {ticket.code: _details(ticket, parties[ticket.booking_id]) for ticket in found}
         slots = await read_slots(self._postgres, language_of(request), event_id, with_samples=self._with_samples)
         document = {
             "event_id": event_id,
@@ -344,10 +345,11 @@ def _shown(ticket: Ticket) -> dict[str, str]:
     return {name: getattr(ticket, name) for name in TicketAtDoor.model_fields}
 
 
-def _details(ticket: Ticket) -> dict[str, str]:
+def _details(ticket: Ticket, party: str) -> dict[str, str]:
     """The rest of a ticket for a phone's list. Empty values are left out, because the phone has little storage."""
     details = {
         "number": ticket.number,
+        "party": party,  # The same for all tickets of a booking, whose id is a secret.
         "reduction": ticket.reduction,
         "buyer": "" if ticket.buyer == ticket.holder else ticket.buyer,
         "plain_digest": ticket.plain_code and digest_of(ticket.plain_code),

@@ -45,8 +45,8 @@ class Door {
     this.#list = new TicketList(local, eventId);
     this.link = new HostLink(eventId, { device: deviceId(), door: name }, this.#list, () => this.show());
     this.link.onSlot = (slot, asked_at) => choice.update(slot, asked_at);
-    this.#search = new GuestSearch(this.#list, this.link, (code) => {
-      this.check(code);
+    this.#search = new GuestSearch(this.#list, this.link, (code, group) => {
+      this.check(code, group);
       verdict.scrollIntoView({ block: "center" });
     });
   }
@@ -55,8 +55,8 @@ class Door {
     return this.#list.known.untold.length;
   }
 
-  /** @param {string} scanned */
-  check(scanned) {
+  /** @type {import("./guest-search.js").Check} */
+  check(scanned, group) {
     // A phone that wakes up a day later may read a code before its timers run.
     if (!choice.holds) return void this.close();
     if (this.#waitingCodes.has(scanned)) return;
@@ -66,7 +66,8 @@ class Door {
       verdict.replaceChildren(say("Checking …"));
       try {
         const code = await this.#list.listedCode(scanned);
-        this.#tell(code, await this.link.check(code));
+        if (group) this.#tellGroup(group, await this.link.checkGroup(group.codes, group.wanted));
+        else this.#tell(code, await this.link.check(code));
       } catch (error) {
         this.#tell(scanned, { verdict: "busy", door: "", at: null });
         console.warn(error);
@@ -132,6 +133,18 @@ class Door {
     verdict.replaceChildren(...lines);
     const admittedPattern = ticket?.reduction ? [80, 80, 80] : 80;
     navigator.vibrate?.(isAdmitted ? admittedPattern : [200, 80, 200]);
+  }
+
+  /**
+   * @param {import("./guest-search.js").Group} group
+   * @param {{admitted: string[], refusal?: Decision}} result
+   */
+  #tellGroup({ name, wanted }, { admitted, refusal }) {
+    const reduction = [...new Set(admitted.flatMap((code) => this.#list.tickets.get(code)?.reduction ?? []))].join(", ");
+    const [n, ticket] = [admitted.length, { label: "", holder: name, tier: "", reduction }];
+    this.#tell("", { verdict: "admitted", door: "", at: null, ...refusal, ticket });
+    if (!refusal) verdict.firstElementChild?.append(`: ${n}`);
+    else if (n > 0) verdict.prepend(html("span", {}, say("Let only {n} of {all} in. The others:", { n, all: wanted })));
   }
 }
 

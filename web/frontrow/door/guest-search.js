@@ -4,31 +4,39 @@ import { html, one, write } from "/assets/dom.js";
 import { say } from "../sale/words.js";
 
 /** @typedef {import("./ticket-list.js").Ticket} Ticket */
+/** @typedef {{name: string, codes: string[], wanted: number}} Group its unused tickets, and how many guests are here */
+/** @typedef {(code: string, group?: Group) => void} Check */
 
-const FOUND_MAX = 20;
+const ROWS_AT_ONCE = 20;
+const GROUP_MIN = 3;
 const TYPING_PAUSE_MS = 400;
 
 export class GuestSearch {
   #field = one("#search", HTMLInputElement);
   #found = one("#found", HTMLUListElement);
   #note = one("#found-note", HTMLElement);
+  #more = one("#more", HTMLButtonElement);
   #list;
   #link;
   #check;
   #shown = "";
-  /** @type {{words: string, tickets: Ticket[], host?: "asked" | "answered" | "has-more" | "away"}} */
-  #results = { words: "", tickets: [] };
+  /** @type {{words: string, tickets: Ticket[], rows: number, host?: "asked" | "answered" | "has-more" | "away"}} */
+  #results = { words: "", tickets: [], rows: 0 };
 
   /**
    * @param {import("./ticket-list.js").TicketList} list
    * @param {import("./host-link.js").HostLink} link
-   * @param {(code: string) => void} check
+   * @param {Check} check
    */
   constructor(list, link, check) {
     this.#list = list;
     this.#link = link;
     this.#check = check;
     this.#field.addEventListener("input", () => void this.show());
+    this.#more.addEventListener("click", () => {
+      this.#results.rows *= 2;
+      void this.show();
+    });
   }
 
   /** Shows the tickets that match the field. */
@@ -37,14 +45,14 @@ export class GuestSearch {
     const listed = await this.#list.listedCode(words.trim());
     if (words !== this.#field.value) return;
     // While the words stay, so does each row: another guest's button must not move under a finger.
-    if (words !== this.#results.words) this.#results = { words, tickets: [] };
+    if (words !== this.#results.words) this.#results = { words, tickets: [], rows: ROWS_AT_ONCE };
     const [results, matches] = [this.#results, this.#list.find(listed)];
-    const now = [...results.tickets, ...matches.slice(0, FOUND_MAX)];
+    const now = [...results.tickets, ...matches];
     results.tickets = [...new Map(now.map((each) => [each.code, this.#list.tickets.get(each.code) ?? each])).values()];
     const hasNone = results.tickets.length === 0 && listed !== "";
     if (hasNone && results.host === undefined) void this.#askHost();
-    const hasMore = matches.length > FOUND_MAX || results.host === "has-more";
-    write(this.#note, hasMore ? say("More tickets match. Type more of the name.") : "");
+    this.#more.hidden = results.tickets.length <= results.rows;
+    write(this.#note, results.host === "has-more" ? say("More tickets match. Type more of the name.") : "");
     const none =
       results.host === "away" ? say("Not in this phone’s list. Ask the box office.") : say("No ticket matches.");
     if (hasNone && results.host === "asked") write(this.#note, say("Checking …"));
@@ -58,8 +66,8 @@ export class GuestSearch {
     if (results !== this.#results) return;
     try {
       const { tickets, has_more } = await this.#link.search(results.words.trim());
-      results.tickets.push(...tickets.slice(0, FOUND_MAX));
-      results.host = has_more || tickets.length > FOUND_MAX ? "has-more" : "answered";
+      results.tickets.push(...tickets);
+      results.host = has_more ? "has-more" : "answered";
     } catch {
       results.host = "away";
     }
@@ -71,9 +79,12 @@ export class GuestSearch {
    * @param {string} none the sentence in their place
    */
   #showRows(tickets, none) {
-    const rows = tickets.map((ticket) => ({ ...ticket, spellings: null, status: this.#statusOf(ticket) }));
+    const most = this.#results.rows;
+    const rows = tickets.slice(0, most).map((each) => ({ ...each, spellings: null, status: this.#statusOf(each) }));
+    const parties = this.#list.partiesIn(tickets).filter((party) => party.length >= GROUP_MIN);
+    const groups = parties.slice(0, most).map((party) => this.#groupRow(party));
     // Unchanged rows stay, with the focus and a finger on them.
-    const shown = JSON.stringify([rows, none]);
+    const shown = JSON.stringify([rows, none, groups.map((row) => row.textContent)]);
     if (shown === this.#shown) return;
     this.#shown = shown;
     const items = rows.map(({ code, holder, label, reduction = "", status, valid_for }) => {
@@ -82,7 +93,25 @@ export class GuestSearch {
       const notes = [reduction, status].filter(Boolean).map((note) => html("small", {}, note));
       return html("li", {}, html("span", {}, html("b", {}, holder || say("No name")), ` ${label}`, ...notes), button);
     });
-    this.#found.replaceChildren(...(none ? [html("li", {}, none)] : items));
+    this.#found.replaceChildren(...(none ? [html("li", {}, none)] : [...groups, ...items]));
+  }
+
+  /** @param {Ticket[]} party */
+  #groupRow(party) {
+    const [first, all] = [/** @type {Ticket} */ (party[0]), party.length];
+    const name = first.buyer || first.holder || say("No name");
+    const codes = party.map(({ code }) => code).filter((code) => !this.#list.known.used[code]);
+    const n = codes.length;
+    const whole = html("button", { type: "button", class: "button button-primary" }, say("Let all {n} in", { n }));
+    whole.addEventListener("click", () => this.#check(first.code, { name, codes, wanted: n }));
+    const count = html("input", { type: "number", min: 1, max: n, required: true, "aria-label": say("Guests") });
+    const part = html("form", {}, count, html("button", { class: "button" }, say("Let this many in")));
+    part.addEventListener("submit", (event) => {
+      event.preventDefault();
+      this.#check(first.code, { name, codes, wanted: count.valueAsNumber });
+    });
+    const about = html("span", {}, html("b", {}, name), say("{n} of {all} are in.", { n: all - n, all }));
+    return html("li", { class: "door-group" }, about, html("fieldset", { disabled: n === 0 }, whole, part));
   }
 
   /** @param {Ticket} ticket only one that the host has found has `valid_for` */

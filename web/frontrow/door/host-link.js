@@ -96,9 +96,9 @@ export class HostLink {
    * @param {string} code
    * @returns {Promise<Decision>}
    */
-  async check(code) {
+  async check(code, isHostAway = false) {
     const { door } = this.#about;
-    if (this.#list.isUntold(code)) return this.#list.decide(code, door, Date.now() / 1000);
+    if (isHostAway || this.#list.isUntold(code)) return this.#list.decide(code, door, Date.now() / 1000);
     const scan = this.#scanOf(code);
     const timeout_ms = this.state === "offline" ? ANSWER_OFFLINE_MS : ANSWER_MS;
     const body = { ...this.#about, code, scan };
@@ -113,6 +113,24 @@ export class HostLink {
     this.#unanswered.delete(code);
     this.#list.note(code, decision);
     return decision;
+  }
+
+  /**
+   * Admits up to `wanted` guests, each as if their ticket was scanned. It passes over tickets that are used or invalid.
+   * @param {string[]} codes
+   * @param {number} wanted
+   */
+  async checkGroup(codes, wanted) {
+    /** @type {{admitted: string[], refusal?: Decision}} */
+    const result = { admitted: [] };
+    for (const [index, code] of codes.entries()) {
+      // A group waits only once for a host that is away.
+      const decision = await this.check(code, index > 0 && this.state === "offline");
+      if (decision.verdict !== "admitted") result.refusal = decision;
+      else if (result.admitted.push(code) === wanted) return { admitted: result.admitted };
+      if (!["admitted", "used", "invalid"].includes(decision.verdict)) break;
+    }
+    return result;
   }
 
   /**

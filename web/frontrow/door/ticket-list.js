@@ -3,7 +3,7 @@
 import { digitsOf, matchOf, spellingsOf } from "./name-search.js";
 
 /** @typedef {{label: string, holder: string, tier: string, reduction?: string, number?: string}} Shown */
-/** @typedef {{reduction?: string, number?: string, buyer?: string, plain_digest?: string}} Details */
+/** @typedef {{reduction?: string, number?: string, buyer?: string, party?: string, plain_digest?: string}} Details */
 /** @typedef {Shown & Details & {code: string, valid_for?: string, spellings?: import("./name-search.js").Spellings}} Ticket */
 /** @typedef {{door: string, at: number}} Admission `at` in Unix seconds */
 /** @typedef {{code: string, at: number, scan?: string}} Untold an admission that the host has not heard of */
@@ -185,6 +185,18 @@ export class TicketList {
     const isLabel = (/** @type {string} */ word) =>
       word.replace(",", "").length > 1 && spellingsOf(word)[0].every((part) => this.#labelWords.includes(part));
     return this.#matching(words.split(/\s+/).filter((word) => !isLabel(word)).join(" "));
+  }
+
+  /**
+   * The orders of which all tickets are among the found ones.
+   * @param {Ticket[]} found
+   */
+  partiesIn(found) {
+    /** @type {Map<string | undefined, Ticket[]>} */
+    const parties = new Map(found.filter(({ party }) => party).map(({ party }) => [party, []]));
+    for (const ticket of this.tickets.values()) parties.get(ticket.party)?.push(ticket);
+    const codes = new Set(found.map(({ code }) => code));
+    return [...parties.values()].filter((party) => party.every(({ code }) => codes.has(code)));
   }
 
   /** @param {string} words */
