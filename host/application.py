@@ -13,6 +13,7 @@ With `[server] workers`, each worker is such a program: its sockets and embedded
 
 import os
 import socket
+from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
 from importlib.metadata import version
@@ -24,6 +25,7 @@ import trio
 
 from host.base.crashes import join_host_errors
 from host.base.other_workers import Siblings
+from host.base.single_file import forget_edited
 from host.config.settings import Settings
 from host.descriptors import ASGIApp
 from host.http.dispatcher import Dispatcher
@@ -45,6 +47,7 @@ from host.runtime.supervisor import Supervisor
 from host.services.embedded import Endpoint
 from host.services.loop_lag import run_loop_lag
 from host.services.metrics import MetricsPage
+from host.sign_in.guard import SignIn
 from host.site.first_start import refuse_while_starting
 from host.site.routes import system_routes
 from host.site.start_proofs import StartProofs
@@ -89,6 +92,7 @@ class Application:
         self._draining = trio.Event()
         self._change_asked = trio.Event()
         self._reload_asked = False
+        self._restore_code: Callable[[], None] = lambda: None
         self._abort = trio.CancelScope()
         self._socket_files: list[SocketFile] = []
         self._systemd = Systemd(os.environ if self.options.owns_process else {})
@@ -213,7 +217,8 @@ class Application:
             nursery=services,
         )
         token = settings.admin.token.reveal() if settings.admin.token else None
-        authorize = admin_guard(token, trusts_machine=self._trusts_machine, workers=server.worker_count)
+        groups = settings.sign_in.admin_groups
+        authorize = admin_guard(token, trusts_machine=self._trusts_machine, workers=server.worker_count, groups=groups)
         data_dir = settings.data.dir.absolute()
         host_services = HostServices(
             self.dispatcher,
@@ -228,6 +233,9 @@ class Application:
         )
         self.supervisor = Supervisor(host_services, plugins, self._run_ended)
         self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.awaited))
+        self.sign_in = SignIn(settings, authorize, self.supervisor.extensions_of("quartet_person"))
+        self.sign_in.guard(self.dispatcher)
+        self.supervisor.subscribe(lambda _: self.sign_in.guard(self.dispatcher))
         self.dispatcher.check_unclaimed = partial(refuse_while_starting, self.supervisor, WEB / "home")
         self.site = Site(version(HOST_DISTRIBUTION), self.supervisor)
         self._proofs = StartProofs(self.dispatcher, self.site, server.allowed_hosts)
@@ -379,7 +387,7 @@ class Application:
             changing.cancel_scope.cancel("the host stops")
 
     async def _reload(self, services: trio.Nursery) -> bool:
-        """Read the configuration again and restart only the plugins whose part of it changed.
+        """Read the configuration again and restart only the plugins whose section or file changed.
 
         A configuration with anything wrong in it changes nothing, and the result is False.
         """
@@ -387,21 +395,28 @@ class Application:
             return False
 
         async def prepare(new: Settings, inventory: Inventory) -> None:
+            self._plugins.check_code(inventory)
             # A new secret may lie in the folder of a plugin that does not restart.
             for name in self.supervisor.units.keys() - changed_by(self.settings, new):
                 refuse_private_folders(self.supervisor.units[name].routes, new)
             if self.options.link is None:
                 await self._servers.start(services, new, inventory)
 
+        is_final = self.options.link is not None and self.options.link.state.takes_back
+        if is_final:
+            self._restore_code()
+        else:
+            self._restore_code = forget_edited()
         found = await read_again(self.options.reload, prepare, safe_mode=self.options.safe_mode)
         if found is None:
+            self._restore_code()
             return False
         new, inventory = found
-        changed = changed_by(self.settings, new)
+        changed = changed_by(self.settings, new) | self._plugins.with_new_code(inventory)
         old, self.settings = self.settings, new
-        is_final = self.options.link is not None and self.options.link.state.takes_back
         if failures := await self._plugins.reload(inventory, new, changed, is_final=is_final):
             self.settings = old
+            self._restore_code()
             log.error("the new configuration is not used", problems=failures)
             return False
         log.info("configuration read again", changed=sorted(changed))

@@ -121,7 +121,7 @@ class PluginContext:
         return self.lent.http or self._undeclared("http")
 
     def require_admin(self, scope: Scope) -> None:
-        """Let an administrator pass: who shows the admin token or, where none is configured, the user of this machine.
+        """Let an administrator pass: by group, by the admin token or, where none is set, as the user of this machine.
 
         Raises:
             HttpProblem: 401 without a token, 403 with a wrong one, 429 after too many wrong ones; 403 for everybody

@@ -176,6 +176,7 @@ class Mount:
     `detached` runs each request in a task of its own, which goes on after the answer and after the client has left;
     `mount_app` sets it. `own_cors` leaves the HTTP requests of other sites' pages, and their preflights, to the app.
     With `gives_way`, the mount is left out while another plugin has this path, or one above or below it.
+    With `own_sign_in`, it gets requests without a person even on a private path: it checks keys or signatures itself.
     """
 
     path: str
@@ -192,6 +193,7 @@ class Mount:
     detached: bool = False
     own_cors: bool = False
     gives_way: bool = False
+    own_sign_in: bool = False
 
 
 PageContext = Callable[[Mapping[str, str]], Awaitable[Mapping[str, Any]]]

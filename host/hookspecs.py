@@ -1,21 +1,25 @@
 """The hooks of a plugin. All are synchronous, optional but `quartet_info`, and called for one plugin at a time.
 
 Name only the arguments you need. Within one start of a plugin they are called in the order of this file: `info` once
-at load; then, at each start or restart, `metrics`, `setup`, `routes`, `tasks`, `health`, `card`, `service`,
+at load; then, at each start or restart, `metrics`, `setup`, `routes`, `tasks`, `health`, `card`, `service`, `person`,
 and the hooks of the plugins that it extends;
 `reconfigure` at a reload; `commands` only for the command line. An exception is attributed to the plugin and the hook,
 and fails that plugin alone.
 """
 
-from collections.abc import Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, Any
 
 import pluggy
 
+from host.asgi import Request
+from host.base.person import Person
 from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, PluginInfo, Task
 
 if TYPE_CHECKING:
     from host.context import PluginContext
+
+PersonFinder = Callable[[Request], Awaitable[Person | None]]
 
 hookspec = pluggy.HookspecMarker("quartet")
 hookimpl = pluggy.HookimplMarker("quartet")
@@ -69,6 +73,12 @@ def quartet_card(ctx: "PluginContext", state: Any) -> Card | None:
 @hookspec(firstresult=True)
 def quartet_service(ctx: "PluginContext", state: Any) -> Any:
     """An object whose methods other plugins may call, while this one is up: see `PluginContext.borrow`."""
+
+
+@hookspec(firstresult=True)
+def quartet_person(ctx: "PluginContext", state: Any) -> PersonFinder:
+    """An async function that says who has sent a request, or returns None. It must not read the body."""
+    raise NotImplementedError
 
 
 @hookspec(firstresult=True)

@@ -16,6 +16,7 @@ host process with all built-in plugins, shared by a module's tests).
 
 import os
 import re
+import secrets
 import signal
 import subprocess
 import sys
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     import httpx
 
     from host.application import Application
+    from host.base.person import Person
 
 # A test counts its own requests and runs, so its host runs no proof by itself.
 _NO_PROOFS = "overview.prove_at_start=false"
@@ -72,6 +74,13 @@ class RunningHost:
     url: str
     http: "httpx.AsyncClient"
     application: "Application"
+
+    def headers_of(self, person: "Person") -> dict[str, str]:
+        """The headers with which a request or WebSocket to this host is that person's."""
+        secret = secrets.token_hex()
+        self.application.sign_in.test_people[secret.encode()] = person
+        self.application.sign_in.guard(self.application.dispatcher)
+        return {"x-test-person": secret}
 
     @contextmanager
     def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:

@@ -9,6 +9,7 @@ from pydantic import BaseModel, ValidationError
 from host.asgi.body import JSON_BYTES_MAX, invalid, parse_json_aside, read_body
 from host.base.asgi_types import Receive, Scope, Send
 from host.base.errors import HttpProblem
+from host.base.person import Person, person_of
 
 Model = TypeVar("Model", bound=BaseModel)
 
@@ -56,6 +57,11 @@ class Request:
     def request_id(self) -> str:
         """The id under which the host logs this request, "" outside a host."""
         return str(self.scope.get("quartet.request_id", ""))
+
+    @property
+    def person(self) -> Person | None:
+        """Who has signed in, or None."""
+        return person_of(self.scope)
 
     @property
     def client(self) -> str:

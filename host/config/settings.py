@@ -47,6 +47,7 @@ from host.config.fields import (
 from host.config.sources import RawConfig
 from host.descriptors import RateLimit
 from host.http.guards.access_log import AccessMode
+from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.guards.forwarded import ForwardedHeader
 from host.http.guards.rate_limits import SITE_LIMIT, RateLimits
 from host.http.server.certificates import TLS
@@ -315,9 +316,54 @@ class AdminSettings(Section):
     token: Secret | None = Field(
         default=None,
         description="The token that an administrator sends as `Authorization: Bearer …`, 20 random characters or "
-        "more. Not set by default: then the user of this machine is the administrator, as long as neither "
-        "trusted_proxies nor allowed_hosts is set.",
+        "more. Not set by default: then the user of this machine is the administrator, as long as none of "
+        "trusted_proxies, allowed_hosts and [sign_in] is set.",
     )
+
+
+_Header = Annotated[str, Field(pattern=r"^[A-Za-z0-9-]*$")]
+_Paths = Annotated[tuple[Annotated[str, Field(pattern=r"^/[^*?#%{}\s]*$")], ...], Field(strict=False)]
+
+
+class SignInSettings(Section):
+    """`[sign_in]`: how the host learns who is asking, and where it must know."""
+
+    private_paths: _Paths = Field(default=(), description='The paths that need a person; ["/"] is the whole site.')
+    public_paths: _Paths = Field(default=(), description="Exceptions below private_paths.")
+    admin_groups: Annotated[tuple[str, ...], Field(strict=False)] = Field(
+        default=(), description="The groups whose people are administrators."
+    )
+    login_url: str = Field(default="", description="The link for a refused visitor; {next} is the way back.")
+    issuer: WebAddress = Field(default="", description="The OpenID Connect issuer whose JWTs count: their `iss`.")
+    audience: str = Field(default="", description="The `aud` that a JWT must have, usually the client's id.")
+    keys_url: WebAddress = Field(default="", description="The address of the issuer's keys, if it has no discovery.")
+    token_header: _Header = Field(default="", description="A header with the JWT, which is read before Authorization.")
+    id_claim: str = Field(default="sub", description="The claim with the person's lasting id.")
+    groups_claim: str = Field(default="groups", description='The claim with the groups, such as "realm_access.roles".')
+    proxy_secret: Secret | None = Field(
+        default=None, description="What a proxy sends in X-Proxy-Secret, so that its headers count. Not set by default."
+    )
+    id_header: _Header = Field(default="", description="The proxy's header with the person's lasting id.")
+    name_header: _Header = Field(default="", description="The proxy's header with the name.")
+    groups_header: _Header = Field(default="", description="The proxy's header with the groups, between commas.")
+    websocket_max_age: Seconds = Field(
+        default=900.0, description="When a person's WebSocket is closed, so that it must pass the sign-in again."
+    )
+
+    @property
+    def is_on(self) -> bool:
+        """Whether the site expects people to sign in."""
+        return bool(self.issuer or self.id_header or self.private_paths or self.admin_groups)
+
+    @model_validator(mode="after")
+    def _is_complete(self) -> Self:
+        if any((self.issuer, self.audience, self.keys_url, self.token_header)) and not (self.issuer and self.audience):
+            raise ValueError("tokens need both issuer and audience")
+        has_secret = self.proxy_secret is not None and len(self.proxy_secret.reveal()) >= UNGUESSABLE_CHARS
+        uses_proxy = self.proxy_secret or self.id_header or self.name_header or self.groups_header
+        if uses_proxy and not (self.id_header and has_secret):
+            raise ValueError(f"a proxy needs id_header, and a proxy_secret of {UNGUESSABLE_CHARS} characters or more")
+        return self
 
 
 def _scheme(*schemes: str) -> AfterValidator:
@@ -488,6 +534,7 @@ class Settings(Section):
 
     server: ServerSettings = ServerSettings()
     admin: AdminSettings = AdminSettings()
+    sign_in: SignInSettings = SignInSettings()
     postgres: PostgresSettings = PostgresSettings()
     redis: RedisSettings = RedisSettings()
     data: DataSettings = DataSettings()
@@ -522,7 +569,7 @@ class Settings(Section):
         in."""
         server = self.server
         invites = server.trusted_proxies or server.allowed_hosts or server.host.startswith("unix:")
-        return self.admin.token is None and not invites
+        return self.admin.token is None and not invites and not self.sign_in.is_on
 
     @property
     def plugin_files(self) -> dict[str, Path]:
@@ -547,6 +594,7 @@ class Settings(Section):
 SECTIONS: Final[Mapping[str, type[Section]]] = {
     "server": ServerSettings,
     "admin": AdminSettings,
+    "sign_in": SignInSettings,
     "postgres": PostgresSettings,
     "redis": RedisSettings,
     "data": DataSettings,

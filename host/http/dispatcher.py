@@ -6,11 +6,12 @@ answer has not begun within its time limit, and lets a stopping owner end what i
 """
 
 import itertools
+import math
 import re
 import secrets
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial
-from typing import NoReturn
+from typing import NoReturn, Protocol
 
 import structlog
 import trio
@@ -52,6 +53,11 @@ CLOCK_S = 0.1
 CANCEL_S = 1.0
 
 
+class _SignIn(Protocol):
+    async def identify(self, request: Request) -> None: ...
+    def admit(self, scope: Scope, entry: Entry) -> float: ...
+
+
 class Dispatcher:
     """The app that an engine serves. All methods belong to the Trio thread.
 
@@ -74,6 +80,7 @@ class Dispatcher:
         self._nursery = nursery
         self.place: Callable[[Mount], Mount] = lambda mount: mount
         self.hold: Callable[[str], Awaitable[None]] | None = None
+        self.sign_in: _SignIn | None = None
         # It may refuse a path that only the mount at `/` would get.
         self.check_unclaimed: Callable[[str], None] = lambda path: None
         self._limits = limits or Limits()
@@ -171,6 +178,8 @@ class Dispatcher:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request or WebSocket."""
+        if self.sign_in is not None:
+            await self.sign_in.identify(Request(scope, receive, send))
         if self.hold is not None and (entry := self._table.find(scope["path"])) is not None:
             await self.hold(entry.owner.name)
         if self._expected_back and self._must_wait(scope["path"]):
@@ -264,6 +273,8 @@ class Dispatcher:
             if entry.content_types:
                 security.check_content_type(headers, entry.content_types)
             exchange.extra += self.rate_limiter.check(scope, headers, entry)
+        if self.sign_in is not None:
+            self.sign_in.admit(scope, entry)
         entry.owner.check_open()
         if entry.detached and len(entry.owner.background) >= BACKGROUND_MAX:
             raise HttpProblem(503, f"{entry.owner.name} has too much background work", headers={"Retry-After": "5"})
@@ -361,6 +372,7 @@ class Dispatcher:
                 self._policy, headers.get(b"origin"), headers.get(b"host"), cross_origin=entry.cross_origin
             )
             self.rate_limiter.check(scope, headers, entry)
+            lasts_s = math.inf if self.sign_in is None else self.sign_in.admit(scope, entry)
             owner.check_open()
         except HttpProblem as problem:
             owner.count(problem.status)
@@ -369,11 +381,12 @@ class Dispatcher:
         RUNNING_PLUGIN.set(owner.name)
         if entry.detached and self._nursery is not None:
             own = DetachedRequest(entry, scope, receive, send)
+            own.limit.deadline = trio.current_time() + lasts_s
             owner.enter(own.limit)
             run = partial(self._run_websocket, entry, scope, own.receive, own.send, request_id, own.limit)
             await own.serve(self._nursery, run)
         else:
-            owner.enter(limit := trio.CancelScope())
+            owner.enter(limit := trio.CancelScope(deadline=trio.current_time() + lasts_s))
             await self._run_websocket(entry, scope, receive, send, request_id, limit)
 
     async def _run_websocket(
@@ -416,7 +429,7 @@ class Dispatcher:
                         raise rest from None
                     await end(CLOSE_CRASHED, "internal error", 500)
             if limit.cancelled_caught:
-                await end(CLOSE_RESTART, "restarting", 503)
+                await end(CLOSE_RESTART, "connect again" if owner.is_open else "restarting", 503)
         finally:
             owner.leave(limit)
             owner.leave_websocket()

@@ -165,6 +165,7 @@ class Entry:
     detached: bool = False
     own_cors: bool = False
     gives_way: bool = False
+    own_sign_in: bool = False
 
 
 async def await_answers(owners: Collection[Owner], timeout_s: float) -> None:
@@ -304,6 +305,7 @@ class MountTable:
             detached=mount.detached,
             own_cors=mount.own_cors,
             gives_way=mount.gives_way,
+            own_sign_in=mount.own_sign_in,
         )
 
     def _page_entries(self, owner: Owner, pages: Sequence[Page]) -> list[Entry]:

@@ -29,9 +29,9 @@ from host import hookspecs
 from host.api import API_VERSION
 from host.base.crashes import crash_in, message_of
 from host.base.errors import PluginError
+from host.base.single_file import name_files
 from host.descriptors import Command, PluginInfo, Service
 from host.loader.extension_checks import mistake_in
-from host.loader.single_file import name_files
 
 BUILT_IN_FOLDER = Path(__file__).parents[2] / "plugins"
 BUILT_IN_PACKAGE = __package__.rpartition("host")[0] + "plugins"
@@ -84,14 +84,19 @@ class LoadedPlugin:
         return self.info.version or self.candidate.version
 
     @property
+    def module(self) -> object:
+        """The imported code. A reload replaces that of an edited file."""
+        return self.manager.get_plugin(self.name)
+
+    @property
     def hooks(self) -> list[str]:
         """The names of the hooks that it implements, sorted."""
         return sorted(hook for hook, caller in vars(self.manager.hook).items() if caller.get_hookimpls())
 
     @property
     def extension_hooks(self) -> list[str]:
-        """Those of `hooks` that other plugins have declared."""
-        return [hook for hook in self.hooks if not hasattr(hookspecs, hook)]
+        """Those of `hooks` that other plugins have declared, and the one whose result the host borrows."""
+        return [hook for hook in self.hooks if not hasattr(hookspecs, hook) or hook == "quartet_person"]
 
     def extensions(self, **arguments: Any) -> dict[str, Any]:
         """Call each of `extension_hooks`, and return the results by hook.

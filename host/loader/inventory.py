@@ -88,12 +88,12 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
 def _out_of_reach(plugins: Sequence[LoadedPlugin]) -> list[str]:
     """A line for each extension that only one of its owner's workers would have."""
     single = runs_in_one(plugins)
-    everywhere = {plugin.name for plugin in plugins} - single
+    everywhere = {"host", *(plugin.name for plugin in plugins)} - single
     return [
         f"plugins.{plugin.name}: it runs in one worker, but extends {owner!r}, which runs in all — "
         'give it and the plugins that it requires PluginInfo(workers="every"), or set server.workers = 1'
         for plugin in plugins
-        for owner in plugin.info.extends
+        for owner in (("host",) if "quartet_person" in plugin.hooks else plugin.info.extends)
         if plugin.name in single and owner in everywhere
     ]
 

@@ -24,6 +24,7 @@ from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.extensions import Extensions
 from host.base.redaction import server_in
 from host.base.restart_policy import SERVICE_BACKOFF_MAX_S, RestartSchedule, backoff_s
+from host.context import Lent
 from host.descriptors import Card, Mount, Page
 from host.loader.discovery import LoadedPlugin
 from host.runtime.plugin_run import HostServices, PluginRun, RunSettings
@@ -119,6 +120,7 @@ class Supervisor:
         self.have_settled: set[str] = set()
         """The plugins that have been up, backing off, given up or stopped at least once."""
         self._names_by_hook: dict[str, tuple[str, ...]] = {}
+        self._expected: dict[str, LoadedPlugin] = {}
         self._services = services
         self._nursery = nursery
         self._on_run_end = on_run_end
@@ -134,7 +136,7 @@ class Supervisor:
         schedule = RestartSchedule(configured.restart_intensity, configured.restart_window_s)
         unit = Supervised(plugin, configured, schedule, since_s=trio.current_time())
         self.units[plugin.name] = unit
-        self._index_hooks()
+        self.expect((self._expected | {plugin.name: plugin}).values())
         self._nursery.start_soon(self._supervise, unit, name=f"supervise {plugin.name}")
 
     async def wait_settled(self, only: Container[str] | None = None) -> None:
@@ -172,6 +174,10 @@ class Supervisor:
             raise ServiceUnavailable(f"plugin {name!r} is down ({unit.state})")
         return unit.run.shared.use(hook)
 
+    def extensions_of(self, hook: str) -> Extensions[Any]:
+        """The implementations of a hook."""
+        return Extensions(hook, self._names_by_hook, self.service_of, self)
+
     def with_dependents(self, names: set[str]) -> set[str]:
         """These plugins, and all that require one of them, directly or through others."""
         found = names | {name for name, unit in self.units.items() if names.intersection(unit.plugin.info.requires)}
@@ -189,13 +195,27 @@ class Supervisor:
         """Stop a plugin and its dependents for good, and forget it."""
         await self.stop([name])
         del self.units[name]
-        self._index_hooks()
+        self.expect(plugin for plugin in self._expected.values() if plugin.name != name)
 
-    def _index_hooks(self) -> None:
+    def expect(self, plugins: Iterable[LoadedPlugin]) -> None:
+        """Show these plugins to the owners of hooks, even before they are added, and no others."""
+        self._expected = {plugin.name: plugin for plugin in plugins}
         self._names_by_hook.clear()
-        for name, unit in sorted(self.units.items()):
-            for hook in unit.plugin.extension_hooks:
+        for name, plugin in sorted(self._expected.items()):
+            for hook in plugin.extension_hooks:
                 self._names_by_hook[hook] = (*self._names_by_hook.get(hook, ()), name)
+
+    def is_coming(self, name: str, hook: str) -> bool:
+        """Whether the plugin cannot serve the hook now, but is about to start or restart."""
+        unit = self.units.get(name)
+        if unit is not None and unit.state in SETTLED and (unit.run is None or hook in unit.run.shared.offers):
+            return False
+        return name in self._names_by_hook.get(hook, ())
+
+    def is_self_contained(self, name: str) -> bool:
+        """Whether the plugin runs without tasks and services, so its objects still work after its stop."""
+        run = self.units[name].run if name in self.units else None
+        return run is not None and run.lent == Lent() and not run.task_names
 
     async def replace(
         self, name: str, plugin: LoadedPlugin, configured: SupervisedConfig, wait: Wait = trio.lowlevel.checkpoint
@@ -204,10 +224,13 @@ class Supervisor:
 
         A restart begins after `wait`. Its dependents stop before and come back after.
         """
-        unit = self.units[name]
-        if self._taken_over(unit, configured):
-            return
-        await wait()
+        if not self.offer(plugin, configured):
+            await wait()
+            await self.restart(plugin, configured)
+
+    async def restart(self, plugin: LoadedPlugin, configured: SupervisedConfig) -> None:
+        """Stop the plugin of this name and its dependents, and start them again."""
+        unit = self.units[plugin.name]
         unit.wanted = False
         # It stays up meanwhile, because the last requests of its dependents borrow its service.
         await self._stop_dependents(unit)
@@ -216,12 +239,14 @@ class Supervisor:
         self.add(plugin, configured)
         # A caller may still hold the old unit, which must not keep its run in memory.
         unit.routes, unit.card = [], None
-        for dependent in reversed(self._dependents(name)):
+        for dependent in reversed(self._dependents(plugin.name)):
             if dependent.state is PluginState.BACKOFF and dependent.waits_for:
                 self._enter(dependent, PluginState.CONFIGURED, "")
 
-    def _taken_over(self, unit: Supervised, configured: SupervisedConfig) -> bool:
-        if unit.state not in UP or unit.run is None:
+    def offer(self, plugin: LoadedPlugin, configured: SupervisedConfig) -> bool:
+        """Whether the running plugin has taken the configuration over. New code always needs a restart."""
+        unit = self.units[plugin.name]
+        if unit.state not in UP or unit.run is None or plugin.module is not unit.plugin.module:
             return False
         if replace(configured, config=None) != replace(unit.configured, config=None):
             return False
@@ -324,7 +349,7 @@ class Supervisor:
             self._services,
             restart_count=unit.restarts,
             service_of=self.service_of,
-            extensions_of=lambda hook: Extensions(hook, self._names_by_hook, self.service_of),
+            extensions_of=self.extensions_of,
         )
         run.on_health = lambda: self._health_changed(unit)
         unit.run = run
@@ -394,8 +419,9 @@ class Supervisor:
         return self._stop_order(self.with_dependents({name}) - {name})
 
     def _stop_order(self, names: set[str]) -> list[Supervised]:
-        """`units` is in start order."""
-        return [unit for unit in reversed(self.units.values()) if unit.name in names]
+        """`units` is in start order. Extensions serve their owners to the end, unless they require a plugin."""
+        units = [unit for unit in reversed(self.units.values()) if unit.name in names]
+        return sorted(units, key=lambda unit: bool(unit.plugin.info.extends) and not unit.plugin.info.requires)
 
     def _enter(self, unit: Supervised, state: PluginState, reason: str) -> None:
         if (unit.state, unit.reason) == (state, reason):

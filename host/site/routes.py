@@ -1,6 +1,7 @@
 """The host's own routes: health, metrics, the API document and the overview."""
 
 from collections.abc import Callable, Mapping
+from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +10,7 @@ import trio
 from host.asgi import EventStream, Handler, Request, Response, Router, empty_response, json_response, text_response
 from host.asgi.router import operations_of
 from host.base.errors import HttpProblem
+from host.base.person import REFUSAL
 from host.descriptors import Mount, Operation, Page, Scope
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.static import StaticFolder
@@ -127,6 +129,12 @@ class _SystemRoutes:
     async def admin(self, request: Request) -> Response:
         self._authorize(request.scope)
         return json_response({"administrator": True})
+
+    @Operation("GET", "/-/person", "Who you are to the host", responses={200: "the person, or why there is none"})
+    async def person(self, request: Request) -> Response:
+        seen = {"person": request.person and asdict(request.person), "administrator": self._is_admin(request)}
+        refusal = None if request.person else request.scope.get(REFUSAL, (0, None))[1]
+        return json_response(seen | {"refusal": refusal}, headers={"Cache-Control": "no-store"})
 
     async def api_page(self, request: Request) -> Mapping[str, Any]:
         return {"is_admin": self._is_admin(request)}

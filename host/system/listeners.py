@@ -70,9 +70,9 @@ def trusts_machine(settings: Settings, sockets: Sequence[socket.socket], *, warn
     trusts = loopback and settings.trusts_machine and not any(map(is_unix, sockets))
     if warns and not trusts:
         token = settings.admin.token
-        if token is None:
+        if token is None and not settings.sign_in.admin_groups:
             log.warning("others can reach this site, and nobody can administer it: set admin.token")
-        elif len(token.reveal()) < UNGUESSABLE_CHARS:
+        elif token is not None and len(token.reveal()) < UNGUESSABLE_CHARS:
             log.warning(f"admin.token can be guessed: make it {UNGUESSABLE_CHARS} random characters or more")
     if warns and not loopback and not settings.server.allowed_hosts:
         log.warning("others can reach this site under any name, foreign pages' too: set server.allowed_hosts")

@@ -13,6 +13,7 @@ import trio
 
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
+from host.base.person import PERSON
 from host.descriptors import ASGIApp, Message, Receive, Scope, Send
 from host.http.dispatcher import RELAYED
 from host.http.guards.security import SAFE_METHODS
@@ -25,7 +26,7 @@ LEAVE_S: Final = 2.0
 """How long a WebSocket handler may keep running once its peer's disconnect is readable."""
 _KEPT: Final = (
     *("type", "asgi", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "headers"),
-    *("client", "server", "subprotocols", "quartet.path_prefix"),
+    *("client", "server", "subprotocols", "quartet.path_prefix", PERSON),
 )
 _ANSWERED: Final = "quartet.answered"
 _QUESTION: Final = "quartet.question"

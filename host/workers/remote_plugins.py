@@ -110,6 +110,7 @@ class RemotePlugins:
                     "cross_origin": entry.cross_origin,
                     "own_cors": entry.own_cors,
                     "gives_way": entry.gives_way,
+                    "own_sign_in": entry.own_sign_in,
                     "websocket": asdict(entry.websocket),
                 }
                 for entry in self._dispatcher.entries_of(unit.name)
@@ -159,6 +160,7 @@ class RemotePlugins:
             cross_origin=told["cross_origin"],
             own_cors=own_cors,
             gives_way=told.get("gives_way", False),
+            own_sign_in=told.get("own_sign_in", False),
             websocket=WebSocketPolicy(**told["websocket"]),
             rate_limit="none",
         )

@@ -42,6 +42,7 @@ from plugins.frontrow.office.service import Office
 from plugins.frontrow.orders import routes as order_routes
 from plugins.frontrow.orders.stripe import webhooks as stripe_webhooks
 from plugins.frontrow.outbox import webhook_routes
+from plugins.frontrow.outbox.service import check_kafka
 from plugins.frontrow.pages import BUYERS_PATHS, SalePages
 from plugins.frontrow.sale import booking_routes, event_routes, shop_routes, waiting_room_routes
 from plugins.frontrow.service import Plugin, open_front_row
@@ -145,6 +146,8 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         body_bytes_max=BODY_BYTES_MAX,
         request_timeout_s=operator_routes.RECONCILIATION_S,
     )
+    # Payment providers sign their reports.
+    yield Mount("/api/frontrow/payments", state.router, body_bytes_max=BODY_BYTES_MAX, own_sign_in=True)
     yield Mount(event_routes.VENUES, state.router, body_bytes_max=event_routes.PLAN_BYTES_MAX)
     yield Mount(
         run_routes.STAMPEDE,
@@ -198,8 +201,10 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
 
 @hookimpl
 def quartet_tasks(ctx: PluginContext, state: Plugin) -> Iterable[Task]:
-    """One task, which holds all of the plugin's work."""
+    """One task holds all of the plugin's work. Commands share that work, but do not check Kafka."""
     yield Task("box-office", state.serve)
+    if state.settings.kafka_brokers:
+        yield Task("kafka", partial(check_kafka, ctx), restart="transient")
 
 
 @hookimpl

@@ -10,6 +10,7 @@ GET /
 GET /-/docs
 GET /-/events
 GET /-/overview.json
+GET /-/person
 GET /-/plugins
 GET /-/plugins.json
 GET /api/frontrow/chaos

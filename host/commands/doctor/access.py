@@ -90,7 +90,8 @@ def check_admin(settings: Settings) -> Finding:
         return Finding(
             "admin", "ok", found, "set one before you put a proxy in front, whose visitors ask from here, too"
         )
-    found = "no token, and others are let in: nobody can administer the site"
+    who = "commands cannot" if settings.sign_in.admin_groups else "nobody can"
+    found = f"no token, and others are let in: {who} administer the site"
     return Finding("admin", "warning", found, mend)
 
 

@@ -50,6 +50,7 @@ SHOWN: Final = {
     "server.limits": "body_bytes_max connections_max",
     "server.rate_limit": "requests_per_s burst_requests open_requests_max",
     "admin": "token",
+    "sign_in": "private_paths admin_groups issuer audience",
     "postgres": "url session_url connections_max",
     "redis": "url",
     "data": "dir",

@@ -1,0 +1,43 @@
+"""The person who has sent a request. `host.sign_in` finds out who that is."""
+
+from dataclasses import dataclass
+from typing import Final
+
+from host.base.asgi_types import Scope
+
+PERSON: Final = "quartet.person"
+"""The key in a scope. It holds the fields of a `Person` as plain values, which can go to another worker, or None."""
+REFUSAL: Final = "quartet.sign_in_refusal"
+"""The key for the status and the reason, if a request shows a sign-in that is not accepted."""
+STRANGER: Final = "quartet.stranger"
+_CHARS_MAX: Final = 255
+
+
+@dataclass(frozen=True, slots=True)
+class Person:
+    """Somebody who has signed in. Store `id`, which stays the same. `name` is for display, and the id by default."""
+
+    id: str
+    name: str = ""
+    groups: tuple[str, ...] = ()
+
+    def __post_init__(self) -> None:
+        groups: object = self.groups
+        if isinstance(groups, str) or not all(isinstance(text, str) for text in (self.id, self.name, *self.groups)):
+            raise TypeError("a person's id and name are texts, and the groups are a tuple of texts")
+        if not (0 < len(self.id) <= _CHARS_MAX and self.id.isprintable()):
+            raise ValueError(f"a person's id has 1 to {_CHARS_MAX} printable characters")
+        name = "".join(char if char.isprintable() or char in "\u200c\u200d" else " " for char in self.name[:_CHARS_MAX])
+        object.__setattr__(self, "name", name.strip() or self.id)
+        object.__setattr__(self, "groups", tuple(self.groups))
+
+
+def person_of(scope: Scope) -> Person | None:
+    """The person of a request or WebSocket, or None."""
+    fields = scope.get(PERSON)
+    return None if fields is None else Person(*fields)
+
+
+def is_stranger(scope: Scope) -> bool:
+    """Whether the path needs a person and the request has none. Only a mount with `own_sign_in` gets such requests."""
+    return STRANGER in scope
