@@ -14,12 +14,12 @@ unexport PYTHONDONTWRITEBYTECODE
 # The supported versions.
 PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # Each step of `make release-check` is one call of make. The clients come before test-all, which uses their etcd.
-RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway "test-all WITHOUT=clients" \
+RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway test-clients-frontrow "test-all WITHOUT=clients" \
   "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster test-upgrades soak-short soak-cluster autobahn
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
-.PHONY: test-clients-raft test-clients-gateway test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
+.PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -89,8 +89,8 @@ test-upgrades: setup
 	@QUARTET_TEST_PROXIES=all QUARTET_TEST_UPGRADE=0.1.2,checkout \
 	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py
 
-## test-clients: both of the following
-test-clients: test-clients-raft test-clients-gateway
+## test-clients: all of the following
+test-clients: test-clients-raft test-clients-gateway test-clients-frontrow
 
 ## test-clients-raft: install etcd, kube-apiserver, Patroni, etcd3gw and npm's etcd3 under .cache/clients, and judge Raft's store with them
 test-clients-raft: setup
@@ -102,6 +102,11 @@ test-clients-gateway: setup
 	@$(BIN)/python -m tests.plugins.gateway.clients.installed
 	@$(BIN)/python -m tests.plugins.gateway.clients.real_litellm
 	@$(BIN)/python -m pytest tests/plugins/gateway/clients
+
+## test-clients-frontrow: install Kafka under .cache/clients, and send FrontRow's events through SASL, TLS, ACLs and a kill
+test-clients-frontrow: setup
+	@$(BIN)/python -m tests.plugins.frontrow.clients.broker
+	@$(BIN)/python -m pytest tests/plugins/frontrow/clients
 
 ## format: format Python and JavaScript, and sort the imports
 format: setup

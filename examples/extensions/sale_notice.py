@@ -9,7 +9,7 @@ import httpx
 import trio
 from pydantic import BaseModel
 
-from host.api import OutageLog, PluginContext, PluginInfo, Secret, ServiceUnavailable, Task, hookimpl, run_polling
+from host.api import PluginContext, PluginInfo, Secret, ServiceUnavailable, SideJob, Task, hookimpl, run_polling
 from plugins.frontrow.extension import Event, FrontRow
 
 BATCH_MAX = 20
@@ -30,19 +30,18 @@ class Notices:
         task_status.started()
 
     async def run(self) -> None:
-        await run_polling(self.send_some, 0.5, OutageLog(self.ctx.log, "notices of sales wait"), BATCH_MAX)
+        await run_polling(self.send_some, 0.5, SideJob(self.ctx.log, "notices of sales wait"), BATCH_MAX)
 
     async def send_some(self) -> int:
         with self.ctx.borrow("frontrow", FrontRow) as frontrow:
-            events = await frontrow.read_events(self.ctx.name, BATCH_MAX)
-            for event in events:
-                if event.kind == "booking.confirmed":
-                    await self.post(event, f"Sold: tickets for {event.event_name}")
-                elif event.kind == "event.lost":
-                    await self.post(event, "An event was deleted unread. A sale may be missing here.")
-                # After a crash before this line, the notice goes out again with the same key.
-                await frontrow.acknowledge(self.ctx.name, event)
-        return len(events)
+            return await frontrow.deliver_events(self.ctx.name, self.handle, BATCH_MAX)
+
+    async def handle(self, event: Event) -> None:
+        """After an error or a crash, the event comes again, and its notice has the same key."""
+        if event.kind == "booking.confirmed":
+            await self.post(event, f"Sold: tickets for {event.event_name}")
+        elif event.kind == "event.lost":
+            await self.post(event, "An event was deleted unread. A sale may be missing here.")
 
     async def post(self, event: Event, text: str) -> None:
         url = self.ctx.config.url.reveal()
@@ -58,7 +57,7 @@ class Notices:
 def quartet_info() -> PluginInfo:
     return PluginInfo(
         summary="Posts a notice of each sale.",
-        requires_api="1.5",
+        requires_api="1.6",
         requires=("frontrow",),
         services=frozenset({"postgres", "http"}),
         config=Settings,

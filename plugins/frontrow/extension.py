@@ -4,6 +4,7 @@ docs/plugins/frontrow.md is the manual. Amounts are in the currency's smallest u
 """
 
 from abc import ABC, abstractmethod
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Annotated, Any, Literal
 
@@ -13,6 +14,7 @@ from host.api import HostError, OutcomeUnknown, PluginContext, hookspec
 
 __all__ = [
     "AttemptFailed",
+    "Booking",
     "Dispute",
     "Event",
     "FrontRow",
@@ -44,6 +46,21 @@ class Event:
     receipt: int
 
 
+@dataclass(frozen=True, slots=True)
+class Booking:
+    """An order as it is now, with its buyer. An erased buyer's details are empty."""
+
+    state: str
+    price: int
+    currency: str
+    method: str
+    name: str
+    email: str
+    address: str
+    language: str
+    places: tuple[str, ...]
+
+
 class FrontRow(ABC):
     """The service of `ctx.borrow("frontrow", FrontRow)`. Every method may be repeated after a `ServiceError`."""
 
@@ -62,6 +79,14 @@ class FrontRow(ABC):
     @abstractmethod
     async def acknowledge(self, reader: str, *events: Event) -> None:
         """Note that the reader is done with these events."""
+
+    async def deliver_events(self, reader: str, handle: Callable[[Event], Awaitable[object]], limit: int = 100) -> int:
+        """Pass the due events to `handle`, and return their number. An event for which it raises comes again later."""
+        raise NotImplementedError
+
+    async def read_booking(self, booking_id: str) -> Booking | None:
+        """The order of an event's `booking_id`, or None if it has none."""
+        raise NotImplementedError
 
     @abstractmethod
     async def payment_changed(self, order_id: str) -> bool:

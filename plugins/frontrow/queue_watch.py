@@ -11,7 +11,7 @@ from typing import Final, Literal
 
 import trio
 
-from host.api import Postgres, ServiceError, next_tick
+from host.api import Postgres, next_tick
 
 RELAY_LOCK: Final = 0x46524F57
 """The advisory lock of whoever updates several rows of the outbox."""
@@ -79,10 +79,10 @@ class QueueWatch:
                     break
 
     async def _look(self, postgres: Postgres) -> set[Queue]:
-        """The queues that have work. Without an answer these are all, so that their tasks report the outage."""
+        """The queues that have work. Without an answer these are all, so that their tasks report the error."""
         try:
             row = await postgres.fetch_one(_LOOK)
-        except ServiceError:
+        except Exception:
             return set(_HAS_WORK)
         assert row is not None
         self.last_batch, *answers = row

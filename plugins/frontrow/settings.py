@@ -91,6 +91,8 @@ class Settings(BaseModel):
     )
     kafka_username: str = Field("", description="The user name, with SASL.")
     kafka_password: Secret | None = Field(None, description="The password, with SASL.")
+    kafka_cert_file: str = Field("", description="PEM file of our client certificate, for brokers that ask for one.")
+    kafka_key_file: str = Field("", description="PEM file of that certificate's key, without a password.")
     kafka_ca_file: str = Field(
         "",
         description="PEM file of the authority that signed the brokers' certificates; empty: those the system trusts.",
@@ -160,10 +162,13 @@ class Settings(BaseModel):
         if with_sasl != bool(self.kafka_username and self.kafka_password):
             what = "needs both" if with_sasl else "uses neither"
             raise ValueError(f"kafka_username and kafka_password: kafka_security_protocol {protocol} {what}")
-        if self.kafka_ca_file and not with_tls:
-            raise ValueError(f"kafka_ca_file: kafka_security_protocol {protocol} has no certificates")
-        if self.kafka_ca_file and not Path(self.kafka_ca_file).is_file():
-            raise ValueError(f"kafka_ca_file: there is no file {self.kafka_ca_file!r}")
+        if bool(self.kafka_cert_file) != bool(self.kafka_key_file):
+            raise ValueError("kafka_cert_file and kafka_key_file: a client certificate needs both")
+        for key in ("kafka_ca_file", "kafka_cert_file", "kafka_key_file"):
+            if (path := getattr(self, key)) and not with_tls:
+                raise ValueError(f"{key}: kafka_security_protocol {protocol} has no certificates")
+            if path and not Path(path).is_file():
+                raise ValueError(f"{key}: there is no file {path!r}")
         return self
 
     @model_validator(mode="after")

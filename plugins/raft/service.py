@@ -3,11 +3,12 @@
 import shutil
 import time
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 import trio
 
-from host.api import Figure, HostError, PluginContext, Receive, Router, Scope, Send
+from host.api import Figure, HostError, PluginContext, Receive, Router, Scope, Send, SideJob, run_polling
 from plugins.raft.figures.routes import FigureRoutes
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.lab.api.routes import API, LabRoutes
@@ -53,9 +54,9 @@ class RaftLab:
             self.routes.nursery = nursery
             await nursery.start(self.cluster.run)
             self.ctx.metrics.read_at_scrape(self._metrics)
-            nursery.start_soon(self.store.run_probe, self.settings.probe_interval)
-            nursery.start_soon(self._keep)
-            nursery.start_soon(self.visitors.run)
+            probe = partial(self.store.run_probe, self.settings.probe_interval)
+            for name, loop in (("probe", probe), ("healing", self._keep), ("clean-up", self.visitors.run)):
+                nursery.start_soon(run_polling, loop, KEEP_INTERVAL_S, SideJob(self.ctx.log, f"the {name} has failed"))
             nursery.start_soon(self.routes.recording_service.run)
             task_status.started()
 

@@ -11,16 +11,17 @@ from typing import Final, Literal
 import trio
 from psycopg.types.json import Jsonb
 
-from host.api import Postgres
+from host.api import Postgres, SideJob
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.tickets.mail_queue import IS_LOST
 
-Area = Literal["payments", "mail", "refunds", "events", "books"]
+Area = Literal["payments", "mail", "refunds", "events", "books", "jobs"]
 ROWS_MAX: Final = 10
 """Entries of one kind that the list shows. The last one says how many more there are."""
 WEBHOOK_PATIENCE_S: Final = 60
 ORDER_PATIENCE_S: Final = 60
+_READER_PATIENCE_S: Final = 300
 REFUND_PATIENCE_DAYS: Final = 14
 
 _BUYER: Final = "concat_ws(' · ', nullif(buyer_name, ''), nullif(buyer_email, ''))"
@@ -33,6 +34,7 @@ _DELIVERIES: Final = """
 SELECT count(*), max(last_answer), substring(url FROM '//(?:[^/?#]*@)?([^/?#]*)'), id::text
   FROM frontrow.deliveries AS owed JOIN frontrow.subscriptions AS known ON id = subscription_id
  WHERE owed.state <> 'delivered' AND NOT is_dismissed AND {} GROUP BY id HAVING max(last_answer) <> '' ORDER BY id"""
+_UNREAD: Final = "SELECT count(*), max(problem), reader, reader FROM frontrow.unread"
 # Each statement gives the fields of `Entry` from `count` on.
 _KINDS: Final[dict[Area, dict[str, str]]] = {
     "payments": {
@@ -76,6 +78,12 @@ _KINDS: Final[dict[Area, dict[str, str]]] = {
         "stream": """
             SELECT (SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL), problem
               FROM frontrow.relay_turn WHERE problem <> ''""",
+        "stream_refused": """SELECT count(*), refusal, min(kind), min(booking_id::text) FROM frontrow.outbox
+             WHERE refusal IS NOT NULL GROUP BY refusal""",
+        "reader_waiting": f"""{_UNREAD} WHERE try_at < 'infinity' GROUP BY reader HAVING max(problem) <> '' OR (
+            SELECT created_at < now() - interval '{_READER_PATIENCE_S} s' FROM frontrow.outbox
+             WHERE position = min(unread.position))""",
+        "reader_lost": f"{_UNREAD} WHERE try_at = 'infinity' GROUP BY reader",
         "subscriber_waiting": _DELIVERIES.format("owed.state = 'due' AND known.state = 'active'"),
         "subscriber_lost": _DELIVERIES.format("owed.state = 'given_up' AND known.state = 'active'"),
         "subscriber_gone": _DELIVERIES.format("known.state = 'disabled'"),
@@ -86,6 +94,7 @@ _KINDS: Final[dict[Area, dict[str, str]]] = {
               FROM jsonb_array_elements((SELECT findings FROM frontrow.audits ORDER BY id DESC LIMIT 1)) AS finding
              WHERE finding->>'holds' = 'false'""",
     },
+    "jobs": {},
 }
 AREAS: Final = tuple(_KINDS)
 _ANY_ROWS: Final = " UNION ALL ".join(
@@ -97,6 +106,11 @@ _ANY_ROWS: Final = " UNION ALL ".join(
 _MENDS: Final = {
     "dismiss e-mails": "UPDATE frontrow.mails SET is_dismissed = true WHERE booking_id = %s AND state = 'given_up'",
     "dismiss dispute": "UPDATE frontrow.disputes SET is_dismissed = true WHERE order_id = %s",
+    "retry stream": """UPDATE frontrow.outbox SET refusal = NULL, sent_at = NULL
+         WHERE refusal IS NOT NULL AND sent_at IS NOT NULL""",
+    "dismiss stream": "UPDATE frontrow.outbox SET refusal = NULL WHERE refusal IS NOT NULL",
+    "retry reader": "UPDATE frontrow.unread SET tries = 0, try_at = now() WHERE reader = %s AND tries > 0",
+    "dismiss reader": "DELETE FROM frontrow.unread WHERE reader = %s AND try_at = 'infinity'",
     "dismiss webhooks": """
         UPDATE frontrow.deliveries AS owed SET is_dismissed = true FROM frontrow.subscriptions AS known
          WHERE id = %s AND subscription_id = id
@@ -166,11 +180,13 @@ async def read_attention(
             entries[-1].more = len(rows) - ROWS_MAX
     if area == "mail" and not entries and (problem := await office.mails.last_problem()):
         entries.append(Entry("mail_server", cause=problem))
+    if area == "jobs":
+        entries += [Entry("job", 1, cause, text) for text, cause in SideJob.failing(office.auditor.log).items()]
     return entries
 
 
 async def mend(postgres: Postgres, action: str, key: str | int, actor: str) -> None:
-    """Carry out a button of the list for the order or subscription `key`, and log who pressed it."""
+    """Carry out a button of the list for the order, subscription or reader `key`, and log who pressed it."""
     async with postgres.transaction() as connection:
-        await connection.execute(_MENDS[action], [key])
+        await connection.execute(_MENDS[action], [key] if "%s" in _MENDS[action] else None)
         await connection.execute(_LOG, [actor, action, Jsonb({"of": key})])

@@ -43,7 +43,7 @@ class Auditor:
         self, postgres: Postgres, log: "structlog.stdlib.BoundLogger", interval_s: float, clock: WallClock
     ) -> None:
         self._postgres = postgres
-        self._log = log
+        self.log = log
         self._interval_s = interval_s
         self._clock = clock
         self.broken_total = 0
@@ -52,7 +52,7 @@ class Auditor:
 
     async def run(self) -> None:
         """Audit whenever the newest one is `interval_s` old, until cancelled."""
-        job = SideJob(self._log, "the invariants are not counted now")
+        job = SideJob(self.log, "the invariants are not counted now")
         while True:
             pause_s = self._interval_s
             with job:
@@ -78,7 +78,7 @@ class Auditor:
         if verdict != "holds":
             self.broken_total += 1
             broken = [finding["name"] for finding in findings if not finding["holds"]]
-            self._log.error("a promise is broken", invariants=broken)
+            self.log.error("a promise is broken", invariants=broken)
         return dict(zip(_FIELDS, (kept[0], kept[1], cause, verdict, elapsed_ms, findings), strict=True))
 
     async def doubtful_repeats(self) -> list[dict[str, Any]]:

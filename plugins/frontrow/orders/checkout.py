@@ -14,7 +14,7 @@ import structlog
 import trio
 from cachetools import LRUCache
 
-from host.api import HttpProblem, OutageLog, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable
+from host.api import HttpProblem, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable, SideJob
 from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_of_loss, event_of_money, next_action
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
@@ -83,7 +83,7 @@ class Checkout:
         self._postgres = postgres
         self._settings = settings
         self._log = log
-        self._outage = OutageLog(log, "orders are not looked after now")
+        self._outage = SideJob(log, "orders are not looked after now")
         self._in_progress: dict[str, _InProgress] = {}
         self._made: LRUCache[str, tuple[float, Order]] = LRUCache(MADE_MAX)
         self._nursery: trio.Nursery | None = None
@@ -364,15 +364,10 @@ class Checkout:
 
     async def resume_pending(self) -> None:
         """Process the pending orders, each in its own task."""
-        try:
-            order_ids = await self.store.lease(LEASE_MAX)
-        except ServiceError as error:
-            self._outage.failed(error)
-            return
-        self._outage.recovered()
-        assert self._nursery is not None
-        for order_id in order_ids:
-            self._nursery.start_soon(self._advance_quietly, order_id)
+        with self._outage:
+            for order_id in await self.store.lease(LEASE_MAX):
+                assert self._nursery is not None
+                self._nursery.start_soon(self._advance_quietly, order_id)
 
     async def _advance_quietly(self, order_id: str) -> None:
         try:

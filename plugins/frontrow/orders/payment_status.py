@@ -2,14 +2,13 @@
 
 import uuid
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from datetime import datetime
 from typing import Final, Literal
 
 import structlog
 import trio
 
-from host.api import OutcomeUnknown, Postgres, ServiceError
+from host.api import OutcomeUnknown, Postgres, SideJob
 from plugins.frontrow.last_answer import LastAnswer
 from plugins.frontrow.orders.payments import KeyRefused, PaymentProvider, Refused
 
@@ -57,15 +56,15 @@ class PaymentStatus:
 
     async def run(self) -> None:
         """Test the key at the start and from time to time, until cancelled."""
-        test_at = trio.current_time()
+        test_at, job = trio.current_time(), SideJob(self._log, "the payment provider is not tested now")
         # A payment plugin may still be starting.
         if not self.is_down():
-            with suppress(ServiceError):
+            with job:
                 await self.test()
             test_at += TEST_INTERVAL_S
         while True:
             await trio.sleep(LOOK_INTERVAL_S)
-            with suppress(ServiceError):
+            with job:
                 problem, status, _ = await self._postgres.fetch_one(_READ) or ("", 0, None)
                 problem = problem or await self.connection.problem()
                 if status != _MAY_NOT and (problem or self.is_down() or trio.current_time() > test_at):

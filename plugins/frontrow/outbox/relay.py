@@ -24,7 +24,7 @@ import trio
 from pydantic_core import to_json
 from redis.exceptions import RedisError
 
-from host.api import OutcomeUnknown, Postgres, Redis, ServiceError, ServiceUnavailable, SideJob
+from host.api import OutcomeUnknown, Postgres, Redis, ServiceError, ServiceUnavailable, SideJob, first_line
 from plugins.frontrow.queue_watch import RELAY_LOCK, QueueWatch
 
 BATCH_MAX: Final = 500
@@ -136,6 +136,7 @@ end
 if ARGV[2] ~= '0' then redis.call('SET', KEYS[2], ARGV[2]) end
 return 1
 """
+_SET_ASIDE: Final = "UPDATE frontrow.outbox SET refusal = %s WHERE position = %s"
 _AWAY: Final = (ServiceError, RedisError)
 _BACKLOG: Final = "SELECT count(*) FROM frontrow.outbox WHERE sent_at IS NULL"
 
@@ -169,8 +170,8 @@ class OutboxEvent:
 class Sink(Protocol):
     """Where events go. Returns only when they are there; raises `ServiceUnavailable` or `OutcomeUnknown` otherwise."""
 
-    async def append(self, events: Sequence[OutboxEvent]) -> None:
-        """Append them, in order."""
+    async def append(self, events: Sequence[OutboxEvent]) -> dict[int, str] | None:
+        """Append them, in order. May return the reasons of those that it refuses for good, by position."""
         ...
 
 
@@ -240,22 +241,19 @@ class Relay:
 
         With `queues`, the relay sends no statements while it has nothing to do.
         """
+        meanwhile = SideJob(self._log, "e-mails and webhooks wait for the outbox")
         while True:
-            has_failed = False
-            try:
+            has_failed = True
+            with self._outage:
                 while await self.relay_some() == BATCH_MAX:
                     pass
-            except _AWAY as error:
-                has_failed = True
-                self.failures_total += 1
-                self._outage.failed(error)
-                with suppress(*_AWAY):
-                    await self._owe_meanwhile()
-            else:
-                self._outage.recovered()
-            with suppress(*_AWAY):
-                self.backlog = await self._postgres.fetch_value(_BACKLOG)
+                has_failed = False
             await trio.sleep(INTERVAL_S)
+            with meanwhile:
+                if has_failed:
+                    self.failures_total += 1
+                    await self._owe_meanwhile()
+                self.backlog = await self._postgres.fetch_value(_BACKLOG)
             if queues is not None and not has_failed:
                 await self._wait_for_work(queues)
 
@@ -304,7 +302,7 @@ class Relay:
                     nursery.cancel_scope.cancel("the batch is done")
         finally:
             with trio.move_on_after(TURN_S, shield=True), suppress(*_AWAY):
-                await self._postgres.execute(_END_TURN, [str(failure or ""), batch])
+                await self._postgres.execute(_END_TURN, [first_line(failure) if failure else "", batch])
         raise failure or OutcomeUnknown("the relay's turn ended before its batch was done")
 
     async def _keep_turn(self, batch: int, turn: trio.CancelScope) -> None:
@@ -321,8 +319,9 @@ class Relay:
         for sink in self._sinks:
             if isinstance(sink, RedisStream):
                 await self._resend_lost(sink)
-            if events:
-                await sink.append(events)
+            if events and (refused := await sink.append(events)):
+                for position, reason in refused.items():
+                    await self._postgres.execute(_SET_ASIDE, [reason, position])
         return events
 
     async def _mark(self, batch: int, events: Sequence[OutboxEvent]) -> int:
@@ -342,7 +341,8 @@ class Relay:
 
     async def _lacks(self, batch: int) -> bool:
         """Whether a stream answers, and ends before this batch."""
-        with suppress(*_AWAY):
+        # The next batch meets the same error, and reports it.
+        with suppress(Exception):
             return bool(batch) and any([await stream.last_batch() < batch for stream in self._streams])
         return False
 

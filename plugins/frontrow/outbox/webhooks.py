@@ -15,7 +15,7 @@ import structlog
 import trio
 from pydantic_core import to_json
 
-from host.api import Postgres, ServiceError, SideJob, run_polling
+from host.api import Postgres, ServiceError, SideJob, first_line, run_polling
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.core.webhook_retries import pause_s, verdict
 from plugins.frontrow.outbox.relay import OutboxEvent
@@ -111,10 +111,15 @@ class Webhooks:
         headers = {"content-type": "application/json", HEADER: sign(body, secret.encode(), round(time.time()))}
         status: int | None = None
         try:
-            answer = await self._http.post(url, content=body, headers=headers, timeout=TIMEOUT_S)
-            status, said = answer.status_code, str(answer.status_code)
-        except (httpx.HTTPError, httpx.InvalidURL) as error:
-            said = repr(error)[:200]
+            # The limit covers the whole answer, because the next deliveries wait for this one.
+            with trio.move_on_after(TIMEOUT_S):
+                async with self._http.stream("POST", url, content=body, headers=headers, timeout=None) as answer:
+                    status = answer.status_code
+                    async for _ in answer.aiter_raw():
+                        pass
+            said = str(status or f"no answer within {TIMEOUT_S:g} s")
+        except Exception as error:
+            said = first_line(error)[:200]
         decision = verdict(status, tries)
         state = {"delivered": "delivered", "again": "due"}.get(decision, "given_up")
         self.delivered_total += decision == "delivered"

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Postgres, ServiceError
+from host.api import Postgres, ServiceError, SideJob
 from plugins.frontrow.core.idempotency import Decision, Remembered, decide
 from plugins.frontrow.seats.batcher import Batcher, records
 
@@ -104,11 +104,11 @@ class IdempotencyKeys:
             await nursery.start(self._finishes.run)
             task_status.started()
 
-    async def run_expiry(self, ttl_s: float) -> None:
+    async def run_expiry(self, ttl_s: float, job: SideJob | None = None) -> None:
         """Delete the keys that are older than `ttl_s`, until cancelled."""
         while True:
             await trio.sleep(EXPIRY_INTERVAL_S)
-            with suppress(ServiceError):
+            with job or suppress(ServiceError):
                 await self._postgres.execute(_EXPIRE, [ttl_s])
 
     async def take(self, key: Key, request_sha256: bytes, booking_id: str) -> Taken:

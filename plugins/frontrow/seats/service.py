@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 import trio
 
-from host.api import PluginContext
+from host.api import PluginContext, SideJob
 from plugins.frontrow.queue_watch import QueueWatch
 from plugins.frontrow.seats.box_office import BoxOffice
 from plugins.frontrow.seats.claims import BatchedClaims
@@ -42,5 +42,5 @@ async def open_seats(
     nursery.start_soon(holds.run)
     await nursery.start(claims.run)
     await nursery.start(keys.run)
-    nursery.start_soon(keys.run_expiry, settings.idempotency_ttl)
+    nursery.start_soon(keys.run_expiry, settings.idempotency_ttl, SideJob(ctx.log, "old keys are not deleted now"))
     return Seats(installation, inventory, box_office, sold_marks, keys, WallClock())

@@ -7,6 +7,7 @@ Both copies have the same Message-ID.
 import hashlib
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from email.errors import MessageError
 from email.message import EmailMessage
 from typing import Any, Final
 
@@ -29,6 +30,7 @@ MESSAGES_SHOWN_MAX: Final = 50
 PAUSE_S_MAX: Final = 900
 TRIES_MAX: Final = 700
 """The pause doubles from a second to `PAUSE_S_MAX`, so the last try is a week after the first."""
+_UNEXPECTED_TRIES_MAX: Final = 10
 _NEEDLESS: Final = "there is nobody to write to"
 
 IS_LOST: Final = f"""(mail.state = 'given_up' AND NOT mail.is_dismissed AND mail.last_answer <> '{_NEEDLESS}'
@@ -258,6 +260,8 @@ class MailQueue:
         except Exception as error:
             # One buyer's address or name must not stop the sale.
             refusal = refusal_of(error)
+            if not isinstance(error, ValueError | MessageError):
+                refusal = refusal._replace(is_final=tries >= _UNEXPECTED_TRIES_MAX)
             self._log.exception("an e-mail cannot be written", order=booking_id)
         state = "sent" if refusal is None else "given_up" if refusal.is_final or tries >= TRIES_MAX else "due"
         answer = refusal.answer if refusal else ""

@@ -2,11 +2,19 @@
 
 import time
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from host.api import HostError, HttpProblem, Operation, PluginContext, Request, Response, ServiceError, json_response
+from host.api import (
+    HostError,
+    HttpProblem,
+    Operation,
+    PluginContext,
+    Request,
+    Response,
+    SideJob,
+    json_response,
+)
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX, PriceListError, PriceUpdates
@@ -86,7 +94,7 @@ class PriceRoutes:
     async def recall(self) -> None:
         """Learn from the ledger which models earlier runs and other hosts have used without a price."""
         now = datetime.now(UTC)
-        with suppress(ServiceError):
+        with SideJob(self._ctx.log, "earlier use of models without a price is unknown"):
             for line in await self._ledger.by_day((now - RECENT).date(), now.date()):
                 if line.unpriced_requests:
                     # The ledger knows only the day.

@@ -3,10 +3,13 @@
 import math
 import random
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 
+import structlog
 import trio
 
+from host.api import SideJob
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.errors import ApiError
@@ -127,11 +130,9 @@ async def send_shadow(pipeline: Pipeline, call: Call, route: Route) -> None:
     state = call.state and replace(call.state, native={})
     copy = replace(call, route=route, state=state, attempts=0, failures=[], unused=[], reservation=None, is_shadow=True)
     copy.client_timeout_s = math.inf
-    try:
+    # A provider's error is counted as the target's failure; nobody waits for it.
+    with SideJob(structlog.get_logger("plugin.gateway"), "a shadow call failed"), suppress(ApiError, StreamInterrupted):
         await pipeline.execute(copy, DiscardingSink())
-    except (ApiError, StreamInterrupted):
-        # It is counted as the target's failure; nobody waits for it.
-        return
 
 
 class DiscardingSink:

@@ -8,7 +8,7 @@ import trio
 from structlog.testing import CapturingLogger
 from trio.testing import MockClock
 
-from host.api import OutageLog, OutcomeUnknown, ServiceError, ServiceUnavailable, run_polling
+from host.api import OutageLog, OutcomeUnknown, ServiceError, ServiceUnavailable, SideJob, run_polling
 
 
 async def poll(
@@ -61,3 +61,26 @@ async def test_a_loop_of_full_batches_can_be_cancelled() -> None:
 
 def test_the_two_service_errors_share_a_base_and_stay_distinct() -> None:
     assert ServiceUnavailable.__bases__ == OutcomeUnknown.__bases__ == (ServiceError,)
+
+
+async def test_side_job_survives_any_error_and_names_the_unexpected_ones(autojump_clock: MockClock) -> None:
+    logger = CapturingLogger()
+    log = structlog.wrap_logger(logger, [lambda _, level, line: level], structlog.BoundLogger)
+    errors = [
+        SystemError("odd"),
+        ExceptionGroup("", [SystemError("odd")]),
+        None,
+        ExceptionGroup("", [OutcomeUnknown()]),
+    ]
+    seen = []
+
+    async def work() -> None:
+        seen.append((SideJob.failing(log), SideJob.failing(structlog.get_logger())))
+        if errors and (error := errors.pop(0)):
+            raise error
+
+    with trio.move_on_after(45):
+        await run_polling(work, 10, SideJob(log, "jobs wait"))
+    named = {"jobs wait": "SystemError: odd"}
+    assert seen == [(each, {}) for each in ({}, named, named, {}, {})]
+    assert [call.args[0] for call in logger.calls] == ["error", "info", "warning", "info"]

@@ -17,6 +17,10 @@ def advice_for(kind: str, error: str) -> str:
     """A sentence about the error of an entry of this kind, or "" if the error is no known mistake of a set-up."""
     keys = _KAFKA if error.startswith("Kafka") else _MAIL if kind.startswith("mail") else None
     causes = {
+        r"^Kafka.*(alert[\w ]*(certificate|unknown ca)|ssl\.(key|certificate)\.|key check)": say(
+            "The client certificate is missing or refused. Check kafka_cert_file and kafka_key_file."
+        ),
+        r"cluster authorization": say("Our user needs the right to write to the topic."),
         r"certificate|ssl\.ca\.": say(
             "The server’s certificate is not trusted, or is for another name. Check {server}."
         ),

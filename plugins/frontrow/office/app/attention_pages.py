@@ -32,6 +32,10 @@ def sentence_of(entry: Entry) -> str:
         "subscriber_waiting": say("Webhooks that wait for their receiver: {count}. FrontRow keeps trying."),
         "subscriber_lost": say("Webhooks that were given up: {count}."),
         "subscriber_gone": say("A receiver of webhooks has ended its subscription. It gets no more events."),
+        "stream_refused": say("Events that Kafka has refused: {count}. Later events go on."),
+        "reader_waiting": say("Events that wait for a plugin: {count}. Tell whoever runs the host."),
+        "reader_lost": say("Events that a plugin did not take for a day: {count}."),
+        "job": say("A background job fails. Sales go on, and FrontRow keeps trying. Tell whoever runs the host."),
         "audit": say("The recount of seats and money found a fault. Tell whoever runs the host."),
     }[entry.kind].format(count=entry.count)
 
@@ -54,6 +58,7 @@ class AttentionPages:
         guard.add_action("/orders/<uuid:key>/dispute/dismiss", self.dismiss_dispute)
         guard.add_action("/subscriptions/<int:key>/retry", self.retry_webhooks)
         guard.add_action("/subscriptions/<int:key>/dismiss", self.dismiss_webhooks)
+        guard.add_action("/events/<any(stream,reader):receiver>/<any(retry,dismiss):verb>", self.mend_events)
         guard.add_action("/recount", self.recount)
 
     async def retry_mails(self, key: UUID | None = None) -> ResponseReturnValue:
@@ -71,6 +76,10 @@ class AttentionPages:
 
     async def dismiss_webhooks(self, key: int) -> ResponseReturnValue:
         return await self._mend("dismiss webhooks", key)
+
+    async def mend_events(self, receiver: str, verb: str) -> ResponseReturnValue:
+        reader = request.args.get("key", "").replace("\0", "")
+        return await self._mend(f"{verb} {receiver}", reader, retried=1 if verb == "retry" else None)
 
     async def recount(self) -> ResponseReturnValue:
         await self._office().auditor.check("office")

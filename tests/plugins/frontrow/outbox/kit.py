@@ -1,6 +1,7 @@
 """An outbox with events, and the Redis stream that they reach."""
 
 import json
+import weakref
 
 import pytest
 import structlog
@@ -46,3 +47,16 @@ WRITE = """
 INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
 SELECT gen_random_uuid(), (SELECT min(id) FROM frontrow.events), 'test.' || n, '{}' FROM generate_series(1, 20) AS n
 """
+
+
+def living_producers(monkeypatch):
+    """The Kafka producers made from now on, until they are freed with their threads."""
+    kafka, living = pytest.importorskip("confluent_kafka"), weakref.WeakSet()
+
+    class Counted(kafka.Producer):
+        def __init__(self, options):
+            super().__init__(options)
+            living.add(self)
+
+    monkeypatch.setattr(kafka, "Producer", Counted)
+    return living

@@ -18,7 +18,7 @@ from plugins.frontrow.outbox.kafka import KafkaTopic, security_options
 from plugins.frontrow.outbox.relay import Relay
 from plugins.frontrow.settings import Settings
 from tests.closed_port import CLOSED
-from tests.plugins.frontrow.outbox.kit import WRITE, outbox  # noqa: F401
+from tests.plugins.frontrow.outbox.kit import WRITE, living_producers, outbox  # noqa: F401
 
 kafka = pytest.importorskip("confluent_kafka")
 LOG = structlog.get_logger("test")
@@ -117,6 +117,25 @@ async def test_slow_brokers_get_each_event_once(outbox, brokers, topic, monkeypa
     assert await relay.relay_some() == len(produced) == 20
 
 
+async def test_an_outage_leaves_no_producers_behind(outbox, monkeypatch):  # noqa: F811
+    postgres, _ = outbox
+    await postgres.execute(WRITE)
+    producers, relay = living_producers(monkeypatch), Relay(postgres, [KafkaTopic(CLOSED, TOPIC, timeout_s=0)], LOG)
+    for _ in range(2):
+        with pytest.raises(ServiceUnavailable):
+            await relay.relay_some()
+    assert len(producers) <= 1
+
+
+async def test_too_large_event_is_set_aside(outbox, brokers, topic):  # noqa: F811
+    postgres, _ = outbox
+    await postgres.execute(WRITE)
+    await postgres.execute("UPDATE frontrow.outbox SET payload = to_jsonb(repeat('a', 2000000)) WHERE kind = 'test.2'")
+    assert await Relay(postgres, [KafkaTopic(brokers, topic)], LOG).relay_some() == 20
+    assert await postgres.fetch_all("SELECT kind FROM frontrow.outbox WHERE refusal ~ 'too large'") == [("test.2",)]
+    assert len({document["id"] for _, _, document in read(brokers, topic, 19)}) == 19
+
+
 def test_missing_package_names_the_extra(monkeypatch):
     monkeypatch.setitem(sys.modules, "confluent_kafka", None)
     with pytest.raises(HostError, match=r"quartet-host\[kafka\]"):
@@ -176,6 +195,8 @@ async def test_certificates_that_cannot_be_read_leave_the_events_in_the_outbox(o
     ({**SASL, "kafka_password": None}, "kafka_password"),
     ({**SASL, "kafka_username": ""}, "kafka_username"),
     ({**SASL, "kafka_security_protocol": "SSL"}, "kafka_username"),
+    ({"kafka_security_protocol": "SSL", "kafka_cert_file": __file__}, "needs both"),
+    ({"kafka_cert_file": __file__, "kafka_key_file": __file__}, "has no certificates"),
     ({"kafka_ca_file": __file__}, "kafka_ca_file"),
     ({"kafka_security_protocol": "SSL", "kafka_ca_file": "/no/such.pem"}, "kafka_ca_file"),
 ])  # fmt: skip
