@@ -46,6 +46,7 @@ GET /api/gateway/events
 GET /api/gateway/stats
 GET /api/liveboard/faults
 GET /api/liveboard/figures
+GET /api/liveboard/my-boards
 GET /api/liveboard/rooms
 GET /api/raft/events
 GET /api/raft/kv/{key}
@@ -259,6 +260,7 @@ POST /api/gateway/prices/update
 POST /api/gateway/providers/lines
 POST /api/gateway/providers/{name}/test
 POST /api/liveboard/faults/crash
+POST /api/liveboard/storage/{room}/owner-link
 POST /api/gateway/simulated/{name}/fault
 POST /api/raft/actions
 POST /api/raft/kv/sessions
