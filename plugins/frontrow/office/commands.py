@@ -181,7 +181,11 @@ async def _orders(office: Office, given: Namespace) -> int:
 async def _audit(office: Office, given: Namespace) -> int:
     audit = await office.auditor.check("command")
     doubtful = await office.auditor.doubtful_repeats()
-    print_result(audit | {"doubtful_repeats": doubtful}, summary="verdict invariants name holds found expected")
+    invoices = await office.orders.invoices.doubtful()
+    doubts = {"doubtful_repeats": doubtful, "doubtful_invoices": invoices}
+    print_result(audit | doubts, summary="verdict invariants name holds found expected")
+    for each in invoices:
+        _complain(f"check the tax rate of event {each['event']}: it may be wrong on {', '.join(each['invoices'])}")
     for each in doubtful:
         _complain(
             f"check the prices and kept-back seats of event {each['event']} ({each['name']}): "

@@ -21,6 +21,7 @@ from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places, refuse_cancelled
 from plugins.frontrow.office.order_changes import LockedOrder, lock_for_change, names_of, remove_places, tell_change
 from plugins.frontrow.orders import buyers
+from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.exchange_links import take_share
 from plugins.frontrow.orders.invoices import items_of
 from plugins.frontrow.orders.refund_ledger import open_books
@@ -126,8 +127,6 @@ class DateChanges:
         old = [line for line in await places_in(connection, order.id) if (line.nth or line.seat_id) in tickets]
         if not 0 < len(old) == len(tickets) == wanted.places:
             raise _refusal("tickets-changed")
-        if (event.currency or "EUR") != order.currency:
-            raise _refusal("other-currency")
         used = await used_places(connection, order.event_id, order.id)
         if any((line.seat_id or order.area, line.nth) in used for line in old):
             raise _refusal("ticket-used")
@@ -138,6 +137,7 @@ class DateChanges:
         ]
         new = priced_places(event, hold, reductions)
         paid, price = sum(line.price for line in old), sum(place.price for place in new)
+        await check_order(connection, event.event_id, max(paid, price), order.currency)
         # The provider must be able to refund each part of the payment. The buyer gains by the rounding.
         unit = await self._refunds.unit_of(connection, order)
         return Quote(order, old, new, min(paid + -paid % unit, order.price), price - price % unit)

@@ -99,7 +99,7 @@ class Desk:
             kept_back = (await self._hold_service.status(sale.selection)).blocked
             if kept_back:
                 await self._operators.lend(kept_back)
-        except (HttpProblem, ServiceError):
+        except (HttpProblem, ServiceError, ValueError):
             with suppress(ServiceError):
                 await self._hold_service.release(hold)
             raise
@@ -130,7 +130,7 @@ class Desk:
         if sale.voucher and not price:
             raise HttpProblem(422, "free places need no voucher", type="voucher-needless")
         order_id, currency = str(uuid.uuid4()), event.currency or "EUR"
-        details = BuyerDetails.model_construct(name=sale.name, email=sale.email, language=sale.language)
+        details = BuyerDetails(name=sale.name, email=sale.email, language=sale.language)
         new = NewOrder(order_id, hold, f"{BUYER} {order_id}", currency, price, sale.method, CLAIM_S, details)
         return await self._checkout.pricing.write(new, places, sale.voucher, is_online=False)
 

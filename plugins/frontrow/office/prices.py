@@ -15,6 +15,7 @@ from psycopg.types.json import Jsonb
 from host.api import HostError, Postgres
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.office.repeats import COPY
+from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.sale.order_lines import KEEP_LINES_OF_EVENT
 from plugins.frontrow.sale.venues import REDUCTION_LIMITS, Venues
 
@@ -27,16 +28,17 @@ _LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail)
 _REVISE: Final = """
 UPDATE frontrow.events SET revision = revision + 1, currency = coalesce(%s, currency) WHERE id = %s AND is_public
 """
-_TIERS: Final = """
+_TIERS: Final = f"""
 SELECT code, name, price, tax_rate,
        (SELECT count(*) FROM frontrow.seats JOIN frontrow.places ON seat_id = seats.id
          WHERE seats.event_id = tier.event_id AND places.tier = tier.code)
      + (SELECT coalesce(sum(capacity), 0) FROM frontrow.areas
-         WHERE areas.event_id = tier.event_id AND areas.tier = tier.code)
+         WHERE areas.event_id = tier.event_id AND areas.tier = tier.code), NOT {LACKS_RATE}
   FROM frontrow.tiers AS tier WHERE event_id = %s ORDER BY price DESC, code
 """
-_SAVE: Final = "UPDATE frontrow.tiers SET name = %s, price = %s, tax_rate = %s WHERE event_id = %s AND code = %s"
-_ADD: Final = "INSERT INTO frontrow.tiers (event_id, code, name, price, tax_rate) VALUES (%s, %s, %s, %s, %s)"
+_ENTERED: Final = "name, price, tax_rate, has_tax_rate"
+_SAVE: Final = f"UPDATE frontrow.tiers SET ({_ENTERED}) = (%s, %s, %s, %s) WHERE event_id = %s AND code = %s"
+_ADD: Final = f"INSERT INTO frontrow.tiers (event_id, code, {_ENTERED}) VALUES (%s, %s, %s, %s, %s, %s)"
 _REMOVE: Final = """
 DELETE FROM frontrow.tiers AS tier WHERE event_id = %(event)s AND code = %(code)s
    AND NOT EXISTS (SELECT FROM frontrow.areas WHERE event_id = tier.event_id AND areas.tier = tier.code)
@@ -79,6 +81,7 @@ class Tier:
     price: int
     tax_rate: Decimal
     places: int = 0
+    has_tax_rate: bool = True
 
 
 class Prices:
@@ -116,7 +119,8 @@ class Prices:
             await connection.execute(_REVISE, [kept, event_id])
             await connection.execute(KEEP_LINES_OF_EVENT, {"event": event_id})
             for tier in tiers:
-                await connection.execute(_SAVE, [tier.name, tier.price, tier.tax_rate, event_id, tier.code])
+                entered = tier.name, tier.price, tier.tax_rate, tier.has_tax_rate
+                await connection.execute(_SAVE, [*entered, event_id, tier.code])
             prices = {tier.code: tier.price for tier in tiers}
             await connection.execute(_LOG, [actor, event_id, Jsonb({"prices": prices, "currency": currency})])
         self._venues.forget(event_id)
@@ -133,7 +137,7 @@ class Prices:
             if len(codes) >= TIERS_MAX:
                 raise InvalidPrices(f"a performance has at most {TIERS_MAX} categories")
             code = code_of(tier.name, codes)
-            await connection.execute(_ADD, [event_id, code, tier.name, tier.price, tier.tax_rate])
+            await connection.execute(_ADD, [event_id, code, tier.name, tier.price, tier.tax_rate, tier.has_tax_rate])
             await connection.execute(_LOG, [actor, event_id, Jsonb({"added": code, "price": tier.price})])
         self._venues.forget(event_id)
         return code

@@ -46,8 +46,8 @@ COPY: Final = (
            SELECT tier FROM frontrow.seats JOIN frontrow.places ON seat_id = id WHERE event_id = %(to)s
            UNION SELECT tier FROM frontrow.areas WHERE event_id = %(to)s
            EXCEPT SELECT code FROM frontrow.tiers WHERE event_id = %(from)s)""",
-    """INSERT INTO frontrow.tiers (event_id, code, name, price, tax_rate)
-       SELECT %(to)s, code, name, price, tax_rate FROM frontrow.tiers WHERE event_id = %(from)s""",
+    """INSERT INTO frontrow.tiers (event_id, code, name, price, tax_rate, has_tax_rate)
+       SELECT %(to)s, code, name, price, tax_rate, has_tax_rate FROM frontrow.tiers WHERE event_id = %(from)s""",
     """INSERT INTO frontrow.reductions (event_id, tier, name, price, per_order_max)
        SELECT %(to)s, tier, name, price, per_order_max FROM frontrow.reductions WHERE event_id = %(from)s""",
 )

@@ -14,7 +14,8 @@ from psycopg.types.json import Jsonb
 from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.desk_claims import claim_in, lock_places, refuse_cancelled
-from plugins.frontrow.orders.invoices import issue_credit_note, issue_unpaid, items_of, prepare_change
+from plugins.frontrow.orders.checks import check_order
+from plugins.frontrow.orders.invoices import issue_credit_note, issue_unpaid, items_of, prepare_change, refresh_rates
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
 from plugins.frontrow.sale.performances import zone_of
@@ -97,6 +98,7 @@ class Reservations:
     async def invoice(self, order_id: str, terms: str, actor: str) -> None:
         """Issue an invoice that is due at the deadline. It replaces an earlier one."""
         async with self._changing(order_id, actor, "invoice reservation") as (connection, order):
+            await check_order(connection, order.event_id, order.price, order.currency)
             await prepare_change(connection, order_id)
             await issue_unpaid(connection, order_id, datetime.fromtimestamp(order.pay_by, UTC), terms)
             await connection.execute(_TERMS, [terms, order_id])
@@ -107,6 +109,8 @@ class Reservations:
         async with self._changing(order_id, actor, "pay reservation") as (connection, order):
             if amount != order.price:
                 raise HttpProblem(409, "the price has changed", type="price-changed")
+            await check_order(connection, order.event_id, order.price, order.currency)
+            await refresh_rates(connection, order_id)
             await connection.execute(_PAY, [method if amount else "free", order_id])
             await step_in(connection, Transition(order_id, "capture", amount, amount))
             await connection.execute(_NO_SECOND_INVOICE, [order_id])

@@ -12,6 +12,7 @@ from typing import Any, Final, Literal
 
 from host.api import Postgres
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
+from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.seats.batcher import records
@@ -60,11 +61,12 @@ _OF_PERIOD: Final = f"""
    AND (%(last)s::date IS NULL OR issued_at < %(last)s::date + 2)
  ORDER BY issued_at, position
 """
-_LOCK_ORDER: Final = """
-SELECT erased_at IS NOT NULL FROM frontrow.orders WHERE id = %s AND state = 'confirmed' AND price > 0 FOR NO KEY UPDATE
+_IS_BILLED: Final = "known.price > 0 AND (known.state = 'confirmed' OR (known.state, method) = ('unpaid', 'reserved'))"
+_LOCK_ORDER: Final = f"""
+SELECT erased_at IS NOT NULL, state FROM frontrow.orders AS known WHERE id = %s AND {_IS_BILLED} FOR NO KEY UPDATE
 """
 # A line's category is the one that it was sold in. After a renaming, it is that of its place.
-_OTHER_RATES: Final = """
+_OTHER_RATES: Final = f"""
 SELECT line.order_id, line.seat_id, line.nth, today.tax_rate
   FROM frontrow.orders AS known
   JOIN frontrow.order_lines AS line ON line.order_id = known.id AND line.seat_id = ANY(known.seats || 0::bigint)
@@ -72,12 +74,21 @@ SELECT line.order_id, line.seat_id, line.nth, today.tax_rate
   LEFT JOIN frontrow.areas AS area ON area.id = known.area_id,
        LATERAL (SELECT tier.tax_rate FROM frontrow.tiers AS tier WHERE tier.event_id = known.event_id
                  ORDER BY tier.name <> line.tier_name, tier.code <> coalesce(place.tier, area.tier) LIMIT 1) AS today
- WHERE line.tax_rate <> today.tax_rate AND known.state = 'confirmed' AND known.price > 0
-   AND NOT frontrow.is_demo(known.id)
+ WHERE line.tax_rate <> today.tax_rate AND {_IS_BILLED} AND NOT frontrow.is_demo(known.id)
 """
 _WITH_OTHER_RATES: Final = f"""
 SELECT DISTINCT order_id::text
   FROM ({_OTHER_RATES} AND known.event_id = %s AND known.id = coalesce(%s::uuid, known.id)) AS other
+ WHERE order_id IN (SELECT order_id FROM frontrow.invoices UNION ALL SELECT order_id FROM frontrow.invoices_due)
+"""
+_DOUBTFUL: Final = f"""
+SELECT event_id, array_agg(number ORDER BY position) FROM frontrow.orders AS known,
+       LATERAL (SELECT * FROM frontrow.invoices WHERE order_id = known.id AND kind = 'invoice'
+                 ORDER BY position DESC LIMIT 1) AS newest
+ WHERE known.id IN (SELECT order_id FROM ({_OTHER_RATES}) AS other)
+    OR {_IS_BILLED} AND content @? '$.items[*] ? (@.amount > 0 && @.tax_rate.double() == 0)'
+       AND event_id IN (SELECT event_id FROM frontrow.tiers AS tier WHERE price > 0 AND {LACKS_RATE})
+ GROUP BY event_id ORDER BY event_id
 """
 _TAKE_RATES: Final = f"""
 WITH changed AS (
@@ -167,8 +178,12 @@ class Invoices:
         return row is not None and _differ(invoice.content, row[1])
 
     async def with_other_rates(self, event_id: int, order_id: str | None = None) -> list[str]:
-        """The paid orders of an event, or the one given, whose tax rates are no longer those of their categories."""
+        """The invoiced orders of an event, or the one given, whose tax rates differ from those of their categories."""
         return [row[0] for row in await self._postgres.fetch_all(_WITH_OTHER_RATES, [event_id, order_id])]
+
+    async def doubtful(self) -> list[dict[str, Any]]:
+        """The valid invoices, by event, whose tax rate nobody has entered or differs from that of their category."""
+        return [{"event": event, "invoices": numbers} for event, numbers in await self._postgres.fetch_all(_DOUBTFUL)]
 
     async def rate_corrections(self, order_ids: Sequence[str]) -> list[Invoice]:
         """The credit notes and invoices that have changed the tax rates of these orders, the oldest first."""
@@ -182,7 +197,7 @@ class Invoices:
         async with self._postgres.transaction() as connection:
             if (locked := await (await connection.execute(_LOCK_ORDER, [order_id])).fetchone()) is None:
                 return False
-            (is_erased,) = locked
+            is_erased, state = locked
             await prepare_change(connection, order_id)
             if (old := await _newest_invoice(connection, order_id)) is None:
                 return False
@@ -195,6 +210,9 @@ class Invoices:
                 return False
             credit_note = await issue_credit_note(connection, order_id, before)
             mark = {"old_rates_in": credit_note} if before != after else {}
+            if state == "unpaid":
+                # The journal has no payment to correct yet.
+                mark = {name: old.content[name] for name in ("due_by", "terms")}
             await _insert(connection, "invoice", {order_id: details | {"items": items_to_json(after)} | mark})
         return True
 
@@ -215,10 +233,17 @@ async def prepare_change(connection: Any, order_id: str) -> None:
     await _issue_due(connection, {order_id: await lines_in(connection, order_id)})
 
 
+async def refresh_rates(connection: Any, order_id: str) -> None:
+    """Give a locked reservation today's tax rates, unless it has an invoice."""
+    if await _newest_invoice(connection, order_id) is None:
+        await connection.execute(_TAKE_RATES, [order_id])
+
+
 async def issue_unpaid(connection: Any, order_id: str, due_by: datetime, terms: str) -> None:
-    """Issue the invoice of a reservation, after `prepare_change`. A credit note cancels an earlier one."""
+    """Invoice a reservation at today's tax rates, after `prepare_change`. A credit note cancels an earlier invoice."""
+    await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
+    await connection.execute(_TAKE_RATES, [order_id])
     items = items_of(await lines_in(connection, order_id))
-    await issue_credit_note(connection, order_id, items)
     ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
     content = details | {"items": items_to_json(items), "due_by": due_by.isoformat(), "terms": terms}
     await _insert(connection, "invoice", {order_id: content})

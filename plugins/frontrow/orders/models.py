@@ -4,17 +4,16 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, Field, StringConstraints
 
+from plugins.frontrow.mail_addresses import EmailAddress as EmailAddress
 from plugins.frontrow.models import Buyer, StrictBody
 from plugins.frontrow.sale.reductions import NAME_CHARS_MAX
 from plugins.frontrow.texts import Language
 
-_WORD = r"[^\x00-\x1f\x7f\s@<>()\[\]\\,;:\".]+"
-PersonName = Annotated[str, StringConstraints(max_length=120, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)]
-"""A name as its owner writes it, in any script."""
-EmailAddress = Annotated[
-    str,
-    StringConstraints(max_length=254, pattern=rf"^({_WORD}(\.{_WORD})*@{_WORD}(\.{_WORD})+)?$", strip_whitespace=True),
+PERSON_CHARS_MAX = 120
+PersonName = Annotated[
+    str, StringConstraints(max_length=PERSON_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)
 ]
+"""A name as its owner writes it, in any script."""
 HOLDERS_MAX = 100
 VOUCHER_CHARS_MAX = 40
 VoucherCode = Annotated[

@@ -7,6 +7,7 @@ and the booking in the same statement.
 from typing import Final
 
 from plugins.frontrow.orders import buyers
+from plugins.frontrow.orders.checks import REFUSAL
 
 LOOKS_MAX: Final = 12
 """How often the provider is asked about an ended order before the pauses grow to an hour: about five minutes."""
@@ -33,7 +34,7 @@ SELECT id, event_id, buyer, hold_nonce, seats::bigint[], nullif(area_id, 0), qua
   FROM json_to_recordset(%s::json)
        AS given (id uuid, event_id bigint, buyer text, hold_nonce text, seats text, area_id bigint, quantity int,
                  currency text, price bigint, method text, {buyers.DEFINITIONS}, pay_s float8)
- ORDER BY hold_nonce
+ WHERE {REFUSAL} IS NULL ORDER BY hold_nonce
 ON CONFLICT DO NOTHING
 RETURNING {_COLUMNS}
 """

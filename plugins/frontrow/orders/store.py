@@ -12,6 +12,7 @@ from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders import buyers
+from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.models import BuyerDetails
 from plugins.frontrow.orders.statements import (
     BY_HAND,
@@ -145,8 +146,11 @@ class OrderStore:
             task_status.started()
 
     async def make(self, new: NewOrder) -> Order:
-        """Make an order, or find the one that this hold has already. Raises as `made_or_found` does."""
-        return made_or_found(await self._makes.ask(new))
+        """Make an order, or find the one that this hold has already. Raises as `check_order` and `made_or_found` do."""
+        if (order := await self._makes.ask(new)) is None:
+            async with self._postgres.transaction() as connection:
+                await check_order(connection, new.hold.event_id, new.price, new.currency)
+        return made_or_found(order)
 
     async def find(self, order_id: str) -> Order:
         """An order. Raises `NoOrder`."""
@@ -230,8 +234,10 @@ async def find_by_hold(connection: Any, hold: Hold) -> Order | None:
 
 
 async def insert_order(connection: Any, new: NewOrder) -> Order | None:
-    """Create an order in the caller's transaction. Returns None if its hold already has one."""
+    """Create an order in the caller's transaction. Returns None if its hold has one. Raises as `check_order` does."""
     row = await (await connection.execute(NEW_MANY, [records([_columns_of_new(new)])])).fetchone()
+    if row is None:
+        await check_order(connection, new.hold.event_id, new.price, new.currency)
     return None if row is None else _order(row)
 
 

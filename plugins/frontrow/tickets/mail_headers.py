@@ -10,11 +10,9 @@ from email.header import Header
 from email.headerregistry import Address
 from email.policy import Policy
 from email.utils import quote
-from typing import Final, Self
+from typing import Self
 
-import httpx
-
-_DOMAIN: Final = re.compile(r"[\w-]+(\.[\w-]+)*", re.ASCII)
+from plugins.frontrow.mail_addresses import split_address
 
 
 class EncodedHeader(str):
@@ -48,14 +46,7 @@ def address_header(name: str, person: str, address: str) -> EncodedHeader:
 
     The domain is sent in its ASCII form. Other letters before the @ need a server with SMTPUTF8 (RFC 6531).
     """
-    user, _, domain = address.rpartition("@")
-    try:
-        domain = domain if domain.isascii() else httpx.URL(host=domain).raw_host.decode()
-    except httpx.InvalidURL:
-        domain = ""
-    if not user or not user.isprintable() or not _DOMAIN.fullmatch(domain):
-        raise ValueError(f"{address!r} is not an e-mail address")
-    mailbox, person = Address("", user, domain).addr_spec, _one_line(person)
+    mailbox, person = Address("", *split_address(address)).addr_spec, _one_line(person)
     if not person:
         return EncodedHeader(name, mailbox, mailbox)
     phrase = f'"{quote(person)}"' if _is_plain(person) else _words(name, person)

@@ -38,6 +38,7 @@ def refusal_of(problem: HttpProblem, live: LiveSeats | None = None, seats: Itera
         "tickets-changed": say("The order no longer has these tickets. Look at it again."),
         "ticket-used": say("One of these tickets was used at the door. Undo its check-in first."),
         "other-currency": say("That performance has another currency. Refund the tickets and sell new ones."),
+        "no-tax-rate": say("The performance has no tax rate yet. An organiser must enter it under Prices."),
         "demo-sale": say("A demo sale cannot be exchanged."),
         "paid": say("This reservation is already paid. Take no more money."),
         "reservation-ended": say("This reservation has ended. Sell or reserve the places anew."),

@@ -7,9 +7,12 @@ from decimal import Decimal
 from typing import Final, TypeVar
 from zoneinfo import ZoneInfo
 
+from pydantic import ValidationError
+
 from plugins.frontrow.core.money import read_amount
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.schedule import exists
+from plugins.frontrow.orders.models import PERSON_CHARS_MAX, BuyerDetails
 
 CHARS_MAX: Final = 200
 YEARS: Final = range(1971, 3000)
@@ -17,7 +20,6 @@ YEARS: Final = range(1971, 3000)
 _DIGITS_MAX: Final = 12
 _ID_DIGITS_MAX: Final = 18
 _CURRENCY: Final = re.compile(r"[A-Z]{3}")
-_EMAIL: Final = re.compile(r"[^@\s]+@[^@\s.,;]+(\.[^@\s.,;]+)+")
 _PER_CENT: Final = re.compile(r"[0-9]{1,2}(\.[0-9]{1,3})?")
 
 Choice = TypeVar("Choice", bound=str)
@@ -47,9 +49,18 @@ class Form:
 
     def email(self, name: str) -> str:
         """An e-mail address, or an empty text."""
-        found = self.text(name)
-        if found and not _EMAIL.fullmatch(found):
-            self.refuse(name, say("An e-mail address, such as ada@theatre.example."))
+        return self._of_buyer(name, "email", say("An e-mail address, such as ada@theatre.example."))
+
+    def person(self, name: str) -> str:
+        """A buyer's name, or an empty text."""
+        return self._of_buyer(name, "name", say("One line of at most {most} characters.", most=PERSON_CHARS_MAX))
+
+    def _of_buyer(self, name: str, field: str, message: str) -> str:
+        found = self.values.get(name, "").strip()
+        try:
+            BuyerDetails.model_validate({field: found})
+        except ValidationError:
+            self.refuse(name, message)
         return found
 
     def choice(self, name: str, choices: Sequence[Choice]) -> Choice:

@@ -48,7 +48,7 @@ class OrderPages:
         found = await self._page.found(order_id)
         form = Form(await request.form)
         details = {
-            "name": form.text("name"),
+            "name": form.person("name"),
             "email": form.email("email"),
             "address": form.text("address", chars_max=500),
             "language": form.choice("language", list(LANGUAGE_NAMES)),

@@ -132,7 +132,7 @@ class PerformancePages:
             rate = form.per_cent("tax")
             if form.errors:
                 return await self._page(event_id, form), 422
-            tiers = [replace(tier, tax_rate=rate) for tier in await self._untaxed(event_id)]
+            tiers = [replace(tier, tax_rate=rate, has_tax_rate=True) for tier in await self._untaxed(event_id)]
             await self._office().prices.save(event_id, found.currency or "EUR", tiers, account().name)
         if is_offered and form.values.get("sure") != "yes":
             free = [tier for tier in await self._office().prices.tiers(event_id) if tier.places and not tier.price]
@@ -190,7 +190,7 @@ class PerformancePages:
         return (await self._office().mails.count_buyers(event_id))[0] if self._ctx.config.mail_server else 0
 
     async def _untaxed(self, event_id: int) -> list[Tier]:
-        return [tier for tier in await self._office().prices.tiers(event_id) if tier.price and not tier.tax_rate]
+        return [tier for tier in await self._office().prices.tiers(event_id) if tier.price and not tier.has_tax_rate]
 
     async def _refuse(self, event_id: int, text: str) -> ResponseReturnValue:
         return await self._page(event_id, Form({}), refused=text), 422

@@ -1,6 +1,7 @@
 """The prices of a performance: categories with names, prices and taxes, reductions, and which rows belong to which."""
 
 import unicodedata
+from decimal import Decimal
 
 import trio
 from quart import redirect, render_template, request, url_for
@@ -60,9 +61,7 @@ class PricePages:
         if "currency" in form.values:
             currency = form.currency("currency")
         known = await prices.tiers(event_id)
-        tiers = [
-            _read(form, currency, tier.code, f"-{tier.code}") for tier in known if f"name-{tier.code}" in form.values
-        ]
+        tiers = [_read(form, currency, tier) for tier in known if f"name-{tier.code}" in form.values]
         if form.errors:
             return await self._page(event_id, form), 422
         if currency != (found.currency or "EUR") and await prices.has_orders(event_id):
@@ -73,7 +72,7 @@ class PricePages:
     async def add_price(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
         form = Form(await request.form)
-        tier = _read(form, found.currency or "EUR", "", "")
+        tier = _read(form, found.currency or "EUR")
         if not form.errors:
             try:
                 await self._office().prices.add(event_id, tier, account().name)
@@ -168,12 +167,15 @@ class PricePages:
         )
 
 
-def _read(form: Form, currency: str, code: str, suffix: str) -> Tier:
-    """A category out of a form, whose fields end in `suffix`."""
+def _read(form: Form, currency: str, known: Tier | None = None) -> Tier:
+    """A new or a known category out of a form. A tax rate that was never entered may stay empty."""
+    code, suffix = (known.code, f"-{known.code}") if known else ("", "")
     name = form.text(f"name{suffix}", chars_max=NAME_CHARS_MAX, is_required=True)
     price = form.amount(f"price{suffix}", currency)
     if price > PRICE_MAX:
         form.refuse(f"price{suffix}", say("This price is too high."))
+    if known and not known.has_tax_rate and not form.text(f"tax{suffix}"):
+        return Tier(code, name, price, Decimal(0), has_tax_rate=False)
     return Tier(code, name, price, form.per_cent(f"tax{suffix}"))
 
 

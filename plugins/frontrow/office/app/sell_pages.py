@@ -169,7 +169,7 @@ def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
     return replace(
         read_places(form, event, seats),
         method="cash" if form.values.get("method") == RESERVED else form.choice("method", DESK_METHODS),
-        name=form.text("name"),
+        name=form.person("name"),
         email=form.email("email"),
         language=form.choice("language", LANGUAGES),
         voucher=form.text("voucher"),
