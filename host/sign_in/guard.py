@@ -25,8 +25,9 @@ from host.sign_in.proxy import person_from_proxy
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.sign_in")
 
+_CHECKS: Final = ("/livez", "/readyz", "/healthz")
 # A stream below /-/live is checked under its own path.
-_PUBLIC: Final = ("/livez", "/readyz", "/healthz", "/assets", "/-/live", "/-/person")
+_PUBLIC: Final = (*_CHECKS, "/assets", "/-/live", "/-/person")
 _PLUGIN_TIMEOUT_S: Final = 5.0
 _LEFT_S: Final = "quartet.sign_in_left_s"
 
@@ -106,14 +107,17 @@ class SignIn:
                 person, scope[_LEFT_S] = await self._issuer.check(token)
             except HttpProblem as refusal:
                 scope[REFUSAL] = refusal.status, refusal.detail
-        for plugin in self._plugins.names:
+        # A plugin that hangs must not delay a balancer's checks.
+        for plugin in () if scope["path"] in _CHECKS else self._plugins.names:
             person = person or await self._ask(plugin, request)
         return person
 
     async def _ask(self, plugin: str, request: Request) -> Person | None:
         try:
-            with trio.fail_after(_PLUGIN_TIMEOUT_S), self._plugins.use(plugin) as find:
-                person = await find(request)
+            with trio.fail_after(_PLUGIN_TIMEOUT_S):
+                await self._plugins.wait(plugin)
+                with self._plugins.use(plugin) as find:
+                    person = await find(request)
             if not isinstance(person, Person | None):
                 raise TypeError(f"expected a Person or None, found {type(person).__name__}")
         except BaseException as error:

@@ -11,7 +11,7 @@ const KEPT = "quartet-admin-token";
  */
 export function adminHeaders() {
   const token = session.getItem(KEPT);
-  return token === null ? {} : { authorization: `Bearer ${token}` };
+  return token === null ? {} : { authorization: `Bearer ${token}`, "x-admin-token": token };
 }
 
 /**

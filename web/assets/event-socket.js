@@ -1,18 +1,21 @@
 // The answer of an event stream, over a WebSocket: browsers open at most six HTTP/1.1 connections to a host for all its
 // tabs, and WebSockets do not count.
 
+import { reach, signIn } from "./fetch.js";
+
 /**
  * Asks for an event stream. Where a proxy lets no WebSocket through, the answer comes over HTTP.
  * @param {string} url of the event stream
  * @param {{lastId: string, signal: AbortSignal}} options `lastId` is the last event that is known, "" for none
  * @returns {Promise<Response>}
- * @throws {TypeError} when the host does not answer
+ * @throws {import("./fetch.js").Problem} when the host does not answer
  */
 export async function openEvents(url, { lastId, signal }) {
   const answer = await overSocket(url, lastId, signal);
+  if (answer?.status === 401) await signIn.hasEnded();
   if (answer !== null) return answer;
   const headers = { accept: "text/event-stream", ...(lastId === "" ? {} : { "last-event-id": lastId }) };
-  return fetch(url, { headers, signal, cache: "no-store" });
+  return reach(url, { headers, signal, cache: "no-store" });
 }
 
 /**

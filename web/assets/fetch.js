@@ -9,6 +9,9 @@ import { retryAfter_ms } from "./backoff.js";
  * @property {string} message
  */
 
+/** signed-in.js sets this on the pages of a signed-in person. */
+export const signIn = { hasEnded: async () => false };
+
 /** An answer that is no success, or no answer at all. */
 export class Problem extends Error {
   /**
@@ -108,7 +111,11 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
 export async function reach(url, options = {}) {
   // `fetch` would reject a bad header with the same error as a dead host.
   new Headers(options.headers);
-  return fetch(url, options).catch(connectionFailed);
+  const answer = fetch(url, options).catch(connectionFailed);
+  const isRefused = await answer.then(({ status, redirected }) => redirected || status === 401 || status === 403, ({ kind }) => kind === "offline");
+  // Pages keep their work and try again, as they do without a network.
+  if (isRefused && (await signIn.hasEnded())) throw new Problem({ kind: "offline", type: "host-signed-out" });
+  return answer;
 }
 
 /** Handles the rejection of a fetch, or of reading its body. @param {Error} error @returns {never} */
@@ -158,6 +165,7 @@ export function explain(error) {
   if (!(error instanceof Problem)) {
     return { headline: "The page itself failed", detail: String(error), next: "Reload it, and report this if it comes back." };
   }
+  if (error.type === "host-signed-out") return { headline: "Your sign-in has ended", detail: "", next: "Sign in again, then try once more." };
   const wait = error.retryAfter_ms === null ? "" : ` in ${Math.max(1, Math.round(error.retryAfter_ms / 1000))} s`;
   const said = sentence(error.detail || error.title);
   switch (error.kind) {

@@ -140,8 +140,9 @@ class Pages:
                 answer.headers[answer.headers.index(VARY)] = (b"vary", b"accept, accept-encoding")
                 return answer
             about = {"path": request.path, "title": page.title, "origin": origin, "url": origin + _target(request)}
+            seen = {"site": self._site(), "page": {**about, "person": request.person}}
             # Fetched anew each time: Jinja compiles again only when the file has changed.
-            html = environment.get_template(page.template).render({**context, "site": self._site(), "page": about})
+            html = environment.get_template(page.template).render({**context, **seen})
             return compressed(html_response(html, headers=_HEADERS), request)
 
         return show
