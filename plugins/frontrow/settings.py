@@ -17,6 +17,9 @@ class Settings(BaseModel):
         True, description="Offer stampedes, faults and samples. With false, FrontRow only sells tickets."
     )
     samples: bool = Field(True, description="Put a sample theatre and arena on sale in a new database.")
+    roles: dict[Literal["organiser", "box-office", "door"], tuple[str, ...]] = Field(
+        {}, description='The sign-in\'s groups for each role of the office, such as { door = ["ushers"] }.'
+    )
 
     hold_ttl: Duration = Field(300.0, gt=0, le=86_400, description="How long a customer's hold lasts.")
     checkout_margin: Duration = Field(

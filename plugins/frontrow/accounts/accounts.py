@@ -6,13 +6,14 @@ end it on every host at once.
 
 import hashlib
 import secrets
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Final, Literal, cast
 
 from psycopg import errors as sql_error
 
-from host.api import GuessLimiter, HostError, Postgres, Scope
+from host.api import GuessLimiter, HostError, Postgres, Scope, person_of
 from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX, PasswordHasher
 from plugins.frontrow.core.cookies import read_cookie
 
@@ -69,7 +70,7 @@ class LastOrganiser(HostError):
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """Somebody who may sign in."""
+    """Somebody who may sign in. A person of the host's sign-in has no row, and the id 0."""
 
     id: int
     name: str
@@ -83,7 +84,8 @@ class Account:
 class Accounts:
     """Any number of tasks may use it at once. Raises `ServiceUnavailable` when the database is away."""
 
-    def __init__(self, postgres: Postgres) -> None:
+    def __init__(self, postgres: Postgres, groups: Mapping[Role, Collection[str]] | None = None) -> None:
+        self._groups = groups or {}
         self._postgres = postgres
         self._passwords = PasswordHasher(waiting_max=HASHES_WAITING_MAX)
         self._guesses = GuessLimiter(postgres, "frontrow.guesses")
@@ -121,10 +123,14 @@ class Accounts:
         return cookie if await self._postgres.execute(_BEGIN, [_digest(cookie), SESSION_S, account_id]) else None
 
     async def signed_in(self, scope: Scope) -> Account | None:
-        """The account identified by the request's cookie, or None if not signed in."""
+        """The account of the request's cookie, else the highest role of its person's groups, else None."""
         cookie = cookie_of(scope)
         row = await self._postgres.fetch_one(_SIGNED_IN, [_digest(cookie)]) if cookie else None
         if row is None:
+            person = person_of(scope)
+            for role in ROLES:
+                if person and any(group in person.groups for group in self._groups.get(role, ())):
+                    return Account(0, person.name, role)
             return None
         if row[3] < SESSION_S - _RENEWED_AFTER_S:
             await self._postgres.execute(_RENEW, [SESSION_S, _digest(cookie)])

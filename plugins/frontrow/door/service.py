@@ -12,7 +12,12 @@ def open_door(ctx: PluginContext, router: Router, seats: Seats, tickets: TicketO
     """Add the routes; they also have the contexts of the door's pages."""
     admissions, secret = Admissions(ctx.postgres), seats.installation.secret
     routes = DoorRoutes(
-        ctx.postgres, Accounts(ctx.postgres), tickets.tickets, admissions, secret, with_samples=ctx.config.demo
+        ctx.postgres,
+        Accounts(ctx.postgres, ctx.config.roles),
+        tickets.tickets,
+        admissions,
+        secret,
+        with_samples=ctx.config.demo,
     )
     router.include(routes)
     return routes

@@ -30,6 +30,10 @@ Actor = Annotated[str, StringConstraints(min_length=1, max_length=64, pattern=r"
 class _Strict(StrictBody):
     actor: Actor = "operator"
 
+    def by(self, request: Request) -> str:
+        """A signed-in person cannot act under another name."""
+        return request.person.name if request.person else self.actor
+
 
 class SaleRequest(_Strict):
     """Whether buyers can hold seats."""
@@ -96,7 +100,7 @@ class OperatorRoutes:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(SaleRequest)
         event_id = id_of(request, "event_id")
-        before = await self._operators.set_sale(event_id, wanted.state, wanted.actor)
+        before = await self._operators.set_sale(event_id, wanted.state, wanted.by(request))
         if before is None:
             raise problems.no_event(event_id)
         over = {"is_over": True} if await self._operators.is_sale_over(event_id) else {}
@@ -114,7 +118,7 @@ class OperatorRoutes:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(BlocksRequest, 256 * 1024)
         event_id = id_of(request, "event_id")
-        changed = await self._operators.set_blocked(event_id, wanted.seats, wanted.blocked, wanted.actor)
+        changed = await self._operators.set_blocked(event_id, wanted.seats, wanted.blocked, wanted.by(request))
         if changed is None:
             raise problems.no_event(event_id)
         return json_response({"event_id": event_id, "blocked": wanted.blocked, "seats": changed})
@@ -138,7 +142,7 @@ class OperatorRoutes:
         wanted = await request.json(RefundRequest)
         try:
             order_id = str(uuid.UUID(request.params["order_id"]))
-            order, _ = await self._operators.refund(order_id, wanted.reason, wanted.actor)
+            order, _ = await self._operators.refund(order_id, wanted.reason, wanted.by(request))
         except (ValueError, NoOrder):
             raise HttpProblem(404, "there is no such order") from None
         if order.state not in ("refunding", "refunded"):

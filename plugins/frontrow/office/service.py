@@ -65,5 +65,5 @@ def open_office(
     outage, ended = SideJob(ctx.log, "ended reservations are not closed now"), seats.queues.waiter("reservations")
     nursery.start_soon(run_polling, desk.reservations.close_ended, LOOK_INTERVAL_S, outage, 1, ended)
     order_changes = OrderChanges(ctx.postgres, orders.checkout.provider, sale.hold_service, ctx.log)
-    accounts = Accounts(ctx.postgres)
+    accounts = Accounts(ctx.postgres, ctx.config.roles)
     return Office(seats, sale, orders, operators, auditor, accounts, programme, prices, desk, order_changes, mails)

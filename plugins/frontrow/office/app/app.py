@@ -1,8 +1,11 @@
 """The organiser's office: an app of Quart, mounted at `/frontrow/office`."""
 
+from contextlib import aclosing
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
+import trio
+from jinja2 import FileSystemLoader, Template
 from quart import render_template
 from quart.typing import ResponseReturnValue
 from quart_trio import QuartTrio
@@ -38,17 +41,33 @@ OFFICE: Final = "/frontrow/office"
 WEB: Final = Path(__file__).parents[4] / "web" / "frontrow" / "office"
 BODY_BYTES_MAX: Final = 16 * 1024 * 1024
 """The largest form has a plan of a stadium, or a photograph."""
+_PIECES_PER_TURN: Final = 300
+
+
+class _PacedTemplate(Template):
+    """Lets other tasks run while a long page is rendered. A macro's output is one piece."""
+
+    async def render_async(self, *arguments: Any, **values: Any) -> str:
+        pieces = []
+        async with aclosing(self.generate_async(*arguments, **values)) as rendered:
+            async for piece in rendered:
+                pieces.append(piece)
+                if len(pieces) % _PIECES_PER_TURN == 0:
+                    await trio.lowlevel.checkpoint()
+        return "".join(pieces)
 
 
 def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     """The app for one run of the plugin. `office` is asked at each request."""
     app = QuartTrio(__name__, template_folder=str(WEB), static_folder=str(WEB / "static"))
+    app.jinja_loader = FileSystemLoader([WEB, WEB.parents[1]])
     # Quart would stop sending an answer after a minute, and the host has limits of its own.
     app.config["RESPONSE_TIMEOUT"] = None
     app.config["MAX_CONTENT_LENGTH"] = app.config["MAX_FORM_MEMORY_SIZE"] = BODY_BYTES_MAX
     # What nobody here expects is answered, logged and counted by the host.
     app.config["PROPAGATE_EXCEPTIONS"] = True
     app.jinja_env.trim_blocks = app.jinja_env.lstrip_blocks = True
+    app.jinja_env.template_class = _PacedTemplate
     app.jinja_env.bytecode_cache = TemplateCache()
     guard = Guard(app, office, SentForms(ctx.postgres))
     SignInPages(guard, ctx)

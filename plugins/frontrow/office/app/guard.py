@@ -12,6 +12,7 @@ from quart import Response, abort, g, redirect, render_template, request, url_fo
 from quart.typing import ResponseReturnValue
 from quart_trio import QuartTrio
 
+from host.api import person_of
 from plugins.frontrow.accounts.accounts import COOKIE, COOKIE_PATH, SESSION_S, Account, Role, cookie_of
 from plugins.frontrow.office.app.once import REPEAT_COOKIE, act_once, form_id
 from plugins.frontrow.office.app.texts import method_of, money, number, plain, say, when
@@ -177,6 +178,7 @@ def _context() -> dict[str, Any]:
     return {
         "is_repeat": g.is_repeat,
         "account": g.get("account"),
+        "person": person_of(request.scope),  # type: ignore[arg-type]
         "form_token": form_token(g.cookie),
         "now": datetime.now(UTC),
         "_": say,

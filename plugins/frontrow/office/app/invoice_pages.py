@@ -39,6 +39,7 @@ class InvoicePages:
         order, with_rates = await self._page.found(order_id), "keep_rates" not in await request.form
         if not await self._office().orders.invoices.correct(order.id, with_rates=with_rates):
             return await self._page.refuse(order_id, say("There is nothing to correct on this order’s invoice."))
+        await self._page.note(order, "correct invoice")
         return self._page.saved(order_id)
 
     async def _of_order(self, order: FoundOrder) -> dict[str, Any]:

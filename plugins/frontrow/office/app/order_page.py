@@ -1,6 +1,7 @@
 """Renders the page of one order, for every form that stands on it."""
 
 from collections.abc import Awaitable, Callable
+from typing import Final
 from uuid import UUID
 
 from quart import abort, redirect, render_template, request, url_for
@@ -8,11 +9,21 @@ from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, PluginContext
 from plugins.frontrow.office.app.forms import Form
-from plugins.frontrow.office.app.guard import Guard
+from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import reason_of, say
 from plugins.frontrow.office.order_search import FoundOrder, find_order
 from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.texts import LANGUAGE_NAMES
+
+_NOTE: Final = """
+INSERT INTO frontrow.operations (actor, action, event_id, detail)
+VALUES (%s, %s, %s, jsonb_build_object('order', %s::text))
+"""
+# The same step for each ticket of a group makes one line.
+_HISTORY: Final = """
+SELECT min(at), actor, action, count(*) FROM frontrow.operations WHERE detail ->> 'order' = %s
+ GROUP BY date_trunc('minute', at), actor, action ORDER BY min(id)
+"""
 
 
 class OrderPage:
@@ -33,6 +44,10 @@ class OrderPage:
         if any(each.state == "open" for each in await disputes_of(self._ctx.postgres, str(order_id))):
             raise HttpProblem(409, say("This payment is disputed. Wait until the dispute is closed."))
         return await self.found(order_id)
+
+    async def note(self, order: FoundOrder, action: str) -> None:
+        """Add a step to the order's history. Steps that move places or money add their own, in their transaction."""
+        await self._ctx.postgres.execute(_NOTE, [account().name, action, order.event_id, order.id])
 
     def saved(self, order_id: UUID) -> ResponseReturnValue:
         return redirect(url_for("order", order_id=order_id, saved=1), 303)
@@ -58,6 +73,7 @@ class OrderPage:
             seen=_seen(order),
             disputes=await disputes_of(self._ctx.postgres, str(order_id)),
             mail=await self._office().mails.last_state(str(order_id)),
+            history=await self._ctx.postgres.fetch_all(_HISTORY, [order.id]),
             ticket_languages=list(LANGUAGE_NAMES.items()),
             sold="sold" in request.args,
             saved=say("Saved.") if "saved" in request.args else "",

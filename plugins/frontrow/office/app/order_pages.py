@@ -26,6 +26,7 @@ class OrderPages:
         self._office = guard.office
         self._ctx = ctx
         self._page = page or OrderPage(guard, ctx)
+        self._page.parts["reasons"] = lambda order: self._office().operators.reasons_of(order.id)
         guard.add("/orders", self.orders, "box-office")
         guard.add("/orders/<uuid:order_id>", self.order, "box-office", post=self.save_buyer)
         guard.add_action("/orders/<uuid:order_id>/refund", self.refund_order, "box-office")
@@ -57,9 +58,11 @@ class OrderPages:
             return await self._page.render(order_id, form), 422
         await self._office().orders.invoices.issue_due(str(order_id))
         if await correct_buyer(self._ctx.postgres, str(order_id), details):
-            await self._office().mails.retry(str(order_id))
+            for each in (await self._office().orders.checkout.refunds.purchase(found.id)).orders:
+                await self._office().mails.retry(each)
             if (found.state, found.method) == ("unpaid", RESERVED):
                 await self._office().mails.add("reserved", booking_id=found.id)
+        await self._page.note(found, "change buyer")
         return self._page.saved(order_id)
 
     async def send_ticket(self, order_id: UUID) -> ResponseReturnValue:
@@ -69,6 +72,7 @@ class OrderPages:
             return await self._page.refuse(
                 order_id, say("Not sent: the order has no e-mail, or this host no mail server.")
             )
+        await self._page.note(found, "send ticket")
         return redirect(url_for("order", order_id=order_id), 303)
 
     async def refund_order(self, order_id: UUID) -> ResponseReturnValue:
@@ -76,7 +80,7 @@ class OrderPages:
         if refusal := await self._page.refuse_stale(found):
             return refusal
         form = Form(await request.form)
-        reason = form.text("why", chars_max=200) or say("by the box office")
+        reason = form.text("why", chars_max=200)
         if form.errors:
             return await self._page.refuse(order_id, form.errors["why"])
         await self._office().operators.end(found.id, reason, account().name)
