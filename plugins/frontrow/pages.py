@@ -20,6 +20,7 @@ from plugins.frontrow.office.receipt import receipt_of
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.orders.store import Order
+from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.listing import Listing, upcoming
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.page_data import EventData
@@ -222,7 +223,7 @@ class SalePages:
             "performance": performance_document(booked.performance, language),
             "organiser": {"name": booked.organiser.name, "email": booked.organiser.email},
             "places": [] if event is None else places_of(event, found, lines, language),
-            "tickets": [asdict(ticket) | {"qr": svg_path(ticket.code)} for ticket in booked.tickets],
+            "tickets": await paced(asdict(ticket) | {"qr": svg_path(ticket.code)} for ticket in booked.tickets),
         }
 
     async def shop_text(self, request: Request) -> dict[str, Any]:

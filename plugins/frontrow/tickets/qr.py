@@ -11,8 +11,9 @@ QUIET_ZONE = 4
 
 def runs(code: str) -> tuple[int, list[tuple[int, int, int]]]:
     """The width of a code in modules with its quiet zone, and its dark runs: x, y and length."""
-    # web/frontrow/door/qr-decode.js reads only this kind of code.
-    matrix = segno.make(code, version=4, error="m", mode="byte", boost_error=False).matrix
+    # web/frontrow/door/qr-decode.js reads only this kind of code. The search for the best mask would take most of the
+    # time, and an encrypted text has no patterns for a mask to break up.
+    matrix = segno.make(code, version=4, error="m", mode="byte", mask=2, boost_error=False).matrix
     return len(matrix) + 2 * QUIET_ZONE, list(_runs(matrix))
 
 

@@ -8,10 +8,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-import trio
-
 from host.api import Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace, encode, encode_plain, number_of
+from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.order_lines import Line, places_of
 from plugins.frontrow.sale.performances import Organiser, Performance, Performances
 from plugins.frontrow.sale.shop import Brand, read_brand
@@ -28,8 +27,6 @@ SELECT ticket.booking_id::text, ticket.place_id, ticket.nth, ticket.holder, tick
 _OF_BOOKING: Final = _TICKETS.format("ticket.booking_id = %(id)s::uuid")
 _OF_EVENT: Final = _TICKETS.format("ticket.event_id = %(id)s")
 _AT_PLACE: Final = _TICKETS.format("(ticket.booking_id, ticket.place_id, ticket.nth) = (%s, %s, %s)")
-_MADE_AT_ONCE: Final = 500
-"""Other tasks run after this many tickets of a long list, which is some 10 ms."""
 _CONTACT: Final = "SELECT buyer_name, buyer_email, language FROM frontrow.orders WHERE id = %s"
 
 
@@ -112,11 +109,7 @@ class Tickets:
         event = await self._venues.seat_map(event_id) if rows else None
         if event is None:
             return ()
-        made: list[Ticket] = []
-        for start in range(0, len(rows), _MADE_AT_ONCE):
-            await trio.lowlevel.checkpoint()
-            made += (self._ticket(event, language, row) for row in rows[start : start + _MADE_AT_ONCE])
-        return tuple(made)
+        return tuple(await paced(self._ticket(event, language, row) for row in rows))
 
     def _ticket(self, event: SeatMap, language: Language, row: Sequence[Any]) -> Ticket:
         booking_id, place_id, nth, holder, reduction, buyer, has_plain_codes = row

@@ -1,0 +1,21 @@
+"""Lets other tasks run while one task builds a long list. A short list costs no thread and no turn of the loop."""
+
+from collections.abc import Iterable
+from time import perf_counter
+from typing import Final, TypeVar
+
+import trio
+
+_TURN_S: Final = 0.002
+_Item = TypeVar("_Item")
+
+
+async def paced(items: Iterable[_Item]) -> list[_Item]:
+    """Like `list`, for an iterator that computes each item."""
+    made, pause_at = [], perf_counter() + _TURN_S
+    for item in items:
+        made.append(item)
+        if perf_counter() > pause_at:
+            await trio.lowlevel.checkpoint()
+            pause_at = perf_counter() + _TURN_S
+    return made
