@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Any, Final, TypeGuard
 import structlog
 from pydantic_core import from_json
 
+from host.api import SideJob, run_polling
 from plugins.gateway.config.settings import StoredResponsesSettings
 from plugins.gateway.responses.owners import Owners, unavailable
 
 if TYPE_CHECKING:
-    from host.api import Postgres, SideJob, run_polling
+    from host.api import Postgres
 
 MEMORY_BYTES_MAX: Final = 64 * 2**20
 """Without Postgres the responses that were used last are kept, up to this size."""
