@@ -9,8 +9,10 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final, Literal, cast
 
-from babel.core import negotiate_locale
+from babel.core import get_global, negotiate_locale
 from babel.dates import format_date, format_time
+from babel.languages import get_official_languages
+from babel.localedata import exists
 from babel.numbers import format_currency
 
 from host.api import Request
@@ -72,12 +74,20 @@ def money(amount: int, currency: str | None, language: Language) -> str:
 
 def date_and_time(time: datetime, language: Language) -> str:
     """A date with its weekday, and the time that clocks show there: "Friday, January 15, 2027, 8:00 PM"."""
-    return f"{format_date(time, 'full', language)}, {format_time(time, 'short', locale=language)}"
+    return f"{format_date(time, 'full', _locale_at(time, language))}, {time_of_day(time, language)}"
 
 
 def time_of_day(time: datetime, language: Language) -> str:
     """The time that clocks show there."""
-    return format_time(time, "short", locale=language)
+    return format_time(time, "short", locale=_locale_at(time, language))
+
+
+def _locale_at(time: datetime, language: Language) -> str:
+    """The language as the venue's country writes it, if it is spoken there: "en_GB" in the time zone of London."""
+    zone = str(time.tzinfo)
+    country = get_global("zone_territories").get(get_global("zone_aliases").get(zone, zone), "")
+    local = f"{language}_{country}"
+    return local if language in get_official_languages(country, de_facto=True) and exists(local) else language
 
 
 @lru_cache(maxsize=128)

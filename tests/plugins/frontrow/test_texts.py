@@ -2,7 +2,9 @@
 
 import json
 import re
+from datetime import datetime
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import httpx
 import pytest
@@ -64,3 +66,18 @@ async def test_language_is_the_chosen_one_or_the_browsers(path, headers, languag
     router.add("GET", "/", tell)
     async with httpx.AsyncClient(transport=httpx.ASGITransport(app=router), base_url="http://test") as client:
         assert (await client.get(path, headers=headers)).json() == {"language": language}
+
+
+@pytest.mark.parametrize(
+    ("zone", "language", "written"),
+    [
+        ("Europe/London", "en", "15 January 2031, 20:00"),
+        ("GB", "en", "15 January 2031, 20:00"),
+        ("Australia/Sydney", "en", "15 January 2031, 8:00"),
+        ("America/New_York", "en", "January 15, 2031, 8:00"),
+        ("UTC", "en", "January 15, 2031, 8:00"),
+        ("Europe/London", "de", "15. Januar 2031, 20:00"),
+    ],
+)
+def test_dates_are_written_as_in_the_country_of_the_venue(zone, language, written):
+    assert written in texts.date_and_time(datetime(2031, 1, 15, 20, tzinfo=ZoneInfo(zone)), language)

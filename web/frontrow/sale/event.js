@@ -1,6 +1,6 @@
 // The page of an event: the map at once; the sale, the list and the waiting room when they are wanted.
 
-import { one } from "/assets/dom.js";
+import { one, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { isStorageBlocked, local } from "/assets/storage.js";
 import { Stream } from "/assets/stream.js";
@@ -8,7 +8,7 @@ import { retryImport, wanted } from "/assets/wanted.js";
 import { money, setDecimals } from "./money.js";
 import { Plan } from "./plan.js";
 import { SeatMap } from "./seat-map.js";
-import { Seats, STATE_WORDS } from "./seats.js";
+import { HELD, Seats, STATE_WORDS } from "./seats.js";
 import { count, say } from "./words.js";
 
 /** @typedef {import("./sale-panel.js").SalePanel} SalePanel */
@@ -122,6 +122,8 @@ async function start() {
 
   function stand() {
     free.textContent = count(seats.free);
+    const isSoldOut = seats.free === 0 && !seats.states.includes(HELD);
+    for (const each of page.querySelectorAll("[data-unless-sold-out]")) write(each, isSoldOut ? say("Sold out") : (each.getAttribute("data-unless-sold-out") ?? ""));
     for (const [tier, words] of [...document.querySelectorAll("#prices [data-free]")].entries()) words.textContent = freeOf(tier);
     for (const form of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(".area-form"))) {
       const left = form.querySelector("[data-area-free]");
