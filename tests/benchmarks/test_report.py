@@ -17,6 +17,7 @@ ROOT = Path(__file__).parents[2]
 # What is run by others, measures nothing, needs a second checkout, or serves no target.
 NOT_BENCHMARKS = {
     "best_available",
+    "frontrow_sizes",
     "idle",
     "raft_page",
     "gateway_floors",

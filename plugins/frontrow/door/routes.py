@@ -19,6 +19,7 @@ from plugins.frontrow.door.schedule import offered_first, read_slots, title_of
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests
 from plugins.frontrow.office.printed import label_words
+from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.shop import read_shop
 from plugins.frontrow.texts import Language, date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.check_in import Decision, Reason, Verdict
@@ -152,7 +153,7 @@ class DoorRoutes:
         found = await self._admitting(event_id, language_of(request))
         rows = [[ticket.code, ticket.label, ticket.holder, ticket.tier] for ticket in found]
         parties = {ticket.booking_id: ticket.number for ticket in found}
-        details = {ticket.code: _details(ticket, parties[ticket.booking_id]) for ticket in found}
+        details = dict(await paced((ticket.code, _details(ticket, parties[ticket.booking_id])) for ticket in found))
         slots = await read_slots(self._postgres, language_of(request), event_id, with_samples=self._with_samples)
         document = {
             "event_id": event_id,
@@ -211,12 +212,12 @@ class DoorRoutes:
         event_id = await self._event_of(request)
         found, has_more = await find_guests(self._postgres, event_id, (await request.json(SearchRequest)).words)
         titles = await self._titles([order.event_id for order, _ in found], language_of(request)) | {event_id: ""}
-        tickets = [
+        tickets = await paced(
             {"code": encode(guest.ticket, self._secret), "label": guest.place, "holder": guest.name}
             | {"valid_for": titles[order.event_id]}
             for order, guest in found
             if order.event_id in titles
-        ]
+        )
         return json_response({"tickets": tickets, "has_more": has_more})
 
     @Operation(
@@ -248,7 +249,7 @@ class DoorRoutes:
             scans=scans,
             list_version=told.list_version,
         )
-        changes = [asdict(change) | {"place": encode(change.place, self._secret)} for change in news.changes]
+        changes = await paced(asdict(change) | {"place": encode(change.place, self._secret)} for change in news.changes)
         # An open page of release 0.1.1 asks the host only if it is not the keeper. Browsers send this header.
         is_old_page = "sec-fetch-site" in request.headers and not told.list_version
         is_keeper = news.is_keeper and not is_old_page
@@ -282,14 +283,15 @@ class DoorRoutes:
         """Every ticket of an event by name, to be ticked off on paper."""
         event_id = await self._event_of(request)
         language = language_of(request)
-        tickets = sorted(await self._admitting(event_id, language), key=lambda ticket: sort_key(ticket.holder))
+        tickets = await self._admitting(event_id, language)
+        keys = dict(await paced((ticket.holder, sort_key(ticket.holder)) for ticket in tickets))
         event = await self._tickets.performances.find(event_id)
         assert event is not None
         starts = date_and_time(event.starts_at, language) if event.starts_at else ""
         return await self._frame(language) | {
             "event": event.name,
             "starts": starts,
-            "tickets": [_shown(ticket) | {"label": ticket.place} for ticket in tickets],
+            "tickets": sorted(tickets, key=lambda ticket: keys[ticket.holder]),
             "is_cancelled": event.cancelled_at is not None,
         }
 

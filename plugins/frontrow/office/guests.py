@@ -3,6 +3,7 @@
 import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import compress
 from typing import Final
 
 from host.api import Postgres
@@ -10,6 +11,7 @@ from plugins.frontrow.core.name_search import Search, sort_key
 from plugins.frontrow.core.ticket_code import TicketPlace, number_of
 from plugins.frontrow.office.order_search import FoundOrder, find_orders, ticket_with_code
 from plugins.frontrow.office.printed import without_labels
+from plugins.frontrow.pacing import paced
 
 WORDS_CHARS_MAX: Final = 200
 
@@ -81,22 +83,24 @@ async def guests(
     postgres: Postgres, event_id: int, *, by_place: bool = False, booking_id: str | None = None
 ) -> list[Guest]:
     """All guests of an event or of one of its bookings, sorted by name or in seating plan order."""
-    found = [Guest(*row) for row in await postgres.fetch_all(_GUESTS, {"event": event_id, "booking": booking_id})]
+    rows = await postgres.fetch_all(_GUESTS, {"event": event_id, "booking": booking_id})
+    found = await paced(Guest(*row) for row in rows)
     if by_place and booking_id:
         return sorted(found, key=lambda guest: guest.position)
+    keys = dict(await paced((guest.name, sort_key(guest.name)) for guest in found))
     if by_place:
-        return sorted(found, key=lambda guest: (guest.position, guest.area, sort_key(guest.name)))
-    return sorted(found, key=lambda guest: (not guest.name, sort_key(guest.name), guest.position))
+        return sorted(found, key=lambda guest: (guest.position, guest.area, keys[guest.name]))
+    return sorted(found, key=lambda guest: (not guest.name, keys[guest.name], guest.position))
 
 
 async def guests_named(postgres: Postgres, among: Sequence[Guest], words: str) -> list[Guest]:
     """The guests whose name, place, ticket number or ticket code was typed."""
     scanned, bare = await ticket_with_code(postgres, words), without_labels(words)
     # "Row B, seat 1" is neither seat 12 nor Bob in seat A 1.
-    if seated := [each for each in among if bare.lower() in (each.place.lower(), f"{each.row} {each.number}".lower())]:
-        return seated
+    seated = await paced(bare.lower() in (each.place.lower(), f"{each.row} {each.number}".lower()) for each in among)
     searches = [Search(each) for each in {words, bare}]
-    return [each for each in among if each.ticket == scanned or any(map(each.is_found_by, searches))]
+    named = (each.ticket == scanned or any(map(each.is_found_by, searches)) for each in among)
+    return list(compress(among, seated if any(seated) else await paced(named)))
 
 
 async def find_guests(postgres: Postgres, event_id: int, words: str) -> tuple[list[tuple[FoundOrder, Guest]], bool]:

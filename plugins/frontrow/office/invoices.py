@@ -72,7 +72,7 @@ def invoice_pdf(
     page.set_title(title)
     page.set_creation_date(invoice.issued_at)
     printed = [*astuple(organiser), *(content[name] for name in ("event", "buyer_name", "buyer_address", "voucher"))]
-    printed.append(content.get("terms", ""))
+    printed += [content.get("terms", ""), title, day, performed, *words.values()]
     add_fonts(page, "".join(printed + [item.places + item.category for item in items]), fonts)
     page.add_page()
 

@@ -14,7 +14,7 @@ from plugins.frontrow.sale.plan_pretix import read_pretix
 from plugins.frontrow.sale.plan_table import TableSeat, read_seats
 from plugins.frontrow.sale.plan_warnings import plan_warnings
 from plugins.frontrow.sale.table_file import Remark, UnreadableTable, decode
-from plugins.frontrow.sale.venue_plan import NAME_CHARS_MAX, VenuePlan
+from plugins.frontrow.sale.venue_plan import NAME_CHARS_MAX, TIERS_MAX, VenuePlan
 
 # The editor sets out seats without coordinates in the same way.
 SEAT_M: Final = 0.55
@@ -77,7 +77,9 @@ def _document(name: str, seats: Sequence[TableSeat]) -> dict[str, Any]:
     rows_by_section: dict[str, dict[str, list[TableSeat]]] = {}
     for seat in seats:
         if seat.category not in codes:
-            codes[seat.category] = code_of(seat.category, set(codes.values()))
+            # `VenuePlan` refuses more categories, and each code takes longer than the one before.
+            nth = len(codes)
+            codes[seat.category] = code_of(seat.category, set(codes.values())) if nth < TIERS_MAX else str(nth)
         rows_by_section.setdefault(seat.section, {}).setdefault(seat.row, []).append(seat)
     sections, y = [], FIRST_ROW_M
     for section, by_label in rows_by_section.items():

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from host.api import Postgres
 from plugins.frontrow.core.shares import shares
+from plugins.frontrow.pacing import paced
 
 _PLACES: Final = """
 SELECT known.id::text, known.price, 0, asked.seat_id, 1, place.section, place.row_label, place.number, '', seat.label,
@@ -96,7 +97,8 @@ class Line:
 
 async def lines_of(postgres: Postgres, order_ids: Collection[str]) -> dict[str, list[Line]]:
     """The lines of orders by their ids, seats in the order of the plan. Their prices add up to the order's."""
-    return {order_id: grouped(places) for order_id, places in (await places_of(postgres, order_ids)).items()}
+    found = await places_of(postgres, order_ids)
+    return dict(await paced((order_id, grouped(places)) for order_id, places in found.items()))
 
 
 async def lines_in(connection: Any, order_id: str) -> list[Line]:
@@ -106,13 +108,13 @@ async def lines_in(connection: Any, order_id: str) -> list[Line]:
 
 async def places_of(postgres: Postgres, order_ids: Collection[str]) -> dict[str, list[Line]]:
     """Like `lines_of`, with one line for each single place."""
-    return _by_order(await postgres.fetch_all(_PLACES, {"ids": list(order_ids)}))
+    return await _by_order(await postgres.fetch_all(_PLACES, {"ids": list(order_ids)}))
 
 
 async def places_in(connection: Any, order_id: str) -> list[Line]:
     """Like `lines_in`, with one line for each single place."""
     rows = await (await connection.execute(_PLACES, {"ids": [order_id]})).fetchall()
-    return _by_order(rows).get(order_id, [])
+    return (await _by_order(rows)).get(order_id, [])
 
 
 def grouped(places: Iterable[Line]) -> list[Line]:
@@ -128,18 +130,16 @@ def grouped(places: Iterable[Line]) -> list[Line]:
     return list(lines.values())
 
 
-def _by_order(rows: Iterable[Any]) -> dict[str, list[Line]]:
-    totals: dict[str, int] = {}
-    found: dict[str, list[Line]] = defaultdict(list)
-    for order_id, total, nth, *values in rows:
-        line = Line(*values)
-        found[order_id].append(replace(line, nths=(nth,)) if nth else line)
-        totals[order_id] = total
-    return {order_id: _adding_up(lines, totals[order_id]) for order_id, lines in found.items()}
+async def _by_order(rows: Iterable[Any]) -> dict[str, list[Line]]:
+    found: dict[str, list[Any]] = defaultdict(list)
+    for row in rows:
+        found[row[0]].append(row)
+    return dict(await paced((order_id, _adding_up(places)) for order_id, places in found.items()))
 
 
-def _adding_up(lines: list[Line], total: int) -> list[Line]:
+def _adding_up(rows: list[Any]) -> list[Line]:
     """An order's own price counts: it may be free, or from the second in which a price was corrected."""
+    total, lines = rows[0][1], [Line(*(*row[3:], (row[2],) if row[2] else ())) for row in rows]
     lines.sort(key=lambda line: (line.seat_id, line.nth))
     prices = shares(total, [line.price for line in lines])
     return [

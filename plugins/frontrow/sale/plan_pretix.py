@@ -10,11 +10,12 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import count
+from functools import reduce
+from operator import or_
 from statistics import fmean, median
-from typing import Final
+from typing import Annotated, Final
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
+from pydantic import BaseModel, ConfigDict, FailFast, Field, ValidationError
 
 from plugins.frontrow.sale.plan_table import FAULTS_MAX, TableSeat
 from plugins.frontrow.sale.table_file import Remark, UnreadableTable
@@ -37,6 +38,9 @@ _ROW_WORDS: Final = re.compile(r"%s|\b(row|reihe|rangée|fila|rang(?= %s))\b", r
 
 class _Part(BaseModel):
     model_config = ConfigDict(allow_inf_nan=False, coerce_numbers_to_str=True, str_strip_whitespace=True, frozen=True)
+
+    def model_post_init(self, context: object, /) -> None:
+        """Threads can switch at each call of a Python function."""
 
 
 class _Position(_Part):
@@ -62,7 +66,7 @@ class _Seat(_Placed):
 class _Row(_Placed):
     row_number: str
     row_label: str | None = None
-    seats: list[_Seat]
+    seats: Annotated[list[_Seat], FailFast()]
 
     @property
     def block(self) -> str:
@@ -129,21 +133,26 @@ def read_pretix(document: object) -> PretixPlan:
 def _whole_rows(file: _File, warnings: list[Remark]) -> dict[tuple[str, str], list[tuple[_Seat, complex]]]:
     """The seats with their positions on the plan, by section and row. Adds to `warnings`."""
     rows: dict[tuple[str, str], list[tuple[_Seat, complex]]] = defaultdict(list)
+    taken: dict[tuple[str, str, str], int] = defaultdict(int)  # A bit for each section that has a seat of this name.
+    joined = set()
     for zone in file.zones:
         has_blocks = len({row.block for row in zone.rows}) > 1
         for row in zone.rows:
             name = f"{zone.name} {row.block if has_blocks else ''}".strip() or "Main"
-            numbers = {seat.seat_number for seat in row.seats}
-            for nth in count(1):
-                section = name if nth == 1 else f"{name} ({nth})"
-                whole = rows[section, row.row_number or "-"]
-                if numbers.isdisjoint(seat.seat_number for seat, _ in whole):
-                    break
-            if nth > 1 and (warning := Remark(SAME_NAMES, {"section": section})) not in warnings:
+            label = row.row_number or "-"
+            used = reduce(or_, (taken[name, label, seat.seat_number] for seat in row.seats), 0)
+            first_free = ~used & (used + 1)
+            section = name if first_free == 1 else f"{name} ({first_free.bit_length()})"
+            warning = Remark(SAME_NAMES, {"section": section})
+            if section != name and len(warnings) <= FAULTS_MAX and warning not in warnings:
                 warnings.append(warning)
-            whole += [(seat, zone.at + row.at + seat.at) for seat in row.seats]
-            if len(whole) > len(row.seats):
-                whole.sort(key=lambda each: (len(each[0].seat_number), each[0].seat_number))
+            if (section, label) in rows:
+                joined.add((section, label))
+            for seat in row.seats:
+                taken[name, label, seat.seat_number] |= first_free
+                rows[section, label].append((seat, zone.at + row.at + seat.at))
+    for key in joined:
+        rows[key].sort(key=lambda each: (len(each[0].seat_number), each[0].seat_number))
     return rows
 
 

@@ -41,16 +41,15 @@ def _wrong_unit(places: Sequence[Place]) -> Iterator[str]:
 
 
 def _on_one_spot(places: Sequence[Place]) -> Iterator[str]:
-    """Looks only at seats in the same and the next cells of a grid."""
+    """Looks only at seats in the same and the next cells of a grid. A cell keeps one seat per spot."""
     cells: dict[tuple[int, int], list[Place]] = defaultdict(list)
     for place in places:
         column, line = floor(place.x / SEAT_M), floor(place.y / SEAT_M)
-        for x in (column - 1, column, column + 1):
-            for y in (line - 1, line, line + 1):
-                for other in cells.get((x, y), ()):
-                    if hypot(place.x - other.x, place.y - other.y) < SEAT_M:
-                        yield f"{_name(other)} and {_name(place)} are on the same spot."
-        cells[column, line].append(place)
+        near = (each for x in (-1, 0, 1) for y in (-1, 0, 1) for each in cells.get((column + x, line + y), ()))
+        if other := next((each for each in near if hypot(place.x - each.x, place.y - each.y) < SEAT_M), None):
+            yield f"{_name(other)} and {_name(place)} are on the same spot."
+        else:
+            cells[column, line].append(place)
 
 
 def _companions_alone(rows: Collection[list[Place]]) -> Iterator[str]:

@@ -27,6 +27,7 @@ from plugins.frontrow.models import without_nul
 
 SEATS_MAX = 100_000
 """Seats of one venue: a football stadium."""
+TIERS_MAX = 100
 PRICE_MAX = 10**9
 COORDINATE_MAX = 10_000.0
 NAME_CHARS_MAX = 80
@@ -138,7 +139,7 @@ class VenuePlan(_Strict):
     name: Name
     stage: Point = Point()
     currency: Annotated[str, StringConstraints(pattern=r"^[A-Z]{3}$")] = "EUR"
-    tiers: tuple[TierPlan, ...] = Field(min_length=1, max_length=100)
+    tiers: tuple[TierPlan, ...] = Field(min_length=1, max_length=TIERS_MAX)
     sections: tuple[SectionPlan, ...] = Field((), max_length=1000)
     areas: tuple[AreaPlan, ...] = Field((), max_length=100)
 

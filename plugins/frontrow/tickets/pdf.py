@@ -22,7 +22,7 @@ _RULE_MM: Final = 1.5
 
 
 def tickets_pdf(booked: TicketSet, language: Language, fonts: Sequence[str] = ()) -> bytes:
-    """The tickets of a booking. Takes some 100 ms: call it in a thread."""
+    """The tickets of a booking. Takes some 20 ms per ticket: call it in a thread."""
     document = FPDF(format="A4")
     document.set_title(booked.performance.name)
     document.set_lang(language)

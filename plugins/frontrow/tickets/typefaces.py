@@ -8,9 +8,12 @@ import subprocess
 from collections.abc import Sequence
 from functools import lru_cache
 from pathlib import Path
+from tempfile import NamedTemporaryFile
 from typing import Final
+from unicodedata import normalize
 
 import structlog
+import uharfbuzz  # type: ignore[import-untyped]
 from fpdf import FPDF
 from fpdf.fonts import TTFFont
 
@@ -19,6 +22,8 @@ FOLDER: Final = Path(__file__).with_name("fonts")
 LOOKUPS_MAX: Final = 12
 """Searches for an installed font per document. One search usually covers a whole script."""
 LOOKUP_TIMEOUT_S: Final = 20.0
+_OWN_LETTERS: Final = (*range(0x20, 0x100), *range(0x2009, 0x2030), *map(ord, "Œœ€"))
+"""The letters of FrontRow's own sentences and dates."""
 
 _log = structlog.get_logger("frontrow")
 
@@ -28,18 +33,26 @@ def add_fonts(document: FPDF, text: str, files: Sequence[str]) -> set[str]:
     missing = {letter for letter in text if letter.isprintable()}
     fallbacks: list[str] = []
 
-    def load(family: str, file: str | Path) -> None:
-        document.add_font(family, "", file)
-        font = document.fonts[family]
-        assert isinstance(font, TTFFont)
-        missing.difference_update([letter for letter in missing if ord(letter) in font.cmap])
+    def load(family: str, file: str | Path, style: str = "") -> None:
+        # fpdf2 parses every glyph of a font anew for each document. So it gets only the document's letters.
+        face, wanted = uharfbuzz.Face(uharfbuzz.Blob.from_file_path(file)), uharfbuzz.SubsetInput()
+        wanted.unicode_set.update({*_OWN_LETTERS, *map(ord, text + normalize("NFC", text) + normalize("NFD", text))})
+        wanted.flags = uharfbuzz.SubsetFlags.NOTDEF_OUTLINE | uharfbuzz.SubsetFlags.GLYPH_NAMES
+        with NamedTemporaryFile(suffix=".ttf") as part:
+            if ord(" ") in face.unicodes:  # HarfBuzz reads no WOFF.
+                (file := Path(part.name)).write_bytes(uharfbuzz.subset(face, wanted).blob.data)
+            document.add_font(family, style, file)
+            font = document.fonts[family + style]
+            assert isinstance(font, TTFFont)
+            _ = font.hbfont  # Opens the file before it is deleted.
+        missing.difference_update([letter for letter in missing if ord(letter) in font.cmap and not style])
 
     def add_fallback(file: str) -> None:
         fallbacks.append(f"fallback{len(fallbacks)}")
         load(fallbacks[-1], file)
 
     load(FAMILY, FOLDER / "DejaVuSans.ttf")
-    document.add_font(FAMILY, "B", FOLDER / "DejaVuSans-Bold.ttf")
+    load(FAMILY, FOLDER / "DejaVuSans-Bold.ttf", "B")
     for file in files:
         if missing:
             add_fallback(file)

@@ -10,6 +10,7 @@ from plugins.frontrow.office.app.guard import Guard
 from plugins.frontrow.office.app.texts import kind_of, say
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests, guests, guests_named
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, table
+from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.performances import zone_of
 from plugins.frontrow.tickets.check_in import admissions_of, incidents_of
 
@@ -36,11 +37,11 @@ class GuestPages:
             found = [guest for order, guest in ordered if order.event_id == event_id]
             elsewhere = [(order, guest) for order, guest in ordered if order.event_id != event_id]
         known = await admissions_of(postgres, event_id)
-        admissions = {
-            guest: replace(admission, at=admission.at.astimezone(zone))
+        admissions = await paced(
+            (guest, replace(admission, at=admission.at.astimezone(zone)))
             for guest in everybody
             if (admission := known.get((guest.booking_id, guest.place_id, guest.nth)))
-        }
+        )
         return await render_template(
             "guests.html",
             performance=performance,
@@ -49,8 +50,8 @@ class GuestPages:
             has_more=has_more,
             by_place=by_place,
             words=words,
-            admissions=admissions,
-            inside=sum(each.is_inside for each in admissions.values()),
+            admissions=dict(admissions),
+            inside=sum(each.is_inside for _, each in admissions),
             total=len(everybody),
             incidents=[replace(each, at=each.at.astimezone(zone)) for each in await incidents_of(postgres, event_id)],
         )
@@ -58,6 +59,6 @@ class GuestPages:
     async def guest_file(self, event_id: int) -> ResponseReturnValue:
         headings = [say(word) for word in ("Name", "Place", "Category", "E-mail", "Order", "Kind")]
         found = await guests(self._ctx.postgres, event_id)
-        lines = [(one.name, one.place, one.category, one.email, one.booking_id, kind_of(one.kind)) for one in found]
+        lines = ((one.name, one.place, one.category, one.email, one.booking_id, kind_of(one.kind)) for one in found)
         headers = {"content-disposition": f'attachment; filename="frontrow-guests-{event_id}.xlsx"'}
-        return Response(await table(headings, lines), content_type=MEDIA_TYPE, headers=headers)
+        return Response(await table(headings, await paced(lines)), content_type=MEDIA_TYPE, headers=headers)

@@ -117,7 +117,8 @@ async def _read_plan() -> VenuePlan | tuple[Response, int]:
 def _read_file(data: bytes) -> tuple[dict[str, str], list[Remark]]:
     text, guesses = decode(data)
     if converted := from_pretix(text, "pretix"):
-        return {"json": json.dumps(converted[0])}, guesses + converted[1]
+        # `json.dumps` would let no other thread run.
+        return {"json": "".join(json.JSONEncoder().iterencode(converted[0]))}, guesses + converted[1]
     if is_json(text):
         return {"json": text}, guesses
     seats, warnings = read_seats(text)

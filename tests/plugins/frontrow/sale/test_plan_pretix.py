@@ -1,6 +1,7 @@
 """Seat plans in the JSON format of pretix."""
 
 import json
+from collections import Counter
 
 import pytest
 
@@ -58,3 +59,9 @@ async def test_seats_of_one_name_get_different_sections(tmp_path):
 async def test_fault_names_its_place(tmp_path, faulty, message):
     with pytest.raises(HostError, match=message):
         await read(tmp_path, faulty)
+
+
+async def test_unnamed_tables_get_a_section_each_and_few_warnings(tmp_path):
+    places, warnings = await read(tmp_path, *(row("", "12", y=50 * nth) for nth in range(300)), row("", "3", x=99))
+    assert list(Counter(place.section for place in places).values()) == [3] + [2] * 299
+    assert warnings.count("repeat the seat numbers") == 10

@@ -42,3 +42,8 @@ def test_warnings_have_an_end():
     found = warnings(lambda rows: rows[0]["line"].update(count=40, end={"x": 0.0, "y": 1}))
     assert len(found) == WARNINGS_MAX
     assert found[-1].startswith("And ")
+
+
+def test_each_seat_on_a_crowded_spot_counts_once():
+    pile = {"label": "Z", "line": {"count": 500, "start": {"y": 900}, "end": {"y": 900}}}
+    assert warnings(lambda rows: rows.append(pile))[-1] == "And 480 more."

@@ -6,6 +6,7 @@ import pytest
 from fontTools.ttLib import TTFont
 from fpdf import FPDF
 
+from plugins.frontrow.texts import LANGUAGES, texts_in
 from plugins.frontrow.tickets.typefaces import FOLDER, add_fonts, installed_font
 from tests.needs import missing
 
@@ -45,3 +46,12 @@ def test_installed_font_is_found_without_configuration(font_file):
         missing("there is no fc-list on this machine: apt-get install fontconfig")
     shutil.copy(font_file, font_file.parent / "installed")
     assert unprintable("Zoë 山田", []) == {"田"}
+
+
+def test_document_parses_only_its_own_letters_and_those_of_our_sentences():
+    document, printed = FPDF(), ("ticket", "invoice", "doors_", "performance_")
+    add_fonts(document, "Иван", [])
+    ours = "".join(text for each in LANGUAGES for name, text in texts_in(each).items() if name.startswith(printed))
+    letters = [set(map(chr, font.cmap)) for font in document.fonts.values()]
+    document.output()
+    assert [(set(f"Иван{ours}") - each, len(each) < 400) for each in letters] == [(set(), True)] * 2
