@@ -15,6 +15,8 @@ from dataclasses import dataclass
 from typing import Final
 
 CHARS: Final = 48
+IMPORTED_CHARS_MIN: Final = 4
+IMPORTED_CHARS_MAX: Final = 1000
 NUMBER_DIGITS: Final = 8
 _PLACE: Final = struct.Struct(">16sqH")
 _MAC_BYTES: Final = 10

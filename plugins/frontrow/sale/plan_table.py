@@ -44,7 +44,7 @@ def _by_word(words: Mapping[Meaning, str]) -> dict[str, Meaning]:
     return {word: meaning for meaning, listed in words.items() for word in listed.split(" ")}
 
 
-# Words are as `_key` leaves them, in the office's four languages.
+# Words are as `word_key` leaves them, in the office's four languages.
 _COLUMNS: Final = _by_word(
     {
         "section": "section bereich block seccion zona",
@@ -72,7 +72,7 @@ _DEFAULTS: Final = {"section": "Main", "category": "Standard"}
 _MONTH: Final = (
     "(?:janv?|ene|f[eé][bv]r?|m[aä]rs?|mrz|a[pbv]r|ma[iy]|jui?n|jui?l|aug|ago|août|sept?|o[ck]t|nov|d[eéi][cz])"
 )
-_CONVERTED: Final = re.compile(
+CONVERTED_VALUE: Final = re.compile(
     rf"\d\d?[-./ ]+{_MONTH}\.?([-./ ]+\d{{2,4}})?|{_MONTH}\.?[-./ ]+\d{{2,4}}"  # 01-Feb, Feb-50
     r"|(\d\d?/\d\d?/\d{2,4}|\d\d?([-.])\d\d?\3\d{4}|\d\d\.\d\d\.\d\d|\d{4}[-/]\d\d?[-/]\d\d?)([ T].*)?"  # 1/2/27
     r"|\d\d?:\d\d(:\d\d)?( ?[AP]M)?|\d[.,]\d+E[-+]\d+"  # 1 A and 1E2 become 1:00 AM and 1.00E+02
@@ -80,7 +80,7 @@ _CONVERTED: Final = re.compile(
     re.IGNORECASE,
 )
 _METRES: Final = re.compile(r"([-+]?(?:\d+[.,]?\d*|[.,]\d+)(?:e[-+]?\d+)?)(?: ?m)?", re.IGNORECASE | re.ASCII)
-_WITH_DECIMALS: Final = re.compile(r"(\d+)[.,]00?")
+WITH_DECIMALS: Final = re.compile(r"(\d+)[.,]00?")
 _DAY_NUMBER: Final = re.compile(r"4[5-9]\d{3}")
 """Spreadsheets count days from 1900. These are the years 2023 to 2036."""
 
@@ -102,7 +102,7 @@ class TableSeat:
 
 def read_seats(text: str) -> tuple[list[TableSeat], list[Remark]]:
     """The seats of a table, and warnings. Takes some seconds for a stadium. Raises `UnreadableTable`."""
-    rows = list(rows_from_header(text, lambda cells: {"row", "number"} <= {_COLUMNS.get(_key(c)) for c in cells}))
+    rows = list(rows_from_header(text, lambda cells: {"row", "number"} <= {_COLUMNS.get(word_key(c)) for c in cells}))
     if len(rows) < 2:
         raise UnreadableTable(Remark(NO_SEATS if rows else NO_HEADER))
     # A list that was printed in pages repeats its header.
@@ -139,7 +139,7 @@ class _Reader:
         self._cells: list[str] = []
         self._places: dict[str, int] = {}
         for place, title in enumerate(header):
-            if (column := _COLUMNS.get(_key(title))) in self._places:
+            if (column := _COLUMNS.get(word_key(title))) in self._places:
                 self._refuse(COLUMN_TWICE, column)
             elif column is not None:
                 self._places[column] = place
@@ -179,7 +179,7 @@ class _Reader:
 
     def _text(self, column: str, chars_max: int) -> str:
         cell = self._cell(column)
-        if _CONVERTED.fullmatch(cell):
+        if CONVERTED_VALUE.fullmatch(cell):
             self._refuse(CONVERTED, column)
         elif len(cell) > chars_max:
             self._refuse(TOO_LONG, column, most=chars_max)
@@ -208,7 +208,7 @@ class _Reader:
             self._refuse(EMPTY, column)
         elif _DAY_NUMBER.fullmatch(label):
             self._warn(DAY_NUMBER, self._header[self._places[column]], label)
-        return whole[1] if (whole := _WITH_DECIMALS.fullmatch(label)) else label
+        return whole[1] if (whole := WITH_DECIMALS.fullmatch(label)) else label
 
     def _metres(self, column: str) -> float | None:
         if not self._filled & {"x", "y"}:
@@ -217,14 +217,14 @@ class _Reader:
         found = _METRES.fullmatch(cell)
         if found and abs(metres := float(found[1].replace(",", "."))) <= COORDINATE_MAX:
             return metres
-        is_converted = _CONVERTED.fullmatch(cell) or _DAY_NUMBER.fullmatch(cell)
+        is_converted = CONVERTED_VALUE.fullmatch(cell) or _DAY_NUMBER.fullmatch(cell)
         self._refuse(CONVERTED if is_converted else NO_METRES if cell else EMPTY, column)
         return None
 
     def _choice(self, column: str, meanings: Mapping[str, Meaning], choices: str) -> Meaning:
         cell = self._cell(column)
         # A sign such as a tick has no letters, but is not empty either.
-        key = _key(cell) or cell.strip("-–")
+        key = word_key(cell) or cell.strip("-–")
         if key not in meanings:
             self._refuse(NO_CHOICE, column, choices=choices)
         return meanings.get(key, meanings[""])
@@ -242,6 +242,6 @@ class _Reader:
         self.warnings.setdefault((text, title), Remark(text, {"row": self._number, "column": title, "value": value}))
 
 
-def _key(word: str) -> str:
+def word_key(word: str) -> str:
     """A word without case, accents, spaces and punctuation."""
     return "".join(letter for letter in unicodedata.normalize("NFKD", word.casefold()) if letter.isalnum())

@@ -37,6 +37,11 @@ IS_LOST: Final = f"""(mail.state = 'given_up' AND NOT mail.is_dismissed AND mail
     AND NOT EXISTS (SELECT FROM frontrow.mails WHERE booking_id = mail.booking_id AND id > mail.id
                        AND kind = mail.kind AND kind IN ('tickets', 'moved')))"""
 """Whether `mail` was given up, and its buyer still lacks the news."""
+SKIP_MAILS: Final = f"""
+INSERT INTO frontrow.mails (position, booking_id, kind, state, last_answer, is_dismissed)
+SELECT position, booking_id, 'tickets', 'given_up', '{_NEEDLESS}', true FROM frontrow.outbox WHERE booking_id = %s
+"""
+"""Keeps the relay of any release from queueing the e-mail of a new order. For the order's transaction."""
 
 # The e-mails of one order go out in order, so that the newest one is true.
 _LEASE: Final = """

@@ -1,10 +1,10 @@
 // Reads a ticket's QR code without a network, for browsers that have no BarcodeDetector.
-// It knows only the kind that `tickets/qr.py` prints: version 4, level M, bytes (ISO/IEC 18004).
+// It knows only the kind that `tickets/qr.py` prints: version 4, level M, bytes (ISO/IEC 18004). pretix's has level H.
 
 import { grids, SIZE } from "./qr-locate.js";
 
-/** Codewords in each of the two blocks. */
-const [DATA, CHECKS] = [32, 18];
+/** Levels M and H: the blocks, and the check codewords in each. */
+const LEVELS = [{ blocks: [0, 1], checks: 18 }, { blocks: [0, 1, 2, 3], checks: 16 }];
 const BYTE_MODE = 4;
 /** @type {((x: number, y: number) => number)[]} a module is inverted where its mask gives 0 */
 const MASKS = [
@@ -36,10 +36,14 @@ export function readTicket(grey, width) {
     // Only the right mask passes the error check, so the format bits need not be read.
     for (const mask of MASKS) {
       const all = codewords((x, y) => grid(x, y) !== (mask(x, y) === 0));
-      const data = [0, 1].flatMap((block) => corrected(all.filter((_, nth) => nth % 2 === block)));
-      if (data.length !== 2 * DATA || (data[0] ?? 0) >> 4 !== BYTE_MODE) continue;
-      const [length, ...bytes] = data.map((byte, nth) => ((byte & 15) << 4) | ((data[nth + 1] ?? 0) >> 4));
-      return String.fromCharCode(...bytes.slice(0, length));
+      for (const { blocks, checks } of LEVELS) {
+        /** @type {number[]} */
+        const data = [];
+        const isWhole = blocks.every((block) => data.length < data.push(...corrected(all.filter((_, nth) => nth % blocks.length === block), checks)));
+        if (!isWhole || (data[0] ?? 0) >> 4 !== BYTE_MODE) continue;
+        const [length, ...bytes] = data.map((byte, nth) => ((byte & 15) << 4) | ((data[nth + 1] ?? 0) >> 4));
+        return String.fromCharCode(...bytes.slice(0, length));
+      }
     }
   }
   return "";
@@ -66,24 +70,24 @@ function codewords(bitAt) {
 
 /**
  * Reed-Solomon: Berlekamp-Massey locates the errors, and Forney's formula gives their values.
- * @param {number[]} block
+ * @param {number[]} block @param {number} checks
  * @returns {number[]} the data codewords, or none if the block is too damaged
  */
-function corrected(block) {
+function corrected(block, checks) {
   const received = [...block].reverse();
-  const syndromesOf = (/** @type {number[]} */ word) => Array.from({ length: CHECKS }, (_, n) => evaluate(word, power(n)));
+  const syndromesOf = (/** @type {number[]} */ word) => Array.from({ length: checks }, (_, n) => evaluate(word, power(n)));
   const syndromes = syndromesOf(received);
   let [locator, previous, errors] = [[1], [1], 0];
   const discrepancy = (/** @type {number} */ n) => locator.reduce((sum, each, nth) => sum ^ times(each, syndromes[n - nth]), 0);
-  for (let n = 0; n < CHECKS; n++) {
+  for (let n = 0; n < checks; n++) {
     previous = [0, ...previous];
     const delta = discrepancy(n);
-    const next = Array.from({ length: CHECKS + 1 }, (_, nth) => (locator[nth] ?? 0) ^ times(delta, previous[nth]));
+    const next = Array.from({ length: checks + 1 }, (_, nth) => (locator[nth] ?? 0) ^ times(delta, previous[nth]));
     if (delta !== 0 && 2 * errors <= n) [previous, errors] = [locator.map((each) => over(each, delta)), n + 1 - errors];
     locator = next;
   }
   const evaluator = syndromes.map((_, n) => discrepancy(n));
   const oddTerms = locator.map((each, nth) => (nth % 2 === 1 ? each : 0));
   const mended = received.map((each, n) => (evaluate(locator, power(-n)) === 0 ? each ^ over(evaluate(evaluator, power(-n)), evaluate(oddTerms, power(-n))) : each));
-  return syndromesOf(mended).some(Boolean) ? [] : mended.reverse().slice(0, DATA);
+  return syndromesOf(mended).some(Boolean) ? [] : mended.reverse().slice(0, -checks);
 }
