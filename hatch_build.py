@@ -52,7 +52,11 @@ class WheelHook(BuildHookInterface[Any]):
             f"{SHORT_NAMES_FOLDER}/{name.replace('.', '/')}.py": SHORT_NAME.format(name=name)
             for name in short_names(Path(self.root))
         }
-        added[f"{SHORT_NAMES_FOLDER}/host/py.typed"] = ""
+        added |= {f"{SHORT_NAMES_FOLDER}/{top}/py.typed": "" for top in MOVED}
+        # Type checkers run no finder, so they need stubs. Python prefers `gateway.py` to a folder of stubs.
+        for name in (path.parent.name for path in Path(self.root).glob("plugins/*/extension.py")):
+            for stub, module in (("__init__", name), ("extension", f"{name}.extension")):
+                added[f"{SHORT_NAMES_FOLDER}/plugins/{name}/{stub}.pyi"] = f"from quartet.plugins.{module} import *\n"
         added["quartet_short_names.pth"] = f"{SHORT_NAMES_FOLDER}\n"
         for file in self.build_config.builder.recurse_included_files():
             if file.path.endswith(".py"):

@@ -71,6 +71,7 @@ MOVED: Final = {
     "host.inventory": "host.loader.inventory",
     "host.json_file": "host.asgi.json_file",
     "host.lending": "host.runtime.plugin_services",
+    "host.loader.single_file": "host.base.single_file",
     "host.measurements": "host.site.measurements",
     "host.options": "host.workers.options",
     "host.plugin_run": "host.runtime.plugin_run",

@@ -4,7 +4,9 @@ Such an app expects to see its paths without the prefix of its mount, forms as w
 (https://asgi.readthedocs.io/en/latest/specs/lifespan.html), which tells it when to open and close what it needs.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import nullcontext
+from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -15,7 +17,7 @@ from host.asgi.body import ClientDisconnected
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
 from host.base.crashes import first_line, with_remedy
 from host.base.errors import HostError
-from host.descriptors import Mount
+from host.descriptors import Mount, Task
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.asgi")
 
@@ -35,22 +37,30 @@ _API_PAGE_HEADERS: Final = (
 )
 
 
-def mount_app(path: str, app: Callable[..., Awaitable[None]], **options: Any) -> Mount:
-    """Mount a whole app of any ASGI framework that runs on Trio. Its own paths are those below `path`.
+def mount_app(path: str, app: Callable[..., Awaitable[None]], *, on_asyncio: bool = False, **options: Any) -> Mount:
+    """Mount a whole app of any ASGI framework. Its own paths are those below `path`.
 
     Its lifespan runs with the plugin: routes open when its start-up is complete, and it shuts down when its last
     request is done. What fails in the lifespan fails the plugin. `options` are further fields of `Mount`; every content
     type is accepted unless `content_types` says otherwise. Background tasks go on after their request's answer.
+    With `on_asyncio`, the app runs on an asyncio loop in a thread, as Django needs it.
     """
-    return Mount(path, _WholeApp(path, app), **{"content_types": (), "lifespan": True, "detached": True, **options})
+    whole = _WholeApp(path, app, on_asyncio=on_asyncio)
+    return Mount(path, whole, **{"content_types": (), "lifespan": True, "detached": True, **options})
 
 
 class _WholeApp:
     """Passes the prefix to the app as `root_path`, and the lifespan's `state` to each request."""
 
-    def __init__(self, path: str, app: ASGIApp) -> None:
+    def __init__(self, path: str, app: ASGIApp, *, on_asyncio: bool) -> None:
         self._path = path
         self.app = app
+        self.loop: Task | None = None
+        if on_asyncio:
+            from host.services.asyncio_thread import AsyncioThread, serve_on
+
+            thread = AsyncioThread[None](nullcontext)
+            self.app, self.loop = partial(serve_on, thread, app), Task(f"asyncio {path}", thread.run)
         self._state: dict[str, Any] = {}
         pages = (getattr(app, name, None) for name in ("docs_url", "redoc_url", "swagger_ui_oauth2_redirect_url"))
         self._api_pages = {path + page for page in pages if isinstance(page, str)}
@@ -103,6 +113,15 @@ class _WholeApp:
         }
 
 
+def tasks_of_apps(routes: Iterable[object]) -> Iterator[Task]:
+    """The tasks that run the asyncio loops and the lifespans of mounted apps."""
+    for path, mount in {route.path: route for route in routes if isinstance(route, Mount)}.items():
+        if isinstance(mount.app, _WholeApp) and mount.app.loop is not None:
+            yield mount.app.loop
+        if mount.lifespan:
+            yield Task(f"lifespan {path}", partial(run_lifespan, mount.app))
+
+
 async def run_lifespan(app: ASGIApp, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
     """Run an app's lifespan until cancelled: ready when its start-up is complete, shut down before this returns.
 
@@ -134,7 +153,7 @@ async def run_lifespan(app: ASGIApp, *, task_status: trio.TaskStatus[None] = tri
                 # Starlette's message is a traceback, and the log shows only a first line.
                 refusal[0] = f"{first_line(error)}\n{refusal[0]}"
             elif not refusal:
-                log.info("the app does not know the lifespan protocol", error=repr(error))
+                log.info("the app does not know the lifespan protocol", error=first_line(error))
         finally:
             started.set()
             ended.set()

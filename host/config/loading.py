@@ -261,7 +261,9 @@ def _fingerprint(value: object) -> str:
         if isinstance(node, Mapping):
             if set(node) == {"file"} and isinstance(node["file"], str):
                 return ["file", node["file"], _digest_of(Path(node["file"]))]
-            return {key: expand(inner) for key, inner in node.items()}
+            # The order of named tables can have a meaning, as that of the gateway's filters has.
+            is_ordered = node is not value and all(isinstance(inner, Mapping) for inner in node.values())
+            return [{key: expand(inner) for key, inner in node.items()}, is_ordered and list(node)]
         return [expand(inner) for inner in node] if isinstance(node, list) else node
 
     text = json.dumps(expand(value), sort_keys=True, default=repr)

@@ -17,7 +17,7 @@ import structlog
 import trio
 
 from host.asgi.admin_routes import AdminRoutes
-from host.asgi.whole_app import run_lifespan
+from host.asgi.whole_app import tasks_of_apps
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.data_dir import ensure_directory
 from host.base.errors import HostError, PluginError, ServiceError, ServiceUnavailable
@@ -278,7 +278,7 @@ class PluginRun:
         call, name = self.plugin.call, self.plugin.name
         state = call("quartet_setup", ctx=ctx)
         routes = call("quartet_routes", ctx=ctx, state=state)
-        tasks = [*_lifespans(routes), *call("quartet_tasks", ctx=ctx, state=state)]
+        tasks = [*tasks_of_apps(routes), *call("quartet_tasks", ctx=ctx, state=state)]
         checks = call("quartet_health", ctx=ctx, state=state)
         self.card = call("quartet_card", ctx=ctx, state=state)
         service = call("quartet_service", ctx=ctx, state=state)
@@ -427,12 +427,6 @@ class PluginRun:
                 self.on_health()
             # One that fails is asked again soon, so that a recovery shows.
             await next_tick(min(check.interval_s, FAILING_INTERVAL_S) if result.error else check.interval_s)
-
-
-def _lifespans(routes: list[Mount | Page]) -> list[Task]:
-    """The tasks that run the lifespans of mounted apps."""
-    apps = {route.path: route.app for route in routes if isinstance(route, Mount) and route.lifespan}
-    return [Task(f"lifespan {path}", partial(run_lifespan, app)) for path, app in apps.items()]
 
 
 @asynccontextmanager

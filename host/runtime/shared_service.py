@@ -6,11 +6,14 @@ an answer that nobody will give.
 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Final
 
 import trio
 
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
+
+_EXTENSION_DRAIN_S: Final = 15.0
+"""A stop waits longer for the call of an extension, which is a part of another plugin's request."""
 
 
 class SharedService:
@@ -18,8 +21,8 @@ class SharedService:
 
     def __init__(self, owner: str, service: Any, extensions: Mapping[str, Any] | None = None) -> None:
         self._owner = owner
-        self._offers = {"": service, **(extensions or {})}
-        self._uses: set[trio.CancelScope] = set()
+        self.offers = {"": service, **(extensions or {})}
+        self._uses: dict[trio.CancelScope, str] = {}
         self._left = trio.Event()
         self._is_closed = False
 
@@ -33,14 +36,14 @@ class SharedService:
         """
         if self._is_closed:
             raise ServiceUnavailable(f"plugin {self._owner!r} is stopping")
-        if hook not in self._offers:
+        if hook not in self.offers:
             raise ServiceUnavailable(f"plugin {self._owner!r} does not implement {hook}")
         with trio.CancelScope() as scope:
-            self._uses.add(scope)
+            self._uses[scope] = hook
             try:
-                yield self._offers[hook]
+                yield self.offers[hook]
             finally:
-                self._uses.remove(scope)
+                del self._uses[scope]
                 self._left.set()
         if scope.cancelled_caught:
             raise OutcomeUnknown(f"plugin {self._owner!r} ended while it was used")
@@ -48,7 +51,7 @@ class SharedService:
     async def drain(self, timeout_s: float) -> None:
         """Refuse new users, and wait up to `timeout_s` for current users to finish."""
         self._is_closed = True
-        with trio.move_on_after(timeout_s):
+        with trio.move_on_after(max(timeout_s, _EXTENSION_DRAIN_S) if any(self._uses.values()) else timeout_s):
             while self._uses:
                 self._left = trio.Event()
                 await self._left.wait()

@@ -13,6 +13,7 @@ import structlog
 import trio
 from anyio.from_thread import BlockingPortal, start_blocking_portal
 
+from host.base.asgi_types import ASGIApp, Receive, Scope, Send
 from host.base.crashes import unwrap_single_error
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 
@@ -94,6 +95,20 @@ class AsyncioThread(Generic[R]):
             if self._open is opened:
                 self._open = None
             await asyncio.gather(*(_cancel(call, CLEANUP_S) for call in calls))
+
+
+async def serve_on(thread: AsyncioThread[None], app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
+    """Make one ASGI call on the thread's loop. The app's calls of `receive` and `send` come back to Trio."""
+    with unwrap_single_error():
+        async with BlockingPortal() as portal:
+
+            async def on_trio(function: Callable[..., Awaitable[T]], *arguments: Any) -> T:
+                return await asyncio.wrap_future(portal.start_task_soon(function, *arguments))
+
+            try:
+                await thread.call(lambda _: app(scope, partial(on_trio, receive), partial(on_trio, send)))
+            finally:
+                await portal.stop(cancel_remaining=True)
 
 
 async def _run_in(portal: BlockingPortal, function: Callable[[], Awaitable[T]], cleanup_s: float) -> T:

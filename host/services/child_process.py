@@ -5,6 +5,7 @@ The kernel ends a process when its processor time is over, whatever an uploaded 
 """
 
 import contextlib
+import io
 import os
 import pickle
 import resource
@@ -14,11 +15,14 @@ import subprocess
 import sys
 import traceback
 from collections.abc import Callable
+from pkgutil import resolve_name
+from types import FunctionType
 from typing import Any, Final, NamedTuple, TypeVar
 
 import trio
 
 from host.base.errors import HttpProblem
+from host.base.single_file import FINDER, is_of_file, name_files
 
 ANSWER_TIMEOUT_S: Final = 600.0
 IDLE_S: Final = 300.0
@@ -41,11 +45,20 @@ class OverLimit(Exception):
     """A job needed more than its limits allow. The message names the limit."""
 
 
+class _Pickler(pickle.Pickler):
+    def reducer_override(self, value: Any) -> Any:
+        """In a reload, a plugin's old code still serves after the new code has taken its name. Pickle refuses that."""
+        if isinstance(value, type | FunctionType) and is_of_file(value.__module__):
+            return resolve_name, (f"{value.__module__}:{value.__qualname__}",)
+        return NotImplemented
+
+
 class ChildProcess:
     """Runs one job at a time in a process that starts when needed. Without `run`, it lasts as long as the host."""
 
     def __init__(self, limits: JobLimits | None = None) -> None:
         self._limits = limits or JobLimits()
+        self._code = FINDER.files, dict(FINDER.sources)
         self._lock = trio.Lock()
         self._process: trio.Process | None = None
         self._used_at_s = 0.0
@@ -71,11 +84,13 @@ class ChildProcess:
             OverLimit: the job needed too much.
             HttpProblem: the function raised it; or 503, when the process does not start or something else ended it.
         """
-        job = await trio.to_thread.run_sync(pickle.dumps, (function, arguments, self._limits))
+        job = io.BytesIO()
+        pickle.dump(self._code, job)
+        await trio.to_thread.run_sync(_Pickler(job).dump, (function, arguments, self._limits))
         async with self._lock:
             try:
                 with trio.fail_after(ANSWER_TIMEOUT_S):
-                    kind, value = pickle.loads(await self._exchange(job))
+                    kind, value = pickle.loads(await self._exchange(job.getvalue()))
             except BaseException:
                 await self._stop()
                 raise
@@ -148,7 +163,10 @@ def serve(host_pid: int) -> None:
     jobs, answers = sys.stdin.buffer, os.fdopen(sys.stdout.fileno(), "wb", closefd=False)
     sys.stdout = sys.stderr
     while head := jobs.read(_LENGTH.size):
-        answer = _outcome(*pickle.loads(jobs.read(*_LENGTH.unpack(head))))
+        with io.BytesIO(jobs.read(*_LENGTH.unpack(head))) as job:
+            files, FINDER.pinned = pickle.load(job)
+            name_files(files)
+            answer = _outcome(*pickle.load(job))
         answers.writelines((_LENGTH.pack(len(answer)), answer))
         answers.flush()
     signal.setitimer(signal.ITIMER_REAL, 0)

@@ -17,6 +17,7 @@ import trio
 
 from host.base.crashes import join_host_errors
 from host.base.errors import HostError
+from host.base.single_file import forget_edited
 from host.config.settings import Settings
 from host.http.server.engine import SocketFile, socket_files, urls
 from host.loader.config_reload import changed_by, read_again
@@ -159,6 +160,7 @@ class Manager:
                 changed_by(self.settings, new)
             await self._servers.start(services, new, inventory)
 
+        forget_edited()
         found = await read_again(self._options.reload, prepare, safe_mode=self._options.safe_mode)
         if found is None:
             return False

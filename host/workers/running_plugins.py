@@ -3,7 +3,7 @@
 At the start, after each reload and when a worker's part changes, the supervisor is brought in line with that.
 """
 
-from functools import partial
+from collections.abc import Container
 from typing import Final
 
 import structlog
@@ -37,6 +37,7 @@ class RunningPlugins:
         self._membership = membership
         self._inventory: Inventory | None = None
         self._settings = Settings()
+        self._versions: dict[str, str] = {}
         self._restarts = PlannedRestarts(site, dispatcher)
 
     def admit(self, inventory: Inventory, settings: Settings) -> None:
@@ -45,6 +46,22 @@ class RunningPlugins:
         self._note_absent(inventory)
         for plugin in self._placed(inventory):
             self._supervisor.add(plugin, self._configured(plugin))
+
+    def check_code(self, inventory: Inventory) -> None:
+        """Raises `PluginError` for a file that has become unusable. Logs the upgrades that a reload cannot apply."""
+        assert self._inventory is not None
+        for name, new in inventory.candidates.items():
+            error = inventory.errors.get(name)
+            if error and error.phase != "ordering" and new.file and name not in self._inventory.errors:
+                raise error
+            if name in self._versions and self._versions[name] != new.version:
+                log.warning("plugin keeps its old code until the host restarts", plugin=name, installed=new.version)
+
+    def with_new_code(self, inventory: Inventory) -> set[str]:
+        """The plugins that were imported for this inventory."""
+        assert self._inventory is not None
+        known = [plugin.module for plugin in self._inventory.ordered]
+        return {plugin.name for plugin in inventory.ordered if plugin.module not in known}
 
     async def reload(
         self, inventory: Inventory, settings: Settings, changed: set[str], *, is_final: bool = False
@@ -94,21 +111,33 @@ class RunningPlugins:
         """Run the plugins a new configuration enables. Those that stay are affected only if in `changed`."""
         self._take(inventory, settings)
         wanted = {plugin.name: plugin for plugin in self._placed(inventory)}
-        for name in [name for name in self._supervisor.units if name not in wanted]:
+        supervisor, units = self._supervisor, self._supervisor.units
+        # In one step, so that the settings of a hook's owner always agree with the list of its extensions.
+        supervisor.expect(wanted.values())
+        staying = [plugin for name, plugin in wanted.items() if name in changed and name in units]
+        restarting = [plugin for plugin in staying if not supervisor.offer(plugin, self._configured(plugin))]
+        # An owner that restarts needs its old extensions until then. But a new plugin may need the paths of an old one.
+        await self._remove(
+            [name for name, unit in units.items() if unit.routes or not unit.plugin.info.extends], wanted
+        )
+        for name, plugin in wanted.items():
+            if name not in units:
+                supervisor.add(plugin, self._configured(plugin))
+        for plugin in restarting:
+            await self._dispatcher.await_answers(supervisor.with_dependents({plugin.name}))
+            await supervisor.restart(plugin, self._configured(plugin))
+        await self._remove(list(units), wanted)
+        # Only now: until it has stopped, a plugin is one that runs.
+        self._note_absent(inventory)
+        if self._membership is not None:
+            self._membership.refresh()
+
+    async def _remove(self, names: list[str], wanted: Container[str]) -> None:
+        for name in (name for name in names if name not in wanted):
             await self._supervisor.remove(name)
             self._dispatcher.remove(name)
             if self._membership is not None:
                 self._membership.refresh()
-        # Only now: until it has stopped, a plugin is one that runs.
-        self._note_absent(inventory)
-        for name, plugin in wanted.items():
-            if name not in self._supervisor.units:
-                self._supervisor.add(plugin, self._configured(plugin))
-            elif name in changed:
-                wait = partial(self._dispatcher.await_answers, self._supervisor.with_dependents({name}))
-                await self._supervisor.replace(name, plugin, self._configured(plugin), wait)
-        if self._membership is not None:
-            self._membership.refresh()
 
     async def place_again(self) -> None:
         """Start or stop what this worker has, or no longer has, to run."""
@@ -119,6 +148,8 @@ class RunningPlugins:
 
     def _take(self, inventory: Inventory, settings: Settings) -> None:
         self._inventory, self._settings = inventory, settings
+        installed = [plugin.candidate for plugin in inventory.loaded if plugin.candidate.distribution]
+        self._versions = {each.name: each.version for each in installed} | self._versions
         self._site.required = inventory.required
         self._site.order = [plugin.name for plugin in inventory.ordered]
 

@@ -55,6 +55,7 @@ KEY_CHARS_MIN: Final = 20
 """Minimum key length: enough random characters to resist guessing."""
 BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
+_OBSERVERS_STOP_S: Final = 15.0
 PROOF_S_MAX: Final = 120.0
 """A proof runs for a minute at the most, and its last requests somewhat longer."""
 PRICE_CHECK_INTERVAL_S: Final = 5.0
@@ -206,7 +207,9 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
 
 @hookimpl
 def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
-    """One task that holds the work of all requests, and one that makes those of batches."""
+    """The tasks that inform observers, hold the work of all requests, and make the requests of batches."""
+    # Ended last, when no further record can come.
+    yield Task("observers", state.observers.run, stop_timeout_s=_OBSERVERS_STOP_S)
     yield Task("gateway", state.serve, stop_timeout_s=0)
     # Ended first, while requests are still answered.
     yield Task("batches", state.batches.runner.run, stop_timeout_s=BATCHES_STOP_S)

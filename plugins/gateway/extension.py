@@ -57,6 +57,9 @@ class Refusal(Exception):
 class Filter:
     """Reads, changes or refuses requests and answers. Override the methods that you need."""
 
+    guards: bool = True
+    """False for a filter that only routes or adds. What it cannot read then passes."""
+
     async def request(self, request: ModelRequest) -> None:
         """Called once per request, before routing and the cache."""
 
@@ -85,6 +88,8 @@ class FinishedCall:
     input_tokens: int
     output_tokens: int
     cost_usd: float
+    prompt: tuple[Text, ...] | None = None
+    answer: tuple[Text, ...] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -103,6 +108,9 @@ class Charge:
 
 class Observer:
     """Learns what the gateway has done. No request waits for it. Override the methods that you need."""
+
+    wants_texts: bool = False
+    """True fills `prompt` and `answer` of each `FinishedCall`."""
 
     async def finished(self, call: FinishedCall) -> None:
         """Called once per request."""

@@ -2,13 +2,13 @@
 
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import Generic, TypeVar
 
 import structlog
 import trio
 
-from host.api import Extensions, crash_in, first_error
+from host.api import Extensions, ServiceUnavailable, crash_in, first_error
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.extension import Refusal
 
@@ -24,13 +24,25 @@ class ExtensionCalls(Generic[T]):
         self.kind = kind
         self.extensions = extensions
         self.failures: Counter[str] = Counter()
+        self._declared: dict[tuple[str, str], bool] = {}
+
+    def declares(self, plugin: str, flag: str) -> bool:
+        """An attribute of the extension. During a restart, it is the last known value. True if it is unknown."""
+        try:
+            with self.extensions.use(plugin) as extension:
+                self._declared[plugin, flag] = getattr(extension, flag) is not False
+        except ServiceUnavailable:
+            if not self.extensions.is_coming(plugin):
+                return True
+        return self._declared.get((plugin, flag), True)
 
     @contextmanager
-    def use(self, plugin: str, timeout_s: float) -> Iterator[T]:
-        """Lend an extension. Raises `ApiError`: 400 for a filter's refusal, and 503 for any failure in the block."""
+    def use(self, plugin: str, timeout_s: float, kept: T | None = None) -> Iterator[T]:
+        """Lend an extension, or `kept`. Raises `ApiError`: 400 for a filter's refusal, 503 for any other failure."""
         is_up = False
         try:
-            with trio.move_on_after(timeout_s) as limit, self.extensions.use(plugin) as extension:
+            lent = self.extensions.use(plugin) if kept is None else nullcontext(kept)
+            with trio.move_on_after(timeout_s) as limit, lent as extension:
                 is_up = True
                 yield extension
         except BaseException as error:

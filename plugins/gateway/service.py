@@ -52,6 +52,7 @@ from plugins.gateway.demo.routes import DemoRoutes
 from plugins.gateway.demo.sandbox import simulated_providers
 from plugins.gateway.extension import Hooks
 from plugins.gateway.extension_calls import ExtensionCalls
+from plugins.gateway.filters.answers import texts_in
 from plugins.gateway.filters.chain import Filters
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.balances import publish_budgets
@@ -131,9 +132,9 @@ class Gateway:
         self._semantic = SemanticCache(settings.cache.semantic) if settings.cache.semantic.embedder else None
         self.request_log = RequestLog(settings.request_log, postgres)
         self.filters = Filters(ExtensionCalls("filter", ctx.extensions(Hooks.quartet_gateway_filter)), settings.filters)
-        self._observers = Observers(ExtensionCalls("observer", ctx.extensions(Hooks.quartet_gateway_observer)))
+        self.observers = Observers(ExtensionCalls("observer", ctx.extensions(Hooks.quartet_gateway_observer)), texts_in)
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
-        self._connect_observers()
+        self.request_log.observers, self.telemetry.on_charge = self.observers, self._charged
         self.keyed = KeyedRoutes(self.admission, self.limits)
         self.batches = Batches(ctx, self.keyed, self.serve_v1, lambda: not self.admission.awaits_stored_keys)
         self._shared = SharedState(
@@ -266,7 +267,7 @@ class Gateway:
             nursery.start_soon(self._disconnects.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._run_sweeps)
-            self.current.api.delivery.nursery = self._observers.nursery = nursery
+            self.current.api.delivery.nursery = nursery
             self.filters.warn_of_gaps(self.admission)
             task_status.started()
 
@@ -313,14 +314,9 @@ class Gateway:
         if tenant != VISITORS:
             self.keys.bill(tenant, model, usage, cost_nano_usd, team)
 
-    def _connect_observers(self) -> None:
-        """Requests pay nothing for observers until there is one. A reload can add the first."""
-        if self._observers.calls.extensions.names:
-            self.request_log.on_record, self.telemetry.on_charge = self._observers.finished, self._charged
-
     def _charged(self, request_id: str, tenant: str, team: str, target: str, usage: Usage, cost_nano_usd: int) -> None:
-        if tenant != VISITORS:
-            self._observers.charged(request_id, tenant, team, target, usage, cost_nano_usd)
+        if tenant != VISITORS and self.observers.calls.extensions.names:
+            self.observers.charged(request_id, tenant, team, target, usage, cost_nano_usd)
 
     async def _serve_mcp(self, mcp: "McpEndpoint", request: Request, key: Key) -> None:
         self.filters.check_unseen("mcp", key)
@@ -341,6 +337,8 @@ class Gateway:
         try:
             yield
         finally:
+            if self.ctx.draining.is_set():
+                self.observers.ended.set()
             await self.keys.close()
             await self.transport.aclose()
             if self._shared.spans is not None:
@@ -355,7 +353,6 @@ class Gateway:
         while True:
             self.transport.close_expired()
             self._dashboard.expire_viewers()
-            self._connect_observers()
             await next_tick(SWEEP_INTERVAL_S)
 
     def _read_metrics(self) -> dict[str | tuple[str, ...], float]:
@@ -374,7 +371,7 @@ class Gateway:
         publish_groups(self.current, self.ctx.metrics)
         without_redis = self.limits.unavailable_count if isinstance(self.limits, SharedLimits) else 0
         counted = self.telemetry.counted()
-        for calls in (self.filters.calls, self._observers.calls, self._suppliers):
+        for calls in (self.filters.calls, self.observers.calls, self._suppliers):
             counted |= {("extension_failures_total", name, calls.kind): count for name, count in calls.failures.items()}
         return counted | {
             "cache_evictions_total": memory.evicted_count,

@@ -134,6 +134,16 @@ async def test_a_raft_node_of_the_wheel_serves_grpc(
 
 
 @pytest.mark.slow
+def test_mypy_finds_the_types_of_the_extension_modules(scratch: Scratch, tmp_path: Path) -> None:
+    names = {"gateway": "Filter", "frontrow": "FrontRow", "liveboard": "Boards"}
+    lines = [f"from plugins.{system}.extension import {name}\n{name}.absent\n" for system, name in names.items()]
+    (tmp_path / "mine.py").write_text("".join(lines))
+    command = [scratch.python, "-m", "mypy", "--strict", "mine.py"]
+    said = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+    assert said.count('has no attribute "absent"') == said.count("error:") == len(names), said
+
+
+@pytest.mark.slow
 def test_examples_of_extensions_pass_their_tests_on_the_wheel(scratch: Scratch, built: Built, tmp_path: Path) -> None:
     examples = shutil.copytree(built.source / "examples" / "extensions", tmp_path / "extensions")
     (examples / "pytest.ini").write_text("[pytest]\ntrio_mode = true\n")

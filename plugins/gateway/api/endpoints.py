@@ -171,7 +171,7 @@ class Api:
             self._request_log.append_of_stranger(record, exchange.scope)
         else:
             raw = b"" if exchange.guards else exchange.raw
-            failures = _failures(exchange, may_quote=exchange.send is capture)
+            failures = _failures(exchange, may_quote=exchange.send is capture and self._request_log.settings.bodies)
             self._request_log.append(record, exchange.headers, raw, capture, failures)
 
     async def _serve_others(self, exchange: Exchange, path: str) -> None:
@@ -195,7 +195,7 @@ class Api:
             await self._limits.charge(key, now_ms())
             if self._filters is not None and method != "DELETE":
                 exchange.key, exchange.team = key.tenant, key.team_name
-                filter_stored(exchange, self._filters.of(key))
+                filter_stored(exchange, await self._filters.ready_for(key))
             await self._responses.serve(exchange, key.tenant, is_visitor=self._is_visitor(key, exchange))
             return
         if path == BALANCE and method == "GET":
@@ -259,6 +259,9 @@ class Api:
         if key.has_limits:
             # A client that leaves meanwhile is noticed by the engine, or when the answer's turn comes.
             await self._limits.charge(key, now_ms())
+        if filters is not None and exchange.guards:
+            # A reload may have changed them while the body arrived.
+            exchange.guards = await filters.ready_for(key)
         return key
 
     async def _parse(

@@ -37,13 +37,18 @@ async def filter_request(exchange: Exchange, shared: SharedState, bytes_max: int
     """Run `exchange.guards` on `exchange.raw`, and have them see the answer. Raises `ApiError`."""
     endpoint, tenant = exchange.endpoint, VISITORS if is_visitor else exchange.key
     if exchange.is_form or endpoint not in READABLE:
-        exchange.guards[0].check_unseen("endpoint")
+        for guard in exchange.guards:
+            # No setting lets a form carry the text of a readable endpoint past a filter.
+            guard.check_unseen("endpoint" if endpoint in READABLE else "media_endpoints")
+        exchange.guards = ()
+        return
     body = parse_json(exchange.raw)[0]
     body["model"] = exchange.model = requested_model(endpoint, body, exchange.headers)
     exchange.headers.pop(b"x-quartet-route", None)
     await inline_files(body, tenant, shared.read_file, bytes_max)
     history = await _history_of(body, tenant, shared, exchange.guards) if api_of(endpoint) == "responses" else []
     for guard in exchange.guards:
+        await guard.wait()
         earlier, own = Found(history, "user"), Found(body, "user")
         reads_answers = endpoint not in WITHOUT_TEXT and guard.reads_answers()
         if earlier.has_media or own.has_media:
@@ -84,7 +89,7 @@ async def _history_of(body: dict[str, Any], tenant: str, shared: SharedState, gu
     """The stored turns that a request continues. Its references are spelled out in `body`."""
     state = await recall(shared.responses.store, tenant, body)
     for guard in guards if state.is_partial else ():
-        if state.previous and not state.earlier and "provider_state" not in guard.settings.allow:
+        if state.previous and not state.earlier and not guard.allows("provider_state"):
             # Clients know this error, and answer it with their whole conversation.
             raise not_found(state.previous, "previous_response_id")
         guard.check_unseen("provider_state")

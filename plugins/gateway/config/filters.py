@@ -15,7 +15,7 @@ class FilterSettings(Part):
     teams: tuple[str, ...] = Field(default=(), description="The teams whose keys it guards.")
     except_keys: tuple[str, ...] = Field(default=(), description="Keys that it never guards.")
     timeout: Duration = Field(default=10.0, gt=0, description="How long one call of the filter may take.")
-    allow: tuple[Literal["media", "provider_state", "mcp", "realtime"], ...] = Field(
+    allow: tuple[Literal["media", "provider_state", "mcp", "realtime", "media_endpoints", "tokens"], ...] = Field(
         default=(), description="What may pass although the filter cannot read it."
     )
 

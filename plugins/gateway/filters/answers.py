@@ -8,7 +8,7 @@ from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import is_json
-from plugins.gateway.core.sse import frame
+from plugins.gateway.core.sse import EventDecoder, frame
 from plugins.gateway.core.usage import nested
 from plugins.gateway.extension import ModelRequest, Role, Text
 from plugins.gateway.filters.chain import Guard, expect_none
@@ -84,10 +84,8 @@ class AnswerFilter:
 
     async def _take(self, place: Place, event: str, ended: set[tuple[str, Role]]) -> None:
         """Replace a piece by what may go out now."""
-        top, member = place.trail[0]
-        part = _part_of(place.trail[2][0] if member == "choices" else top)
-        way = [(holder.get("index"), name) for holder, name in place.trail if isinstance(holder, dict)]
-        key = part, str([top.get("type"), top.get("content_index"), way])
+        await self._guard.wait()
+        part, _ = key = _flow_of(place)
         flow = self._flows.setdefault(key, _Flow(place, event))
         flow.place = place
         flow.held += place.source
@@ -129,6 +127,7 @@ class AnswerFilter:
                 await self._ask(place)
 
     async def _ask(self, place: Place) -> None:
+        await self._guard.wait()
         with self._guard.use() as found:
             for text in place.texts:
                 expect_none(await found.answer(self._request, text))  # type: ignore[func-returns-value]
@@ -139,6 +138,29 @@ class AnswerFilter:
             event["sequence_number"] = self._number
             self._number += 1
         return frame(to_json(event), name.encode())
+
+
+def texts_in(body: bytes, role: Role) -> tuple[Text, ...] | None:
+    """The texts of a request or an answer, with the pieces of a stream joined. None for anything else."""
+    is_stream = not body.lstrip().startswith(b"{")
+    found: dict[tuple[object, Role], list[str]] = {}
+    for data in [data for _, data in EventDecoder(len(body)).feed(body) if data != b"[DONE]"] if is_stream else [body]:
+        try:
+            document = _parsed(data)
+        except ApiError:
+            return None
+        skipped = _ECHOED if role == "assistant" and "output" in document else frozenset()
+        for place in Found(document, role, skipped).places:
+            if place.role != "other" and (not is_stream or _is_piece(place, str(document.get("type")))):
+                found.setdefault((_flow_of(place) if is_stream else place, place.role), []).append(place.source)
+    return tuple(Text("".join(pieces), each) for (_, each), pieces in found.items()) if body else None
+
+
+def _flow_of(place: Place) -> tuple[str, str]:
+    top, member = place.trail[0]
+    part = _part_of(place.trail[2][0] if member == "choices" else top)
+    way = [(holder.get("index"), name) for holder, name in place.trail if isinstance(holder, dict)]
+    return part, str([top.get("type"), top.get("content_index"), way])
 
 
 def _parsed(content: bytes) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """Chooses the filters of a key, and calls them."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -23,13 +23,22 @@ _RUNNING: Final[ContextVar[tuple[str, ...]]] = ContextVar("filters", default=())
 """The filters that wait for the current request, because they have called a model."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Guard:
-    """One plugin's filter with its settings. Its methods raise `ApiError`."""
+    """One plugin's filter with its settings, for one request. Its methods raise `ApiError`."""
 
     name: str
     settings: FilterSettings
     calls: ExtensionCalls[Filter]
+    is_enabled: Callable[[str], bool] = lambda name: True
+    _kept: Filter | None = None
+
+    async def wait(self) -> None:
+        """Wait for the end of a reload. Call it before `use`."""
+        if self._kept is None:
+            await self.calls.extensions.wait(self.name)
+            if not self.is_enabled(self.name):
+                self._kept = Filter()
 
     @contextmanager
     def use(self) -> Iterator[Filter]:
@@ -39,7 +48,10 @@ class Guard:
             raise ApiError(400, "filter_loop", message)
         before = _RUNNING.set((*_RUNNING.get(), self.name))
         try:
-            with self.calls.use(self.name, self.settings.timeout) as found:
+            with self.calls.use(self.name, self.settings.timeout, self._kept) as found:
+                if self._kept is None and self.calls.extensions.may_keep(self.name):
+                    # The answer gets the filter that saw its request, whatever a reload changes.
+                    self._kept = found
                 yield found
         finally:
             _RUNNING.reset(before)
@@ -49,9 +61,13 @@ class Guard:
         with self.use() as found:
             return getattr(found.answer, "__func__", None) is not Filter.answer
 
+    def allows(self, kind: str) -> bool:
+        """Whether this may pass unread, because the operator allows it or the filter guards nothing."""
+        return kind in self.settings.allow or not self.calls.declares(self.name, "guards")
+
     def check_unseen(self, kind: str) -> None:
-        """Refuse what the filter cannot read, unless the operator allows it."""
-        if kind not in self.settings.allow:
+        """Refuse what the filter cannot read, unless it is allowed."""
+        if not self.allows(kind):
             message = f"The filter {self.name!r} guards this key, and cannot read {UNSEEN[kind]}."
             raise ApiError(403, "not_filterable", f"{message} Send text, or ask the administrator.")
 
@@ -67,9 +83,17 @@ class Filters:
         """The key's filters: the required ones in their order, then all others that are loaded."""
         loaded = self.calls.extensions.names
         known = {name: self.required.get(name, _FOR_ALL) for name in (*self.required, *loaded)}
-        return tuple(
-            Guard(name, each, self.calls) for name, each in known.items() if each.guards(key.tenant, key.team_name)
-        )
+        chosen = (name for name, each in known.items() if each.guards(key.tenant, key.team_name))
+        return tuple(Guard(name, known[name], self.calls, self._is_enabled) for name in chosen)
+
+    async def ready_for(self, key: Key) -> tuple[Guard, ...]:
+        """The key's filters, after a reload that is under way."""
+        for guard in self.of(key):
+            await guard.wait()
+        return self.of(key)
+
+    def _is_enabled(self, name: str) -> bool:
+        return name in self.required or name in self.calls.extensions.names
 
     def check_unseen(self, kind: str, key: Key) -> None:
         """Raises `ApiError` 403 unless all of the key's filters allow this."""
@@ -87,7 +111,8 @@ class Filters:
         for name in (*self.required, *self.calls.extensions.names):
             try:
                 with self.calls.extensions.use(name):
-                    pass
+                    # Realtime needs the answer during a restart, and cannot wait.
+                    self.calls.declares(name, "guards")
             except ServiceUnavailable as error:
                 return str(error)
         return ""
@@ -95,7 +120,7 @@ class Filters:
     def warn_of_gaps(self, admission: Admission) -> None:
         """Log the settings under which a request could go unfiltered by mistake."""
         for name in self.calls.extensions.names:
-            if name not in self.required:
+            if name not in self.required and self.calls.declares(name, "guards"):
                 remedy = f"add [plugins.gateway.filters.{name}]"
                 log.warning("requests would go unfiltered if this filter failed to load", filter=name, remedy=remedy)
         for name, each in self.required.items():

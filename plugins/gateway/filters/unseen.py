@@ -11,7 +11,8 @@ UNSEEN: Final = {
     "media": "pictures, sound or files",
     "provider_state": "a conversation, prompt, container or file store that only the provider has",
     "tokens": "token numbers or logprobs",
-    "endpoint": "the requests of this endpoint",
+    "media_endpoints": "the requests of this endpoint",
+    "endpoint": "a form",
     "mcp": "MCP calls",
     "realtime": "Realtime sessions",
 }

@@ -3,12 +3,13 @@
 import math
 import re
 from collections import deque
+from contextlib import suppress
 from dataclasses import astuple
 from typing import Final
 
 import trio
 
-from host.api import Secret
+from host.api import Secret, ServiceUnavailable
 from plugins.gateway.config.aws import Signer
 from plugins.gateway.core.errors import ApiError, Failure
 from plugins.gateway.extension import Credentials, CredentialSource
@@ -27,6 +28,7 @@ class Lease:
         self.secrets: deque[Secret] = deque(maxlen=SECRETS_KEPT)
         self._calls, self._plugin, self._provider, self._region = calls, plugin, provider, region
         self._until_s = -math.inf
+        self._source: CredentialSource | None = None
         self._asking = trio.Lock()
 
     def expire(self) -> None:
@@ -35,8 +37,14 @@ class Lease:
 
     async def renew(self) -> Failure | None:
         """Get new credentials if they are due. Parallel requests share one call."""
+        with suppress(ServiceUnavailable), self._calls.extensions.use(self._plugin) as source:
+            if source is not self._source:
+                # A reload may have given the plugin another account.
+                self._source = source
+                self.expire()
         if trio.current_time() < self._until_s:
             return None
+        await self._calls.extensions.wait(self._plugin)
         try:
             with self._calls.use(self._plugin, TIMEOUT_S) as source:
                 async with self._asking:

@@ -6,7 +6,7 @@ Logging a request appends it to a queue. The queue is written once per second, s
 import heapq
 import time
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
@@ -32,6 +32,7 @@ from plugins.gateway.config.settings import RequestLogSettings
 from plugins.gateway.request_log.entries import FailedAttempt, Logged, Noted, Search
 from plugins.gateway.request_log.table import delete_old, fetch_one, fetch_some, insert_rows
 from plugins.gateway.telemetry.counters import Record
+from plugins.gateway.telemetry.observers import BODY_BYTES_MAX, Observers
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -89,8 +90,8 @@ class RequestLog:
     def __init__(self, settings: RequestLogSettings, postgres: "Postgres | None") -> None:
         self._settings = settings
         self._postgres = postgres
-        self.on_record: Callable[[Record], None] | None = None
-        """Learns of each request but a stranger's, also while the log is off."""
+        self.observers: Observers | None = None
+        """They learn of each request but a stranger's, also while the log is off."""
         self._noted: deque[Noted] = deque()
         """All that are kept in memory, or those that are not in Postgres yet."""
         self._of_strangers: deque[Noted] = deque(maxlen=STRANGERS_KEPT)
@@ -112,8 +113,10 @@ class RequestLog:
         return self._settings
 
     def capture(self, send: Send) -> Capture | None:
-        """A wrapper for `send` that captures the response, or None if bodies are not logged."""
+        """A wrapper for `send` that captures the response, or None if nobody reads bodies."""
         settings = self._settings
+        if self.observers is not None and self.observers.want_texts():
+            return Capture(send, max(BODY_BYTES_MAX, settings.body_bytes_max))
         return Capture(send, settings.body_bytes_max) if settings.enabled and settings.bodies else None
 
     def append(
@@ -125,15 +128,15 @@ class RequestLog:
         failures: tuple[FailedAttempt, ...] = (),
     ) -> None:
         """A request has ended."""
-        if self.on_record is not None:
-            self.on_record(record)
+        if self.observers is not None and self.observers.calls.extensions.names:
+            self.observers.finished(record, (raw if _is_text(headers) else b"", capture.body) if capture else ())
         settings = self._settings
         if not settings.enabled:
             return
         prompt = answer = None
-        if capture is not None:
+        if capture is not None and settings.bodies:
             prompt = _text_of(raw[: settings.body_bytes_max]) if _is_text(headers) else None
-            answer = _text_of(capture.body)
+            answer = _text_of(capture.body[: settings.body_bytes_max])
         self._number += 1
         noted = Noted(self._number, record, prompt, answer, to_json(failures).decode() if failures else None)
         self._noted.append(noted)

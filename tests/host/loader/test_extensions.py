@@ -7,11 +7,13 @@ from pathlib import Path
 
 import pytest
 
+from host.api import ChildProcess
 from host.commands.command_line import carry_out
 from host.commands.plugins import check_plugin
 from host.config.loading import load_settings
 from host.loader.inventory import take_inventory
 from host.testing import running_host
+from tests.host.reload_kit import reload_host
 
 PAGE = (Path(__file__).parents[3] / "docs/plugins/extending.md").read_text(encoding="utf-8")
 CONFIG = re.search(r"```toml\n(.*?)```", PAGE, re.S)[1]
@@ -132,3 +134,31 @@ def test_the_check_asks_a_singleton_task_for_postgres(services, problems):
     tasks = "@hookimpl\ndef quartet_tasks():\n    return [Task('wait', trio.sleep_forever, singleton=True)]\n"
     edit("shout.py", "class Shout", f"{tasks}class Shout")
     assert [step.name for step in check_plugin(settings(), "shout") if step.problem] == ["services"] * problems
+
+
+async def test_a_reload_runs_edited_code_and_refuses_broken_code(tmp_path):
+    edit("shout.py", "class Shout", "@hookimpl\ndef quartet_reconfigure():\n    return True\nclass Shout")
+    async with running_host(tomllib.loads(CONFIG)["plugins"], data_dir=tmp_path) as host:
+        for file, old, new, changed, answer in (
+            ("shout.py", "upper", "upper", [], "HELLO"),
+            ("shout.py", "upper", "title", ["shout"], "Hello"),
+            ("notes.py", "response(text)", "response(text + '!'", None, "Hello"),
+            ("notes.py", "'!'", "'!')", ["notes", "shout"], "Hello!"),
+        ):
+            edit(file, old, new)
+            assert (await reload_host(host.application)).get("changed") == changed
+            assert (await host.http.get("/notes/hello")).text == answer
+            assert sys.modules["quartet_notes"] is host.application.supervisor.units["notes"].plugin.module
+
+
+@pytest.mark.slow
+async def test_a_child_process_runs_the_code_that_its_plugin_was_loaded_with(tmp_path, nursery):
+    (tmp_path / "__init__.py").write_text((tmp_path / "notes.py").read_text() + "from .part import work\n")
+    (tmp_path / "part.py").write_text("def work(number):\n    return number + 1")
+    async with running_host({"notes": {"file": "__init__.py"}}, data_dir=tmp_path) as host:
+        old = ChildProcess(), sys.modules["quartet_notes"].work
+        edit("part.py", "1", "2")
+        await reload_host(host.application)
+        for (child, work), result in ((old, 41), ((ChildProcess(), sys.modules["quartet_notes"].work), 42)):
+            nursery.start_soon(child.run)
+            assert await child.call(work, 40) == result

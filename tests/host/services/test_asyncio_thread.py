@@ -51,6 +51,7 @@ async def test_the_examples_work_before_and_after_a_restart(tmp_path, postgres_u
         file = tmp_path / f"{name}.py"
         await trio.Path(file).write_text(source.replace('"http://127.0.0.1:8000/livez"', "URL"))
         plugins[name] = {"file": str(file)}
+    del plugins["polls"]  # Django's state is global, so its test has a process of its own.
     async with running_host(plugins, postgres_url=postgres_url, data_dir=tmp_path) as host:
         sys.modules["quartet_fetcher"].URL = str(host.http.base_url.join("/livez"))
         supervisor = host.application.supervisor
