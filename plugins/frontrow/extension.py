@@ -126,7 +126,7 @@ class Refund(_Answer):
 
 
 class Dispute(_Answer):
-    """A payment that the buyer contests. A lost dispute counts as a refund."""
+    """A payment that the buyer contests. A lost dispute counts as a refund of its `amount`, which may fall later."""
 
     state: Literal["open", "won", "lost"]
     reason: _Text = ""

@@ -18,7 +18,6 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.receipt import receipt_of
 from plugins.frontrow.orders.document import order_document
-from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.listing import Listing, upcoming
@@ -217,7 +216,6 @@ class SalePages:
             "order": order | sums,
             "is_back_from_paying": "paid" in request.query and found.state == "held",
             "reserved": found.is_reserved and reserved_until(found, booked.performance, language),
-            "exchanged_to": [each.order_id for each in (await links_of(self._front_row.ctx.postgres, found.id))[1]],
             "is_mail_late": bool(mail and mail[1]),
             "is_demo_sale": is_demo(found.id),
             "performance": performance_document(booked.performance, language),

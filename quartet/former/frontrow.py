@@ -6,7 +6,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
 from types import SimpleNamespace
-from typing import Any, Final, cast
+from typing import Any, Final, NamedTuple, cast
 from uuid import UUID
 
 import trio
@@ -22,7 +22,7 @@ from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.payment_router import PaymentRouter
 from plugins.frontrow.orders.payments import PaymentProvider
-from plugins.frontrow.orders.refund_ledger import open_books
+from plugins.frontrow.orders.refund_ledger import open_books, purchase_of
 from plugins.frontrow.orders.refund_states import moved
 from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.stripe.webhooks import StripeWebhooks
@@ -248,3 +248,24 @@ TWO_CATEGORIES: Final = (
     "Row {row} of the file: the category “{value}” differs from that in row {other} of the file. "
     "A row of seats has one category."
 )
+
+
+class Link(NamedTuple):
+    """One exchange."""
+
+    order_id: str
+    source_id: str
+    first_id: str
+    carried: int
+    at_provider: int
+
+
+async def links_of(postgres: Postgres, order_id: str) -> tuple[Link | None, list[Link]]:
+    """The exchange that made an order, and those that took tickets from it."""
+    orders = list((await purchase_of(postgres, order_id)).orders.values())
+    links = {
+        each.id: Link(each.id, each.source_id, orders[0].id, each.carried, each.at_provider)
+        for each in orders
+        if each.source_id and order_id in (each.id, each.source_id)
+    }
+    return links.pop(order_id, None), list(links.values())

@@ -16,6 +16,8 @@ PAID_LATER: Final = ("cash", "terminal", "transfer")
 WITHOUT_PROVIDER: Final = (*DESK_METHODS, "transfer", RESERVED, EXCHANGE)
 EXCHANGED: Final = "exchanged for other tickets"
 """The reason of an order or a refund whose money pays for a new order."""
+BY_OFFICE: Final = "by the box office"
+"""The reason that buyers and events get in place of a clerk's words."""
 BUYER: Final = "box office"
 """How the buyers of the desk begin. Names with a space cannot be sent by customers, and have no limit of places."""
 _PAYMENT: Final = "desk_"

@@ -1,7 +1,11 @@
 """A payment as the payment provider reports it."""
 
 from dataclasses import dataclass
-from typing import Literal
+from typing import Final, Literal
+
+DISPUTE_LOST: Final = "dispute lost"
+WON_BACK: Final = "won_back"
+"""The `paid_by` of a chargeback that the bank has reversed. The order no longer owes it, and the organiser has it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,7 @@ UPDATE frontrow.tiers SET has_tax_rate = true WHERE event_id IN (SELECT id FROM 
 
 -- How the desk pays a refund. If it is empty, the order's method counts.
 ALTER TABLE frontrow.refunds ADD COLUMN paid_by text NOT NULL DEFAULT '';
+CREATE INDEX refunds_won_back ON frontrow.refunds (order_id) WHERE paid_by = 'won_back';
 
 -- An erasure may remove a clerk's reason from the audit trail. Everything else in it stays.
 DROP TRIGGER operations_are_kept ON frontrow.operations;

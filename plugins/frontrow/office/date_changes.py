@@ -54,7 +54,7 @@ _LINK: Final = """
 INSERT INTO frontrow.exchanges (order_id, source_id, first_id, tickets, carried, at_provider)
 VALUES (%s, %s, %s, %s, %s, %s)
 """
-# An order that has ended gives its voucher back, but the new tickets still have the discount.
+# Release 0.1.4 frees the voucher of an order that has ended, although the new tickets still have the discount.
 _KEEP_VOUCHER: Final = "UPDATE frontrow.voucher_uses SET order_id = %s WHERE order_id = %s"
 
 
@@ -160,7 +160,7 @@ async def _lock_paid(connection: Any, order_id: str) -> Order:
 
 
 async def _sell(connection: Any, quote: Quote, hold: Hold, method: str) -> Order:
-    """Write, claim and confirm the new order. Its method is that of the money which the desk would hand back."""
+    """Write, claim and confirm the new order. Without a payment of its own, it keeps a method of the desk."""
     old, new_id = quote.order, str(uuid.uuid4())
     price = quote.paid if method == "waived" else quote.price
     if price <= quote.paid:

@@ -5,19 +5,21 @@ from typing import Final
 from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres
+from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.orders.buyers import ERASED
+from plugins.frontrow.orders.document import OWN_REASONS
 from plugins.frontrow.orders.invoices import prepare_change
+from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.queue_watch import RELAY_LOCK
 
-_OF_BUYER: Final = """
+_OF_BUYER: Final = f"""
 SELECT id::text, state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured', 'voiding', 'refunding')
        OR EXISTS (SELECT FROM frontrow.refunds WHERE order_id = known.id AND state NOT IN ('done', 'replaced'))
        OR EXISTS (SELECT FROM frontrow.disputes WHERE order_id = known.id AND state = 'open')
   FROM frontrow.orders AS known
- WHERE id = %(order)s
-    OR id IN (SELECT unnest(ARRAY[order_id, first_id]) FROM frontrow.exchanges
-               WHERE first_id IN (%(order)s, (SELECT first_id FROM frontrow.exchanges WHERE order_id = %(order)s)))
-    OR lower(buyer_email) = (SELECT lower(nullif(buyer_email, '')) FROM frontrow.orders WHERE id = %(order)s)
+ WHERE id IN (SELECT member.id FROM frontrow.orders AS own, frontrow.orders AS member
+               WHERE member.id = {ORDERS_OF.format("own.id")} AND (own.id = %(order)s OR lower(own.buyer_email) = (
+                     SELECT lower(nullif(buyer_email, '')) FROM frontrow.orders WHERE id = %(order)s)))
  ORDER BY id
 """
 # Programs choose `buyer` freely, so it may be a name or an address, too. The office shows no buyer with a space.
@@ -37,6 +39,12 @@ _ERASE: Final = (
     """UPDATE frontrow.outbox SET payload = jsonb_set(payload - 'renamed', '{buyer}', to_jsonb(%(buyer)s::text), false)
         WHERE booking_id = %(order)s""",
     "UPDATE frontrow.reservations SET note = '' WHERE order_id = %(order)s",
+    f"UPDATE frontrow.orders SET reason = '{BY_OFFICE}' WHERE id = %(order)s AND reason <> ALL(%(own)s)",
+    f"UPDATE frontrow.refunds SET reason = '{BY_OFFICE}' WHERE order_id = %(order)s AND reason <> ALL(%(own)s)",
+    f"""UPDATE frontrow.outbox SET payload = payload || jsonb_build_object('reason', '{BY_OFFICE}')
+         WHERE booking_id = %(order)s AND kind <> 'performance.cancelled' AND payload ->> 'reason' <> ALL(%(own)s)""",
+    """UPDATE frontrow.operations SET detail = detail - 'reason'
+        WHERE detail ? 'reason' AND detail ->> 'order' = %(order)s""",
     "DELETE FROM frontrow.idempotency_keys WHERE booking_id = %(order)s",
     "DELETE FROM frontrow.mails WHERE booking_id = %(order)s",
 )
@@ -53,7 +61,7 @@ async def count_orders(postgres: Postgres, order_id: str) -> int:
 
 
 async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
-    """Erase the buyer from an order, its exchanges and all orders with its e-mail address. Returns their number.
+    """Erase the buyer from an order's purchase and all purchases with its e-mail address. Returns how many orders.
 
     Tickets stay valid, without names. Raises `StillOpen`.
     """
@@ -67,6 +75,8 @@ async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
         await connection.execute("SELECT pg_advisory_xact_lock(%s)", [RELAY_LOCK])
         for each, _ in rows:
             for sql in _ERASE:
-                await connection.execute(sql, {"order": each, "buyer": f"box office erased {each}"})
+                await connection.execute(
+                    sql, {"order": each, "buyer": f"box office erased {each}", "own": [*OWN_REASONS]}
+                )
         await connection.execute(_LOG, [actor, Jsonb({"orders": [each for each, _ in rows]})])
     return len(rows)

@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Final
 
+from plugins.frontrow.core.payment import WON_BACK
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.orders.invoices import Invoice
 from plugins.frontrow.orders.refund_states import Refund
@@ -36,6 +37,7 @@ class Part:
     by_hand: bool = False
     lowers_price: bool = True
     is_moved: bool = False
+    paid_by: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,7 @@ class Entry:
     by_hand: bool = False
     is_correction: bool = False
     is_moved: bool = False
+    paid_by: str = ""
 
     @property
     def tax(self) -> int:
@@ -106,9 +109,9 @@ def entries_of(
     for part in given_back:
         places = part.places or _places(kept, part.tax_rate)
         for at, gross in ((part.at, -part.amount), (part.at and part.failed_at, part.amount)):
-            if at is not None and gross:
+            if at is not None and gross and part.paid_by != WON_BACK:
                 entry = Entry(at, order_id, gross, part.tax_rate, places, part.document, True, part.by_hand)
-                yield replace(entry, is_moved=part.is_moved)
+                yield replace(entry, is_moved=part.is_moved, paid_by=part.paid_by)
     rest = refunded - sum(part.amount for part in given_back if part.at is not None and part.failed_at is None)
     if rest > 0:
         refunded_at = times.get("refunded", times.get("refunding", paid_at))
@@ -122,7 +125,7 @@ def parts_of(refund: Refund) -> list[Part]:
     if refund.is_whole:
         parts = [Part(amount, rate, places=_places(parts, rate)) for rate, amount in by_tax(refund.amount, parts)]
     lowers_price = not refund.is_whole and refund.state != "replaced"
-    facts = refund.credit_note, refund.failed_at, refund.by_hand, lowers_price, bool(refund.moved_to)
+    facts = refund.credit_note, refund.failed_at, refund.by_hand, lowers_price, bool(refund.moved_to), refund.paid_by
     return [Part(part.amount, part.tax_rate, refund.done_at, part.places, *facts) for part in parts]
 
 

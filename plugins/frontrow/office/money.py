@@ -65,7 +65,7 @@ class JournalRow:
 
 @dataclass(slots=True)
 class Sums:
-    """Sums of entries. `paid` and `refunded` are both counted up from 0."""
+    """Sums of entries. `refunded` counts up from 0. Money that an exchange moves changes only `paid`."""
 
     paid: int = 0
     refunded: int = 0
@@ -81,7 +81,7 @@ class Sums:
 
     def add(self, entry: Entry) -> None:
         """Count an entry."""
-        if entry.is_correction or (entry.gross > 0 and not entry.is_refund):
+        if entry.is_correction or entry.is_moved or (entry.gross > 0 and not entry.is_refund):
             self.paid += entry.gross
         else:
             self.refunded -= entry.gross
@@ -151,7 +151,7 @@ async def journal(
                 at = entry.at.astimezone(zone)
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
-                    way = BY_HAND if entry.by_hand and method not in WITHOUT_PROVIDER else method
+                    way = BY_HAND if entry.by_hand and method not in WITHOUT_PROVIDER else entry.paid_by or method
                     number = entry.document if entry.is_refund or entry.is_correction else invoices.get(order_id, "")
                     about = (
                         of_event,

@@ -4,19 +4,22 @@ from dataclasses import dataclass
 from typing import Final
 
 from host.api import Postgres
+from plugins.frontrow.orders.purchases import REFUNDED_ORDER
 from plugins.frontrow.orders.refund_ledger import COLUMNS, refund_of
 from plugins.frontrow.orders.refund_states import Refund
 
 PAGE: Final = 100
 
-_OPEN: Final = """
-  FROM frontrow.refunds AS refund JOIN frontrow.orders AS known ON known.id = refund.order_id
+_OPEN: Final = f"""
+  FROM frontrow.refunds AS refund JOIN frontrow.orders AS known ON known.id = {REFUNDED_ORDER}
+  JOIN frontrow.orders AS payer ON payer.id = refund.order_id
   JOIN frontrow.events AS event ON event.id = known.event_id
  WHERE refund.state NOT IN ('done', 'replaced') AND known.event_id = coalesce(%(event)s::bigint, known.event_id)
 """
 _LIST: Final = f"""
-SELECT event.name, coalesce(nullif(known.buyer_name, ''), known.buyer_email), known.currency, known.method,
-       EXISTS (SELECT FROM frontrow.disputes WHERE order_id = known.id AND state = 'open'), {COLUMNS}
+SELECT event.name, coalesce(nullif(known.buyer_name, ''), known.buyer_email), known.currency,
+       coalesce(nullif(paid_by, ''), payer.method),
+       EXISTS (SELECT FROM frontrow.disputes WHERE order_id = payer.id AND state = 'open'), {COLUMNS}
 {_OPEN}
  ORDER BY array_position(ARRAY['failed', 'to_hand_back', 'requested', 'pending'], refund.state), refund.position
  LIMIT %(limit)s OFFSET %(offset)s

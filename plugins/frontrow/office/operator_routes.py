@@ -147,7 +147,7 @@ class OperatorRoutes:
             raise HttpProblem(404, "there is no such order") from None
         if order.state not in ("refunding", "refunded"):
             raise HttpProblem(409, f"the order is {order.state}", type="not-confirmed", state=order.state)
-        return json_response(order_document(order, await self._operators.refunds_of(order.id)))
+        return json_response(order_document(order, await self._operators.refunds_of(order.id), for_staff=True))
 
     @Operation(
         "GET",

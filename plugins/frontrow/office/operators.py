@@ -12,6 +12,7 @@ from typing import Any, Final
 from psycopg.types.json import Jsonb
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.seating import BLOCKED, FREE
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
@@ -45,6 +46,10 @@ UPDATE frontrow.seats AS seat SET is_blocked = %(block)s, is_lent = false FROM l
 _LEND: Final = """
 UPDATE frontrow.seats SET is_blocked = false, is_lent = true
  WHERE id IN (SELECT id FROM frontrow.seats WHERE id = ANY(%s::bigint[]) AND is_blocked ORDER BY id FOR UPDATE)
+"""
+_REASONS: Final = """
+SELECT at, actor, detail ->> 'reason' FROM frontrow.operations
+ WHERE detail ? 'reason' AND detail ->> 'order' = %s AND detail ->> 'reason' <> '' ORDER BY id
 """
 _TRAIL: Final = """
 SELECT id, extract(epoch FROM at)::float8, actor, action, event_id, detail FROM frontrow.operations
@@ -148,11 +153,15 @@ class Operators:
         return await self._checkout.refund(order_id, reason)
 
     async def end(self, order_id: str, reason: str, actor: str) -> Order:
-        """End an order in any state. Its places go on sale and its money goes back. Raises `NoOrder`."""
+        """End an order in any state, and refund it. Only the audit trail gets the `reason`. Raises `NoOrder`."""
         order = await self._checkout.store.find(order_id)
         detail = Jsonb({"order": order_id, "reason": reason, "state": order.state})
         await self._postgres.execute(_LOG, [actor, "refund", order.event_id, detail])
-        return (await self._checkout.end(order_id, reason))[0]
+        return (await self._checkout.end(order_id, BY_OFFICE))[0]
+
+    async def reasons_of(self, order_id: str) -> list[Any]:
+        """The time, the clerk and the words of each reason for a refund of an order."""
+        return await self._postgres.fetch_all(_REASONS, [order_id])
 
     async def refunds_of(self, order_id: str) -> list[Refund]:
         """The refunds of an order."""

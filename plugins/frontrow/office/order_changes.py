@@ -13,6 +13,7 @@ import structlog
 from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres, SideJob, run_polling
+from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.items import Item
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.core.tokens import Hold
@@ -134,9 +135,9 @@ class OrderChanges:
             used = await used_places(connection, order.event_id, order_id)
             given = _chosen(order, used, seats, places, nths)
             old = await remove_places(connection, order, given)
-            back = await self._owe(connection, order, items_of(grouped(given)), reason)
+            back = await self._owe(connection, order, items_of(grouped(given)), BY_OFFICE)
             told = {"given_back": len(given) if order.area else old, "refunded": back}
-            await tell_change(connection, order, actor, "give back", told | names_of(grouped(given), []))
+            await tell_change(connection, order, actor, "give back", told | names_of(grouped(given), []), reason=reason)
         await self._put_back(order.event_id, old, order.area, len(given) if order.area else 0)
         await self._refunds.settle(order_id)
         return back
@@ -289,11 +290,13 @@ def names_of(given_back: Sequence[Line], taken: Sequence[Line]) -> dict[str, Any
     }
 
 
-async def tell_change(connection: Any, order: LockedOrder, actor: str, action: str, change: dict[str, Any]) -> None:
-    """Write a change to the outbox and the audit trail."""
+async def tell_change(
+    connection: Any, order: LockedOrder, actor: str, action: str, change: dict[str, Any], **private: str
+) -> None:
+    """Write a change to the outbox and the audit trail. Only the trail gets `private`."""
     if order.is_reserved:
         await announce(connection, order.id)
     else:
         await connection.execute(_TELL, [order.id, order.event_id, Jsonb({"buyer": order.buyer} | change)])
-    # The audit trail never changes, so it must not name the buyer.
-    await connection.execute(_LOG, [actor, action, order.event_id, Jsonb(change | {"order": order.id})])
+    # An erasure removes only reasons from the audit trail, so it must not name the buyer.
+    await connection.execute(_LOG, [actor, action, order.event_id, Jsonb(change | private | {"order": order.id})])

@@ -14,16 +14,22 @@ from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, TicketPlace, decode
 from plugins.frontrow.office.printed import without_labels
 from plugins.frontrow.orders import buyers
+from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import zone_of
 
 PAGE: Final = 50
 
-_COLUMNS: Final = """
+_PURCHASE: Final = ORDERS_OF.format("known.id")
+# The first order of a purchase makes the online refunds of the later ones. They are refunded once it has.
+_COLUMNS: Final = f"""
 known.id::text, known.event_id, event.name, coalesce(performance.time_zone, 'UTC'), performance.starts_at,
-known.created_at, known.buyer, known.buyer_name, known.buyer_email, known.buyer_address, known.language, known.state,
+known.created_at, known.buyer, known.buyer_name, known.buyer_email, known.buyer_address, known.language,
+CASE WHEN known.state = 'refunded' AND EXISTS (
+     SELECT FROM frontrow.refunds AS refund WHERE order_id = {_PURCHASE} AND state NOT IN ('done', 'replaced')
+        AND {REFUNDED_ORDER} = known.id) THEN 'refunding' ELSE known.state END,
 known.method, known.currency, known.price, known.captured, known.refunded, known.reason,
-(SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id WHERE order_id = known.id)
+(SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id WHERE order_id = {_PURCHASE})
 """
 _TABLES: Final = """
 frontrow.orders AS known JOIN frontrow.events AS event ON event.id = known.event_id

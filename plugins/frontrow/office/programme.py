@@ -95,7 +95,7 @@ _PRUNE_PICTURES: Final = """
 DELETE FROM frontrow.pictures WHERE created_at < clock_timestamp() - interval '1 day'
    AND NOT EXISTS (SELECT FROM frontrow.performances WHERE picture_id = pictures.id)
 """
-_HOLDERS: Final = "SELECT count(*) FROM frontrow.bookings WHERE event_id = %s AND state = 'confirmed'"
+_HOLDERS: Final = "SELECT count(*) FROM frontrow.bookings WHERE event_id = %s AND state IN ('confirmed', 'claimed')"
 _LAST_THERE: Final = """
 SELECT event.id FROM frontrow.events AS event JOIN frontrow.performances AS known ON known.event_id = event.id
  WHERE event.venue_id = %s AND event.is_public AND event.id <> %s ORDER BY event.id DESC LIMIT 1

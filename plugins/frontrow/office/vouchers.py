@@ -10,6 +10,7 @@ from psycopg import errors as sql_error
 from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres
+from plugins.frontrow.orders.purchases import ORDERS_OF
 
 PAGE: Final = 200
 _ALPHABET: Final = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
@@ -21,9 +22,10 @@ INSERT INTO frontrow.vouchers (code, percent, amount, currency, uses_max, last_d
 SELECT unnest(%(codes)s::text[]), %(percent)s, %(amount)s, %(currency)s, %(uses_max)s, %(last_day)s, %(event_id)s,
        %(series_id)s, %(note)s
 """
-_PAGE: Final = """
+_PAGE: Final = f"""
 SELECT voucher.id, code, is_active, coalesce(event.name, series.name, ''),
-       (SELECT count(*) FROM frontrow.voucher_uses JOIN frontrow.orders ON orders.id = order_id
+       (SELECT count(DISTINCT order_id)
+          FROM frontrow.voucher_uses AS used JOIN frontrow.orders ON orders.id = {ORDERS_OF.format("used.order_id")}
          WHERE voucher_id = voucher.id AND orders.state = 'confirmed'),
        percent, amount, voucher.currency, uses_max, last_day, event_id, series_id, note
   FROM frontrow.vouchers AS voucher LEFT JOIN frontrow.events AS event ON event.id = event_id

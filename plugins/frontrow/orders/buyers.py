@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Final, NamedTuple
 
 from host.api import Postgres
+from plugins.frontrow.orders.purchases import ORDERS_OF
 
 
 class Column(NamedTuple):
@@ -45,11 +46,16 @@ async def read_buyer(postgres: Postgres, order_id: str) -> dict[str, object]:
 async def correct_buyer(
     postgres: Postgres, order_id: str, details: Mapping[str, object], *, only_unpaid: bool = False
 ) -> bool:
-    """Set some fields of `BuyerDetails`. Returns whether the e-mail address has changed."""
+    """Set some fields of `BuyerDetails`. Returns whether the e-mail address is new; the whole purchase then gets it."""
     changes = "".join(f"{COLUMNS[field].name} = %({field})s, " for field in details)
     sql = f"""
-    UPDATE frontrow.orders AS known SET {changes} erased_at = NULL FROM frontrow.orders AS before
-     WHERE known.id = %(id)s AND before.id = %(id)s AND (NOT %(only_unpaid)s OR known.state IN ('held', 'unpaid'))
-    RETURNING known.buyer_email <> before.buyer_email
+    WITH own AS (
+        UPDATE frontrow.orders AS known SET {changes} erased_at = NULL FROM frontrow.orders AS before
+         WHERE known.id = %(id)s AND before.id = %(id)s AND (NOT %(only_unpaid)s OR known.state IN ('held', 'unpaid'))
+        RETURNING known.buyer_email AS email, known.buyer_email <> before.buyer_email AS is_new
+    ), others AS (
+        UPDATE frontrow.orders SET buyer_email = email, erased_at = NULL FROM own
+         WHERE is_new AND id <> %(id)s AND id = {ORDERS_OF.format("%(id)s")}
+    ) SELECT is_new FROM own
     """
     return bool(await postgres.fetch_value(sql, {**details, "id": order_id, "only_unpaid": only_unpaid}))

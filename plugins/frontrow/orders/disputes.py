@@ -5,6 +5,7 @@ from datetime import datetime
 from typing import Final, Literal
 
 from host.api import Postgres
+from plugins.frontrow.orders.purchases import FIRST_OF
 
 LISTED_MAX: Final = 100
 
@@ -12,20 +13,19 @@ _SAVE: Final = """
 INSERT INTO frontrow.disputes AS known (id, order_id, amount, currency, reason, state, due_by)
 VALUES (%s, %s, %s, %s, %s, %s, %s)
 ON CONFLICT (id) DO UPDATE SET state = excluded.state, amount = excluded.amount, due_by = excluded.due_by
- WHERE known.state = 'open'
+ WHERE known.state = 'open' OR known.state = 'lost'
+   AND (excluded.state = 'won' OR excluded.state = 'lost' AND excluded.amount < known.amount)
 """
 _WAKE_REFUNDS: Final = """
 UPDATE frontrow.refunds SET try_at = clock_timestamp() WHERE order_id = %s AND state IN ('requested', 'failed')
 """
 _SELECT: Final = "SELECT id, order_id::text, amount, currency, reason, state, due_by FROM frontrow.disputes"
-_OF_ORDER: Final = f"""{_SELECT}
- WHERE order_id IN (%(order)s, (SELECT first_id FROM frontrow.exchanges WHERE order_id = %(order)s AND at_provider > 0))
-"""
+_OF_ORDER: Final = f"{_SELECT} WHERE order_id = {FIRST_OF.format('%(order)s::uuid')}"
 
 
 @dataclass(frozen=True, slots=True)
 class Dispute:
-    """The organiser must answer an open dispute at the payment provider before `due_by`."""
+    """An open dispute needs an answer before `due_by`. The `amount` of a lost one is the part that stays lost."""
 
     id: str
     order_id: str
@@ -37,7 +37,7 @@ class Dispute:
 
 
 async def save_dispute(postgres: Postgres, dispute: Dispute) -> None:
-    """Insert or update a dispute. A late webhook cannot reopen a closed one."""
+    """Insert or update a dispute. A late webhook cannot reopen a closed one, or undo a win."""
     if await postgres.execute(_SAVE, astuple(dispute)) and dispute.state != "open":
         await postgres.execute(_WAKE_REFUNDS, [dispute.order_id])
 
@@ -49,5 +49,5 @@ async def open_disputes(postgres: Postgres) -> list[Dispute]:
 
 
 async def disputes_of(postgres: Postgres, order_id: str) -> list[Dispute]:
-    """All disputes of an order, or of the payment that an exchange has passed on to it."""
+    """All disputes of an order's purchase."""
     return [Dispute(*row) for row in await postgres.fetch_all(_OF_ORDER, {"order": order_id})]

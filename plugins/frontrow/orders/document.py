@@ -1,15 +1,30 @@
 """An order as the API, the pages and the receipts show it."""
 
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 from host.api import HttpProblem
+from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED, SALE_ENDED
+from plugins.frontrow.core.desk import BY_OFFICE, EXCHANGED
+from plugins.frontrow.core.payment import DISPUTE_LOST
 from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
+from plugins.frontrow.seats.box_office import GONE, LIMIT, SOLD
+
+OWN_REASONS: Final = (
+    *("", SOLD, GONE, LIMIT, SALE_ENDED, PERFORMANCE_CANCELLED, "hold-lost", "by the buyer", "by the house"),
+    *(EXCHANGED, "exchanged for cheaper seats", DISPUTE_LOST, "refunded at Stripe", "refunded at the payment provider"),
+)
+"""Any other reason for a refund or a cancellation has the words of a clerk."""
 
 
-def order_document(order: Order, refunds: Sequence[Refund] = ()) -> dict[str, Any]:
+def order_document(order: Order, refunds: Sequence[Refund] = (), *, for_staff: bool = False) -> dict[str, Any]:
     """The API representation of an order."""
+
+    def shown(reason: str) -> str:
+        return reason if for_staff or reason in OWN_REASONS else BY_OFFICE
+
+    is_ended = order.state in ("cancelled", "voiding", "voided", "refunding", "refunded")
     document: dict[str, Any] = {
         "id": order.id,
         "url": f"/api/frontrow/orders/{order.id}",
@@ -26,11 +41,12 @@ def order_document(order: Order, refunds: Sequence[Refund] = ()) -> dict[str, An
         "captured": order.captured,
         "refunded": order.refunded,
         "refunds": [
-            {"id": each.id, "amount": each.amount, "state": each.state, "reason": each.reason}
+            {"id": each.id, "amount": each.amount, "state": each.state, "reason": shown(each.reason)}
             | ({"moved_to": each.moved_to} if each.moved_to else {})
+            | ({"paid_by": each.paid_by} if each.paid_by else {})
             for each in refunds
         ],
-        "reason": order.reason,
+        "reason": shown(order.reason) if is_ended else order.reason,
         "pay_by": order.pay_by,
         "left_ms": max(order.left_ms, 0) if order.state in ("held", "unpaid") else 0,
         "steps": [

@@ -1,9 +1,9 @@
-"""Links the orders of an exchange. The first order keeps the payment, and later ones have a share of it.
+"""Moves the shares of an online payment within a purchase. The first order keeps the payment itself.
 
 Lock the later order, then the first one, then the numbers of invoices. `invoices.prepare_change` does the last two.
 """
 
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from host.api import Postgres
 
@@ -14,26 +14,6 @@ SELECT order_id::text FROM frontrow.exchanges WHERE first_id = %(first)s AND at_
    AND (SELECT amount FROM frontrow.overpayments WHERE order_id = %(first)s)
        >= (SELECT sum(at_provider) FROM frontrow.exchanges WHERE first_id = %(first)s)
 """
-_LINKS: Final = """
-SELECT order_id::text, source_id::text, first_id::text, carried, at_provider
-  FROM frontrow.exchanges JOIN frontrow.orders ON id = order_id WHERE %s IN (order_id, source_id) ORDER BY created_at
-"""
-
-
-class Link(NamedTuple):
-    """One exchange. Its migration explains the fields."""
-
-    order_id: str
-    source_id: str
-    first_id: str
-    carried: int
-    at_provider: int
-
-
-async def links_of(postgres: Postgres, order_id: str) -> tuple[Link | None, list[Link]]:
-    """The exchange that made an order, and those that took tickets from it."""
-    links = {row[0]: Link(*row) for row in await postgres.fetch_all(_LINKS, [order_id])}
-    return links.pop(order_id, None), list(links.values())
 
 
 async def share_of(connection: Any, order_id: str) -> tuple[str, int]:

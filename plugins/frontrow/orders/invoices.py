@@ -13,6 +13,7 @@ from typing import Any, Final, Literal
 from host.api import Postgres
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
 from plugins.frontrow.orders.checks import LACKS_RATE
+from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.seats.batcher import records
@@ -30,18 +31,20 @@ SELECT order_id::text FROM frontrow.invoices_due WHERE order_id = coalesce(%s::u
  ORDER BY position LIMIT %s
 """
 _TAKE_DUE: Final = "DELETE FROM frontrow.invoices_due WHERE order_id = ANY(%s::uuid[]) RETURNING order_id::text"
-_DETAILS: Final = """
+# After an exchange, an invoice names the voucher unless the buyer has paid up to the full price.
+_DETAILS: Final = f"""
 SELECT known.id::text, jsonb_build_object(
        'seller', jsonb_build_object('name', seller.name, 'address', seller.address, 'email', seller.email,
                                     'tax_number', seller.tax_number),
        'buyer_name', known.buyer_name, 'buyer_address', known.buyer_address, 'language', known.language,
        'event', event.name, 'starts_at', performance.starts_at, 'time_zone', coalesce(performance.time_zone, 'UTC'),
-       'currency', known.currency, 'voucher', coalesce(voucher.code, ''))
+       'currency', known.currency, 'voucher', coalesce((
+           SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
+            WHERE order_id = {ORDERS_OF.format("known.id")} AND NOT EXISTS (
+                  SELECT FROM frontrow.exchanges WHERE order_id = known.id AND carried < known.captured)), ''))
   FROM frontrow.organiser AS seller, frontrow.orders AS known
   JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
-  LEFT JOIN frontrow.voucher_uses AS used ON used.order_id = known.id
-  LEFT JOIN frontrow.vouchers AS voucher ON voucher.id = used.voucher_id
  WHERE known.id = ANY(%s::uuid[])
 """
 _LAST: Final = "SELECT coalesce(max(nth), 0) FROM frontrow.invoices WHERE kind = %s AND year = %s"

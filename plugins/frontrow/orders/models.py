@@ -94,6 +94,7 @@ class RefundAnswer(BaseModel):
     state: Literal["requested", "pending", "done", "failed", "to_hand_back"]
     reason: str
     moved_to: Literal["new_order", "first_order"] | None = Field(None, description="Set if it went to another order.")
+    paid_by: str | None = Field(None, description="The desk's method after an exchange, or “won_back” in a dispute.")
 
 
 class OrderAnswer(BaseModel):

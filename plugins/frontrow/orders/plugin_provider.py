@@ -16,7 +16,7 @@ from plugins.frontrow import extension
 from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.money import plain_amount
-from plugins.frontrow.core.payment import Payment, ProviderRefund
+from plugins.frontrow.core.payment import DISPUTE_LOST, Payment, ProviderRefund
 from plugins.frontrow.orders.disputes import Dispute, save_dispute
 from plugins.frontrow.orders.payment_status import PaymentStatus
 from plugins.frontrow.orders.payments import NotStarted, ProviderError, Refused
@@ -170,7 +170,7 @@ def _payment(answer: extension.Payment, order_id: str) -> Payment:
     reason = "refunded at the payment provider"
     refunds = (
         *(ProviderRefund(**each.model_dump(), reason=reason, can_fail=True) for each in answer.refunds),
-        *(ProviderRefund(one.id, one.amount, "done", "dispute lost") for one in answer.disputes if one.state == "lost"),
+        *(ProviderRefund(one.id, one.amount * (one.state == "lost"), "done", DISPUTE_LOST) for one in answer.disputes),
     )
     captured = answer.amount if answer.state == "captured" else 0
     authorised = answer.amount if answer.state == "authorised" else captured

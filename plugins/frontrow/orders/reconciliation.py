@@ -39,6 +39,7 @@ class Reconciliation:
     ours: int = 0
     theirs: int = 0
     differences: list[Difference] = field(default_factory=list)
+    compared: int = 0
 
     def document(self) -> dict[str, Any]:
         """For printing."""
@@ -73,6 +74,7 @@ async def reconcile(store: OrderStore, provider: PaymentProvider, event_id: int 
                 except Refused:
                     payment = None
             found.differences += differences(order, payment)
+            found.compared += 1
             found.ours += order.captured - order.refunded
             found.theirs += payment.captured - payment.refunded if payment else 0
         except OutcomeUnknown as error:

@@ -6,7 +6,7 @@ Every change is one transaction under the order's lock. No change calls the paym
 import uuid
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, field, fields, replace
 from datetime import datetime
 from typing import Any, Final, Literal
 
@@ -16,9 +16,10 @@ from host.api import Postgres
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, difference, items_from_json, items_to_json, scaled
-from plugins.frontrow.core.payment import ProviderRefund
+from plugins.frontrow.core.payment import DISPUTE_LOST, WON_BACK, ProviderRefund
 from plugins.frontrow.orders.exchange_links import take_share
 from plugins.frontrow.orders.invoices import issue_credit_note, items_of, prepare_change
+from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER, Member, Purchase
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, renewed, split, sum_of
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
@@ -31,6 +32,14 @@ COLUMNS: Final = ", ".join(f"refund.{name}{'::text' * name.endswith('id')}" for 
 _OF_ORDERS: Final = f"""
 SELECT {COLUMNS} FROM frontrow.refunds AS refund WHERE order_id = ANY(%s::uuid[]) ORDER BY position
 """
+_PURCHASE: Final = f"""
+SELECT {COLUMNS}, {REFUNDED_ORDER}::text, known.id::text, source_id::text, known.state, method,
+       captured - coalesce(carried, 0), coalesce(carried, 0), coalesce(at_provider, 0)
+  FROM frontrow.orders AS known LEFT JOIN frontrow.exchanges AS link ON link.order_id = known.id
+  LEFT JOIN frontrow.refunds AS refund ON refund.order_id = known.id AND refund.state <> 'replaced'
+ WHERE known.id = {ORDERS_OF.format("%(order)s::uuid")} ORDER BY source_id IS NOT NULL, known.created_at, position
+"""
+_LOST: Final = "SELECT id, amount * (state = 'lost')::int FROM frontrow.disputes WHERE order_id = %s"
 # Whoever adds a refund sends it at once. The queue takes it over if that fails.
 _SAVE: Final = f"""
 INSERT INTO frontrow.refunds AS known ({", ".join(_NAMES)}, amount, try_at)
@@ -49,6 +58,10 @@ INSERT INTO frontrow.overpayments (order_id, amount) SELECT %(order)s, %(amount)
     ON CONFLICT (order_id) DO UPDATE SET amount = excluded.amount
 """
 _ANNOUNCE: Final = "INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s, %s, %s)"
+_ADD_TO_EVENT: Final = """
+UPDATE frontrow.outbox SET payload = payload || %s
+ WHERE position = (SELECT max(position) FROM frontrow.outbox WHERE booking_id = %s AND kind = 'order.refunded')
+"""
 
 
 @dataclass(slots=True)
@@ -59,6 +72,8 @@ class Books:
     order: Order
     now: datetime
     refunds: list[Refund]
+    untold: set[str] = field(default_factory=set)
+    """The new entries that only restate old ones."""
 
     @property
     def is_paid_at_desk(self) -> bool:
@@ -95,16 +110,47 @@ class Books:
         return refund
 
     def refund_moved(self, amount: int, reason: str) -> None:
-        """Owe the buyer money that had moved to a new order. The old entries are reversed today, and not changed."""
+        """Owe the buyer money that had moved to a new order."""
         for old in self.refunds:
             if amount and old.moved_to and old.state == "done":
-                replaced, new = renewed(moved(old, "failed", self.now), new_id())
-                owed, rest = split(new, min(amount, old.amount), new_id())
-                self.put(replaced, replace(owed, reason=reason, created_at=self.now))
-                if rest.amount:
-                    self.put(moved(replace(rest, by_hand=True, moved_to=old.moved_to), "done", self.now))
+                owed = self.reverse(old, amount)
+                self.put(replace(owed, reason=reason, created_at=self.now))
                 amount -= owed.amount
         assert not amount, "later orders have no more than the first one has moved"
+
+    def reverse(self, old: Refund, most: int) -> Refund:
+        """Undo up to `most` of a done entry today, so that its month stays as it was. Returns that part, as owed."""
+        replaced, new = renewed(moved(replace(old, provider_id=""), "failed", self.now), new_id())
+        owed, rest = split(new, min(most, old.amount), new_id())
+        self.put(replaced, owed)
+        if rest.amount:
+            self.put(replace(old, id=rest.id, items=rest.items, done_at=self.now))
+            self.untold.add(rest.id)
+        return owed
+
+    def _win_back(self, dispute_id: str, lost: int) -> None:
+        """Lower a booked chargeback to `lost`. If it has paid a refund, that refund is owed again."""
+        booked = [each for each in self.refunds if each.provider_id == dispute_id]
+        won = sum_of(booked) - lost
+        for old in sorted(booked, key=lambda each: each.reason != DISPUTE_LOST):
+            if won > 0:
+                part, won = self.reverse(old, won), won - old.amount
+                if old.reason == DISPUTE_LOST:
+                    self.put(moved(replace(part, by_hand=True, paid_by=WON_BACK), "done", self.now))
+                    self.untold.add(part.id)
+
+    async def divide_by_method(self) -> None:
+        """After an exchange, give the desk one refund per method that the buyer has paid by."""
+        waiting = [each for each in self.refunds if each.lacks_method]
+        if waiting:
+            await prepare_change(self.connection, self.order.id)
+            saved = _purchase(await (await self.connection.execute(_PURCHASE, {"order": self.order.id})).fetchall())
+            others = [each for each in saved.refunds if each.order_id != self.order.id]
+            for refund in waiting if len(saved.orders) > 1 else ():
+                rest, purchase = refund, replace(saved, refunds=others + self.refunds)
+                for method, amount in purchase.ways_by_hand(self.order.id, refund.amount).items():
+                    part, rest = split(rest, amount, new_id() if amount < rest.amount else rest.id)
+                    self.put(rest, replace(part, paid_by=method))
 
     async def lower_price(self, amount: int) -> tuple[Item, ...]:
         """Lower the order's price while it keeps its places. Returns by how much each of its lines drops."""
@@ -115,6 +161,11 @@ class Books:
 
     async def book(self, seen: Sequence[ProviderRefund]) -> ProviderRefund | None:
         """Book the provider's refunds. Returns one that the order cannot afford while it keeps its tickets."""
+        # `seen` may be older than the stored disputes.
+        lost = dict(await (await self.connection.execute(_LOST, [self.order.id])).fetchall()) if seen else {}
+        seen = [replace(each, amount=min(each.amount, lost.get(each.id, each.amount))) for each in seen]
+        for dispute_id, amount in lost.items():
+            self._win_back(dispute_id, amount)
         has_tickets = self.order.state == "confirmed" and self.order.price > 0
         self.refunds, unexpected = match(self.refunds, seen, self.now, new_id, has_tickets=has_tickets)
         if not unexpected or not has_tickets:
@@ -136,6 +187,8 @@ class Books:
         rest = self.order.captured - sum_of(self.refunds)
         if rest > 0 and self.order.state in ("refunding", "refunded"):
             await prepare_change(self.connection, self.order.id)
+            for kept in (each for each in self.refunds if (each.paid_by, each.state) == (WON_BACK, "done")):
+                self.reverse(kept, kept.amount)
             items = scaled(items_of(await lines_in(self.connection, self.order.id)), rest)
             refund = await self.owe(items, self.order.reason, is_whole=True)
             if self.is_paid_at_desk and "confirmed@" not in self.order.steps:
@@ -152,12 +205,24 @@ async def open_books(connection: Any, order_id: str) -> AsyncIterator[Books]:
     books = Books(connection, order, now, list(before))
     await books.owe_rest()
     yield books
+    await books.divide_by_method()
     await _save(books, {each.id: each for each in before})
 
 
 async def refunds_of(postgres: Postgres, order_ids: Collection[str]) -> list[Refund]:
     """The refunds of orders, the oldest first. Replaced ones are included."""
     return [refund_of(row) for row in await postgres.fetch_all(_OF_ORDERS, [list(order_ids)])]
+
+
+async def purchase_of(postgres: Postgres, order_id: str) -> Purchase:
+    """The purchase that an order belongs to. It is empty for a booking without an order."""
+    return _purchase(await postgres.fetch_all(_PURCHASE, {"order": order_id}))
+
+
+def _purchase(rows: Sequence[Any]) -> Purchase:
+    end = len(_NAMES)
+    orders = {row[end + 1]: Member(*row[end + 1 :]) for row in rows}
+    return Purchase(orders, [refund_of(row[:end]) for row in rows if row[0]], {row[0]: row[end] for row in rows})
 
 
 def refund_of(row: Sequence[Any]) -> Refund:
@@ -188,12 +253,16 @@ async def _save(books: Books, before: dict[str, Refund]) -> None:
     ends = order.state == "refunding" and is_settled
     if ends or (order.state == "refunded" and not is_settled):
         await step_in(connection, Transition(order.id, "refunded" if ends else "refund_failed"))
+    told = [each for each in changed if each.id not in books.untold]
     for kind in ("refund.waiting", "refund.failed", "refund.done"):
-        news = [each for each in changed if _news(before.get(each.id), each, books.now) == kind]
+        news = [each for each in told if _news(before.get(each.id), each, books.now) == kind]
+        about = {"amount": sum_of(news), "refund": news[0].id if news else ""}
         # "order.refunded" already tells of the last refund.
         if news and not ends:
-            payload = {"amount": sum_of(news), "currency": order.currency, "is_whole": news[0].is_whole}
+            payload = about | {"currency": order.currency, "is_whole": news[0].is_whole}
             await connection.execute(_ANNOUNCE, [order.id, order.event_id, kind, Jsonb(payload)])
+        elif ends and kind == "refund.done" and any(each.moved_to for each in books.refunds):
+            await connection.execute(_ADD_TO_EVENT, [Jsonb(about), order.id])
 
 
 def _news(before: Refund | None, after: Refund, now: datetime) -> str:

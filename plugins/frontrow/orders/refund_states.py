@@ -30,6 +30,7 @@ class Refund:
     `is_whole` marks the refund that ends the order. `by_hand` means that the money bypasses the provider. `attempt`
     counts the errors after which the request needs a new idempotency key, and `problem` is the provider's last error.
     Money that has `moved_to` another order pays for an exchange, or goes back through the payment that it came from.
+    `paid_by` is the method by which the desk pays it after an exchange, or `WON_BACK`.
     """
 
     id: str
@@ -47,6 +48,11 @@ class Refund:
     done_at: datetime | None = None
     failed_at: datetime | None = None
     moved_to: Literal["", "new_order", "first_order"] = ""
+    paid_by: str = ""
+
+    @property
+    def lacks_method(self) -> bool:
+        return self.state == "to_hand_back" and not self.paid_by
 
     @property
     def amount(self) -> int:

@@ -18,11 +18,12 @@ from host.api import HostError, OutcomeUnknown, Postgres, ServiceError, ServiceU
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, scaled, total_of
-from plugins.frontrow.core.payment import Payment, ProviderRefund
+from plugins.frontrow.core.payment import WON_BACK, Payment, ProviderRefund
 from plugins.frontrow.orders.disputes import disputes_of
-from plugins.frontrow.orders.exchange_links import links_of, share_of, without_money
+from plugins.frontrow.orders.exchange_links import share_of, without_money
 from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused
-from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, refunds_of
+from plugins.frontrow.orders.purchases import Purchase
+from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, purchase_of, refunds_of
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, moved, renewed, sum_of
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.sale.hold_service import HoldService
@@ -54,6 +55,10 @@ UPDATE frontrow.refunds
  WHERE order_id = %s AND state = 'done' AND try_at IS NOT NULL
 """
 _REST_FAILED: Final = "UPDATE frontrow.refunds SET try_at = NULL WHERE order_id = %s AND state = 'failed'"
+_UNDIVIDED: Final = """
+SELECT DISTINCT order_id::text FROM frontrow.refunds AS refund WHERE state = 'to_hand_back' AND paid_by = ''
+   AND EXISTS (SELECT FROM frontrow.exchanges WHERE refund.order_id IN (order_id, first_id))
+"""
 _ORDER_OF: Final = "SELECT order_id::text FROM frontrow.refunds WHERE id = %s"
 _OPEN_DISPUTE: Final = "SELECT FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
 _LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
@@ -88,6 +93,15 @@ class Refunds:
         """The refunds of an order that count, the oldest first."""
         return [each for each in await refunds_of(self._postgres, [order_id]) if each.state != "replaced"]
 
+    async def purchase(self, order_id: str) -> Purchase:
+        """The account of an order's purchase."""
+        return await purchase_of(self._postgres, order_id)
+
+    async def divide_earlier(self) -> None:
+        """Divide by method what an earlier release has left to hand back. Call it before a clerk sees refunds."""
+        for (order_id,) in await self._postgres.fetch_all(_UNDIVIDED):
+            await self._book(order_id, ())
+
     async def owe_part(self, connection: Any, order_id: str, items: Sequence[Item], reason: str) -> int:
         """Owe the amount by which the caller's transaction has lowered an order's price. Returns the amount.
 
@@ -120,9 +134,8 @@ class Refunds:
         """Record all that an order owes, and send it. An error of the provider is stored with the refund."""
         books = await self._book(order_id, ())
         order, waiting = books.order, [each for each in books.refunds if each.state == "requested"]
-        has_returned = any(each.moved_to == "first_order" for each in books.refunds)
-        if has_returned and (link := (await links_of(self._postgres, order_id))[0]):
-            await self.settle(link.first_id)
+        if any(each.moved_to == "first_order" for each in books.refunds):
+            await self.settle((await self.purchase(order_id)).payments[0].id)
         if books.is_paid_at_desk or not books.refunds:
             return
         try:
@@ -157,7 +170,7 @@ class Refunds:
             raise ServiceUnavailable("the payment of this order is not booked yet")
 
     async def retry(self, refund_id: str, actor: str) -> str | None:
-        """Request a failed refund again. Returns the id of its order, or None if there is no such refund.
+        """Request a refund again that failed or was won back. Returns its order's id, or None if it is unknown.
 
         Raises:
             Disputed: a dispute of the order is open.
@@ -165,9 +178,10 @@ class Refunds:
         if (order_id := await self._postgres.fetch_value(_ORDER_OF, [refund_id])) is None:
             return None
         async with self._books(order_id) as books:
-            if (refund := books.find(refund_id)).state == "failed":
+            refund = books.find(refund_id)
+            if refund.state == "failed" or (refund.paid_by, refund.state) == (WON_BACK, "done"):
                 await _refuse_if_disputed(books)
-                books.put(*renewed(refund, new_id()))
+                books.put(*renewed(replace(refund, failed_at=refund.failed_at or books.now), new_id()))
                 await _log(books, actor, "retry refund", refund)
         await self.settle(order_id)
         return str(order_id)
@@ -254,9 +268,9 @@ class Refunds:
             await self._end(order_id, whole.reason)
             async with self._books(order_id) as books:
                 await books.book(seen)
-        if seen and any(each.moved_to for each in books.refunds):
+        if any(each.amount for each in seen) and any(each.moved_to for each in books.refunds):
             for later_id in await without_money(self._postgres, order_id):
-                await self._end(later_id, seen[-1].reason)
+                await self._end(later_id, [each.reason for each in seen if each.amount][-1])
                 await self._book(later_id, ())
                 async with self._books(order_id) as books:
                     await books.book(seen)

@@ -149,10 +149,11 @@ class OrderRoutes:
     async def order(self, request: Request) -> Response:
         order = await self._known(self._checkout.store.find(_id_of(request)))
         refunds = await self._checkout.refunds.of_order(order.id) if order.captured else []
-        document = order_document(order, refunds)
+        is_admin = self._is_admin(request.scope)
+        document = order_document(order, refunds, for_staff=is_admin)
         if "paid" in request.query:
             await self._checkout.check_payment_soon(order.id)
-        if self._is_admin(request.scope):
+        if is_admin:
             document["details"] = await self._checkout.details(order.id)
         return json_response(document, 200, {"cache-control": "no-store"})
 

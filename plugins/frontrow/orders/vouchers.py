@@ -1,7 +1,7 @@
 """Checks and redeems vouchers: codes that lower the price of an order.
 
 An order takes one use of its voucher when it is created, under a lock on the voucher's row. The use is free again when
-the order is cancelled, refunded or not paid in time. No voucher pays for more orders than its limit.
+its whole purchase is cancelled, refunded or not paid in time. No voucher pays for more purchases than its limit.
 """
 
 import unicodedata
@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
 
 REFUSALS: Final = {
@@ -27,9 +28,9 @@ SELECT voucher.id, percent, amount, uses_max,
    AND coalesce(voucher.event_id = %(event)s, true)
    AND (voucher.series_id IS NULL OR voucher.series_id = performance.series_id)
 """
-_USES: Final = """
-SELECT count(*) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state = 'expired')
-  FROM frontrow.voucher_uses JOIN frontrow.orders ON orders.id = order_id
+_USES: Final = f"""
+SELECT count(DISTINCT order_id) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state = 'expired')
+  FROM frontrow.voucher_uses AS used JOIN frontrow.orders ON orders.id = {ORDERS_OF.format("used.order_id")}
  WHERE voucher_id = %s AND state NOT IN ('cancelled', 'declined', 'voiding', 'voided', 'refunding', 'refunded')
 """
 # A late payment revives an expired order, but not a cancelled one.

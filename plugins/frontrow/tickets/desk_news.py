@@ -5,8 +5,9 @@ from datetime import datetime
 from typing import Any
 
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
-from plugins.frontrow.core.desk import EXCHANGED
-from plugins.frontrow.orders.refund_states import Refund
+from plugins.frontrow.core.desk import DESK_METHODS, EXCHANGED
+from plugins.frontrow.orders.purchases import Purchase
+from plugins.frontrow.orders.refund_states import Refund, sum_of
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.performances import Performance, zone_of
 from plugins.frontrow.texts import Language, date_and_time, money, texts_in
@@ -38,8 +39,21 @@ def after_exchange(
         return kind, details
     done = [each for each in refunds if each.state == "done"]
     last = max(done, key=lambda each: each.done_at or each.created_at, default=None)
-    if kind == "refunded" and last and not last.moved_to:
-        return "part_refunded", {"amount": last.amount, "is_whole": not is_exchanged}
+    # An event of release 0.1.4 does not name its refund.
+    paid = {"amount": last.amount, "refund": last.id, **details} if last and not last.moved_to else details
+    if kind == "refunded" and paid.get("amount"):
+        return "part_refunded", {**paid, "is_whole": not is_exchanged}
     if kind in ("refunded", "ended"):
         return None if is_exchanged or order.reason == PERFORMANCE_CANCELLED else ("ended", {"amount": order.price})
     return kind, {**details, "is_whole": False} if is_exchanged else details
+
+
+def owed_at_desk(kind: Kind, details: Mapping[str, Any], order: Order, purchase: Purchase) -> int:
+    """How much of the refund in an e-mail the buyer collects at the desk."""
+    if kind == "cancelled" and not any(each.is_whole and each.order_id == order.id for each in purchase.refunds):
+        return sum(purchase.ways_back(order.id, order.price)[method] for method in DESK_METHODS)
+    own = [each for each in purchase.refunds if each.order_id == order.id and each.moved_to != "new_order"]
+    # The parts of one refund share its credit note.
+    refunds = ([part for part in own if part.credit_note == each.credit_note] for each in reversed(own))
+    parts = next((each for each in refunds if sum_of(each) == details.get("refunded", order.price)), [])
+    return sum_of(each for each in parts if not each.moved_to and purchase.method_of(each) in DESK_METHODS)

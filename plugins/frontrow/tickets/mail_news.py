@@ -50,8 +50,9 @@ def news_of(
         return texts[f"mail_{name}"].format(sum=money(amount, order.currency, language), event=event, **values)
 
     def money_back(amount: int) -> str:
-        way = "money_at_desk" if order.method in DESK_METHODS else "money_online"
-        return say("money_both_ways" if details.get("is_paid_both_ways") else way, amount) if amount else ""
+        at_desk = min(amount, details.get("at_desk", amount if order.method in DESK_METHODS else 0))
+        parts = {"money_online": amount - at_desk, "money_at_desk": at_desk}
+        return "\n".join(say(way, part) for way, part in parts.items() if part)
 
     amount, has_tickets = details.get("amount", 0), order.state == "confirmed"
     paragraphs = [say(key, amount)]
@@ -78,8 +79,8 @@ def news_of(
         ]
     elif key in ("part_refunded", "refund_failed") and details.get("is_whole"):
         paragraphs.append(say("no_tickets"))
-    if details.get("has_paid_for_exchange"):
-        paragraphs += [say("paid_for_exchange"), say("rest_is_valid") if has_tickets else ""]
+    elif key in ("part_refunded", "refund_failed") and has_tickets:
+        paragraphs.append(say("rest_is_valid"))
     return News(say(f"{key}_subject"), tuple(filter(None, paragraphs)))
 
 

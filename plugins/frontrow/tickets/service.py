@@ -9,8 +9,6 @@ from typing import Any
 import trio
 
 from host.api import PluginContext, Router, SideJob, run_polling
-from plugins.frontrow.core.desk import DESK_METHODS
-from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.orders.invoices import Invoice, newest_invoice
 from plugins.frontrow.orders.service import Orders
 from plugins.frontrow.orders.store import NoOrder, Order
@@ -20,7 +18,7 @@ from plugins.frontrow.seats.service import Seats
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.calendar import calendar_file
-from plugins.frontrow.tickets.desk_news import after_exchange, reservation_news
+from plugins.frontrow.tickets.desk_news import after_exchange, owed_at_desk, reservation_news
 from plugins.frontrow.tickets.lost_tickets import AT_ONCE_MAX, LostTickets
 from plugins.frontrow.tickets.mail_news import news_of
 from plugins.frontrow.tickets.mail_queue import INTERVAL_S, MailQueue
@@ -81,18 +79,21 @@ def open_tickets(
             return await compose_reservation(kind, order, booked, url)
         # An e-mail may have waited for days.
         performance = booked.performance
-        refunds = await orders.checkout.refunds.of_order(booking_id) if kind != "tickets" else []
-        is_outdated = kind == "refund_failed" and all(each.state in ("done", "replaced") for each in refunds)
+        purchase = await orders.checkout.refunds.purchase(booking_id)
+        refunds = [each for each in purchase.refunds if each.order_id == booking_id]
+        is_outdated = kind == "refund_failed" and all(
+            each.state == "done" for each in (*refunds, *purchase.refunds_for(booking_id))
+        )
         if is_outdated or not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
             return None
         if kind == "reserved" or not (told := after_exchange(kind, details, order, refunds)):
             return None
         kind, details = told
-        if order.method in DESK_METHODS and (link := (await links_of(ctx.postgres, booking_id))[0]):
-            has_returned = any(each.moved_to == "first_order" for each in refunds)
-            details = {**details, "is_paid_both_ways": has_returned or link.at_provider > 0}
-        if kind in ("refunded", "part_refunded", "refund_failed") and (await links_of(ctx.postgres, booking_id))[1]:
-            details = {**details, "has_paid_for_exchange": True}
+        if (refunded_id := purchase.refunded_orders.get(details.get("refund", ""), booking_id)) != booking_id:
+            is_whole = purchase.orders[refunded_id].state != "confirmed"
+            return await compose(refunded_id, kind, {**details, "is_whole": is_whole})
+        if len(purchase.orders) > 1:
+            details = {**details, "at_desk": owed_at_desk(kind, details, order, purchase)}
         if kind == "moved" and "before" in details:
             details = {**details, "after": performance.as_told()}
             if performance.starts_at is None and details["before"]["starts_at"]:

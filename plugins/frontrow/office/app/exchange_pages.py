@@ -1,5 +1,6 @@
 """The page that exchanges tickets to another date: the clerk picks places, sees the difference, and confirms."""
 
+from functools import partial
 from typing import Any
 from uuid import UUID
 
@@ -15,7 +16,6 @@ from plugins.frontrow.office.app.sell_pages import live_seats, read_places, show
 from plugins.frontrow.office.app.texts import say, when
 from plugins.frontrow.office.date_changes import DateChanges, other_dates
 from plugins.frontrow.office.order_search import FoundOrder, find_order
-from plugins.frontrow.orders.exchange_links import links_of
 from plugins.frontrow.sale.hold_service import SeatSelection
 
 
@@ -81,13 +81,8 @@ class ExchangePages:
         return DateChanges(self._ctx.postgres, sale.venues, sale.hold_service, checkout.refunds)
 
     async def _of_order(self, order: FoundOrder) -> dict[str, Any]:
-        link, later = await links_of(self._ctx.postgres, order.id)
         dates = await other_dates(self._ctx.postgres, order.event_id, with_samples=self._ctx.config.demo)
-        refunds = await self._office().orders.checkout.refunds.of_order(link.source_id) if link else []
         return {
-            "link": link,
-            "source": link and await find_order(self._ctx.postgres, link.source_id),
-            "to_hand_back": sum(each.amount for each in refunds if each.state == "to_hand_back"),
-            "later": [await find_order(self._ctx.postgres, each.order_id) for each in later],
+            "find": partial(find_order, self._ctx.postgres),
             "dates": [(event_id, f"{when(start) or say('No date yet')} · {name}") for event_id, name, start in dates],
         }

@@ -68,7 +68,7 @@ class PlacePages:
 
     async def _give_back(self, found: FoundOrder, form: Form, seats: list[int], nths: list[int]) -> None:
         places = form.integer("places", 1, PLACES_MAX) or 0
-        reason = form.text("reason") or say("by the box office")
+        reason = form.text("reason")
         if not form.errors:
             await self._office().order_changes.give_back(found.id, seats, places, reason, account().name, nths=nths)
 

@@ -14,7 +14,7 @@ from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.open_refunds import open_refunds, overpayments
 from plugins.frontrow.office.order_search import FoundOrder
-from plugins.frontrow.orders.refund_states import Refund
+from plugins.frontrow.orders.purchases import Purchase
 from plugins.frontrow.orders.refunds import AlreadyPaid, Disputed
 
 _PAGES_MAX: Final = 10_000
@@ -27,7 +27,7 @@ class RefundPages:
         self._office = guard.office
         self._ctx = ctx
         self._page = page
-        page.parts["refunds"] = self._of_order
+        page.parts["purchase"] = self._of_order
         page.parts["overpayments"] = lambda order: overpayments(ctx.postgres, order_id=order.id)
         guard.add_action("/refunds/<uuid:refund_id>/stop", self.stop_refund, "box-office")
         guard.add("/refunds", self.refunds, "box-office")
@@ -37,6 +37,7 @@ class RefundPages:
     async def refunds(self) -> ResponseReturnValue:
         event_id = request.args.get("performance", type=id_of)
         page = min(max(request.args.get("page", 0, type=int), 0), _PAGES_MAX)
+        await self._office().orders.checkout.refunds.divide_earlier()
         found, has_more = await open_refunds(self._ctx.postgres, event_id, page)
         return await render_template("refunds.html", refunds=found, has_more=has_more, page=page, event_id=event_id)
 
@@ -62,5 +63,6 @@ class RefundPages:
         is_from_list = "list" in await request.form
         return redirect(url_for("refunds") if is_from_list else url_for("order", order_id=order_id), 303)
 
-    async def _of_order(self, order: FoundOrder) -> list[Refund]:
-        return await self._office().orders.checkout.refunds.of_order(order.id)
+    async def _of_order(self, order: FoundOrder) -> Purchase:
+        await self._office().orders.checkout.refunds.divide_earlier()
+        return await self._office().orders.checkout.refunds.purchase(order.id)

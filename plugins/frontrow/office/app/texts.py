@@ -77,6 +77,7 @@ def reason_of(reason: str) -> str:
         "exchanged for cheaper seats": say("Exchanged for cheaper seats."),
         "exchanged for other tickets": say("Exchanged for other tickets."),
         "refunded at Stripe": say("Refunded in Stripe’s dashboard."),
+        "by the box office": say("by the box office"),
         "dispute lost": say("The dispute was lost."),
     }
     return words.get(reason, reason)

@@ -5,7 +5,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from plugins.frontrow.core.payment import Payment, ProviderRefund
+from plugins.frontrow.core.payment import DISPUTE_LOST, Payment, ProviderRefund
 from plugins.frontrow.orders.disputes import Dispute
 from plugins.frontrow.orders.stripe.currencies import from_stripe
 
@@ -52,8 +52,16 @@ def refund_of(refund: dict[str, Any]) -> ProviderRefund:
 
 
 def chargeback_of(dispute: dict[str, Any]) -> ProviderRefund:
-    """A lost dispute as a refund: the buyer has that money back, and must not get it twice."""
-    return ProviderRefund(dispute["id"], from_stripe(dispute["amount"], dispute["currency"]), "done", "dispute lost")
+    """The lost part of a dispute as a refund: the buyer has that money back, and must not get it twice."""
+    return ProviderRefund(dispute["id"], _amount_of(dispute) * (dispute["status"] == "lost"), "done", DISPUTE_LOST)
+
+
+def _amount_of(dispute: dict[str, Any]) -> int:
+    # A dispute that is won in part stays "lost". Its transactions may be in another currency, so their ratio counts.
+    amount, moves = dispute["amount"], [each["amount"] for each in dispute.get("balance_transactions") or ()]
+    if dispute["status"] == "lost" and (withdrawn := sum(each for each in moves if each < 0)):
+        amount = max(amount * sum(moves) // withdrawn, 0)
+    return from_stripe(amount, dispute["currency"])
 
 
 def dispute_of(about: dict[str, Any]) -> Dispute:
@@ -62,7 +70,7 @@ def dispute_of(about: dict[str, Any]) -> Dispute:
     return Dispute(
         id=about["id"],
         order_id="",
-        amount=from_stripe(about["amount"], about["currency"]),
+        amount=_amount_of(about),
         currency=about["currency"].upper(),
         reason=about["reason"],
         state="lost" if status == "lost" else "won" if status in _CLOSED_WITHOUT_LOSS else "open",

@@ -230,7 +230,7 @@ class StripeProvider:
         found = list(map(refund_of, await self._api.get_all(REFUNDS, payment_intent=intent["id"])))
         if (intent.get("latest_charge") or {}).get("disputed"):
             disputes = await self._api.get_all(DISPUTES, payment_intent=intent["id"])
-            found += [chargeback_of(each) for each in disputes if each["status"] == "lost"]
+            found += [chargeback_of(each) for each in disputes if each["status"] in ("lost", "won")]
             for each in disputes if order_id else ():
                 await save_dispute(self._postgres, replace(dispute_of(each), order_id=order_id))
         return found

@@ -120,7 +120,7 @@ class StripeWebhooks:
         if dispute is not None:
             await save_dispute(self._postgres, replace(dispute, order_id=order_id))
             self._log.warning("a buyer disputes a payment", order=order_id, reason=dispute.reason, state=dispute.state)
-        if dispute is None or dispute.state == "lost":
+        if dispute is None or dispute.state != "open":
             try:
                 await self._checkout.refunds.compare(order_id)
             except (Refused, OutcomeUnknown) as error:
