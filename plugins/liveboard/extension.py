@@ -82,3 +82,8 @@ class Boards(ABC):
     @abstractmethod
     def open(self, name: str, *, author: str, create: bool = False) -> AbstractAsyncContextManager[Board]:
         """Open the board at /liveboard/NAME for the block. `create` makes a missing one, which anybody may edit."""
+
+    async def titles(self) -> dict[str, str]:
+        """The title of every board but the demo boards, by name, the latest used first. Raises `ServiceError`."""
+        # Not abstract, so that a stand-in in a plugin's tests needs only what it uses.
+        raise NotImplementedError

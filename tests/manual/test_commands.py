@@ -114,7 +114,7 @@ def test_liveboard(reader: Reader, api: httpx.Client) -> None:
     (reader.folder / "board.json").write_bytes(certificate.content)
     for command in reader.follow("liveboard"):
         if "ROOM" in command:
-            reader.values["ROOM"] = room["room"]
+            reader.values["ROOM"] = api.post("/liveboard/rooms", json={}).json()["room"]
         reader.run(command)
 
 

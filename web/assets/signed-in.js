@@ -20,7 +20,10 @@ signIn.hasEnded = async () => {
   }
   return !notice.hidden;
 };
-setInterval(() => notice.hidden || document.hidden || signIn.hasEnded(), AGAIN_MS);
+setInterval(async () => {
+  // Connections then try again at once.
+  if (!(notice.hidden || document.hidden || (await signIn.hasEnded()))) dispatchEvent(new Event("online"));
+}, AGAIN_MS);
 
 // On its way through a sign-in, a form would lose its fields.
 addEventListener("submit", async (event) => {

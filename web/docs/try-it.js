@@ -104,7 +104,7 @@ async function send(operation, inputs, body) {
   if (body !== null) headers.set("content-type", "application/json");
   const key = inputs.find(({ where }) => where === "key")?.field.value.trim();
   const ask = () => {
-    for (const [name, value] of Object.entries(key ? { authorization: `Bearer ${key}` } : adminHeaders())) headers.set(name, value);
+    for (const [name, value] of Object.entries(key ? { authorization: `Bearer ${key}`, "x-api-key": key } : adminHeaders())) headers.set(name, value);
     return reach(address(operation, values), { method: operation.method, headers, body, signal: AbortSignal.timeout(TIMEOUT_MS) });
   };
   let response = await ask();

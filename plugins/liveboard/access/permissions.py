@@ -66,7 +66,7 @@ def links_for(row: RoomRow, role: str | None) -> dict[str, str]:
 def why_refused(row: RoomRow, key: str) -> str:
     """A sentence for somebody whose key grants no role."""
     if not key:
-        return "This board needs a link with a key. Ask its owner for one."
+        return "This board needs a link with a key. Ask its owner for one, or open yours again after a sign-in."
     cause = "was revoked or is incomplete" if _was_renewed(row) else "is wrong or incomplete"
     return f"This link {cause}. Ask the board's owner for a new one."
 

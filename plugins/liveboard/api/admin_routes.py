@@ -1,17 +1,18 @@
-"""The administrator's routes: see what takes the storage, and delete any board."""
+"""The administrator's routes: see what takes the storage, delete any board, and give it a new owner link."""
 
 from collections.abc import Callable
 from contextlib import suppress
 from ipaddress import ip_address
 
 from host.api import HttpProblem, Operation, Request, Response, Scope, client_in, json_response
+from plugins.liveboard.access import permissions
 from plugins.liveboard.api.owner_routes import delete_room
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.storage.quotas import Storage
 
 
 class Administration:
-    """The handlers. None of them shows a board's content or keys."""
+    """The handlers. None of them shows a board's content."""
 
     def __init__(self, rooms: Rooms, storage: Storage, require_admin: Callable[[Scope], None]) -> None:
         self._rooms = rooms
@@ -63,3 +64,21 @@ class Administration:
     async def delete(self, request: Request) -> Response:
         self._require_admin(request.scope)
         return await delete_room(self._rooms, request.params["room"])
+
+    @Operation(
+        "POST",
+        "/api/liveboard/storage/{room}/owner-link",
+        "Give any board a new owner link. Its owners so far lose their rights, and its other links stay.",
+        responses={200: "The new link.", 404: "No such room, or a demo board.", 409: "A link was renewed meanwhile."},
+        admin=True,
+    )
+    async def renew_owner(self, request: Request) -> Response:
+        self._require_admin(request.scope)
+        name = request.params["room"]
+        row = await self._rooms.current_row(name) if permissions.ROOM_NAME.fullmatch(name) else None
+        if row is None or row.demo:
+            raise HttpProblem(404, "there is no such room, or it is a demo board")
+        if (renewed := await self._rooms.store.renew_link(row, "owner")) is None:
+            raise HttpProblem(409, "somebody has just renewed a link of this board; try again")
+        await self._rooms.changed(name)
+        return json_response({"owner_url": permissions.links_for(renewed, "owner")["owner_url"]})

@@ -78,7 +78,14 @@ class OwnerRoutes:
         if renewed is None:
             raise HttpProblem(409, "somebody has just renewed a link of this board; look at its links again")
         await self._rooms.changed(row.id)
+        await self._rooms.store.add_owner(renewed, request.person)
         return json_response(permissions.links_for(renewed, "owner"))
+
+    @Operation("GET", "/api/liveboard/my-boards", "The signed-in person's rooms.", responses={200: "With their links."})
+    async def list_own(self, request: Request) -> Response:
+        rows = await self._rooms.store.owned_by(request.person) if request.person else []
+        rooms = [{"room": row.id, "title": row.title, **permissions.links_for(row, "owner")} for row in rows]
+        return json_response({"rooms": rooms}, headers={"Cache-Control": "no-store"})
 
     @Operation(
         "PUT",

@@ -5,6 +5,7 @@ import json
 import secrets
 from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any, Final
@@ -135,6 +136,7 @@ class RoomRoutes:
             )
         if row is None:
             raise HttpProblem(503, "the host has reached its limit of rooms")
+        await self.rooms.store.add_owner(row, request.person)
         keys = {f"{link}_key": permissions.key_of(row, link) for link in LINKS}
         answer = {"room": name, "title": row.title, "access": row.access, **keys, **permissions.links_for(row, "owner")}
         return json_response(answer, status=201)
@@ -152,6 +154,10 @@ class RoomRoutes:
         await room.settle()
         log = room.log
         role = permissions.role_name(row, request.headers.get("x-liveboard-key", ""))
+        if role == "owner":
+            # An open room answers without the database. The next visit makes up for it.
+            with suppress(ServiceError):
+                await self.rooms.store.add_owner(row, request.person)
         demo = is_demo(row, self.rooms.settings)
         return json_response(
             {

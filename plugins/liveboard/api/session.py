@@ -15,6 +15,7 @@ from host.api import (
     TokenBucket,
     WebSocket,
     WebSocketClosed,
+    person_of,
 )
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.demo_boards import is_landing, wants_demo
@@ -204,6 +205,8 @@ class Session:
             # and then the older draws a new site.
             other.bye(Goodbye(f.ByeReason.TAKEN_OVER, "another connection came with this site", 0))
         color, name = hello.color, hello.name.strip() or "somebody"
+        if person := person_of(self._socket.scope):
+            name = person.name.encode()[: f.NAME_BYTES_MAX].decode(errors="ignore")
         self._present = room.enter(self.subscriber, hello.site, self.role, color, name, trio.current_time())
         room.sessions.add(self)
         try:

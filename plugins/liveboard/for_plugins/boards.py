@@ -32,6 +32,9 @@ class BoardService(Boards):
         # Writers outlive their blocks. A new site for each block would use up `sites_max`.
         self._writers: LRUCache[tuple[bytes, str], Writer] = LRUCache(WRITERS_MAX)
 
+    async def titles(self) -> dict[str, str]:
+        return await self._rooms.store.titles()
+
     @asynccontextmanager
     async def open(self, name: str, *, author: str, create: bool = False) -> AsyncIterator[Board]:
         rooms = self._rooms

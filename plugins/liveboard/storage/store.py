@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from host.api import Postgres
+from host.api import Person, Postgres
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.storage.history import History
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES, Usage
@@ -107,6 +107,28 @@ class Store:
         query = f"SELECT {_ROOM_COLUMNS} FROM liveboard.rooms WHERE id = ANY(%s)"
         return {row[0]: _room_of(row) for row in await self._postgres.fetch_all(query, (list(rooms),))}
 
+    async def add_owner(self, row: RoomRow, person: Person | None) -> None:
+        """Note that a signed-in person has the row's owner key. An edit key that owns a room is nobody's own."""
+        if person is not None and row.owned_by == "owner":
+            await self._postgres.execute(
+                """INSERT INTO liveboard.owners AS o SELECT %s, id, %s FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
+                   ON CONFLICT (person, room) DO UPDATE SET renewals = greatest(o.renewals, excluded.renewals)""",
+                (person.id, row.owner_renewals, row.id),
+            )
+
+    async def owned_by(self, person: Person) -> list[RoomRow]:
+        """The rooms whose present owner key the person has had."""
+        query = f"""SELECT {_ROOM_COLUMNS} FROM liveboard.rooms JOIN liveboard.owners ON room = id
+                    WHERE person = %s AND renewals = owner_renewals"""
+        return [_room_of(row) for row in await self._postgres.fetch_all(query, (person.id,))]
+
+    async def titles(self) -> dict[str, str]:
+        """The title of each room that is no demo board, by name, the latest used first."""
+        rows = await self._postgres.fetch_all(
+            "SELECT id, title FROM liveboard.rooms WHERE NOT demo ORDER BY used_at DESC"
+        )
+        return {row[0]: row[1] for row in rows}
+
     async def endings(self, rooms: Sequence[str]) -> dict[str, str]:
         """For those of these rooms that have ended: "deleted" or "expired"."""
         query = "SELECT id, ending FROM liveboard.ended_rooms WHERE id = ANY(%s)"
@@ -153,7 +175,7 @@ class Store:
                     view_renewals = view_renewals + (%(link)s = 'view')::int,
                     chosen_owner_key = CASE WHEN %(link)s IN ('owner', owned_by) THEN %(key)s ELSE chosen_owner_key END,
                     owned_by = CASE WHEN %(link)s = 'view' THEN owned_by ELSE 'owner' END
-                WHERE id = %(room)s AND owned_by = %(owned_by)s AND owner_renewals = %(renewals)s
+                WHERE id = %(room)s AND owned_by IS NOT DISTINCT FROM %(owned_by)s AND owner_renewals = %(renewals)s
                 RETURNING {_ROOM_COLUMNS}""",
             {"room": row.id, "link": link, "owned_by": row.owned_by, "renewals": row.owner_renewals, "key": owner_key},
         )

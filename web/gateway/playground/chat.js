@@ -217,7 +217,7 @@ function send(body, { isFresh, key, source, signal }) {
     headers: {
       "content-type": "application/json",
       ...(isFresh ? { "cache-control": "no-cache" } : {}),
-      ...(key === "" ? {} : { authorization: `Bearer ${key}` }),
+      ...(key === "" ? {} : { authorization: `Bearer ${key}`, "x-api-key": key }),
     },
     signal: signal ?? null,
   });

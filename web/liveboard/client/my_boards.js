@@ -1,7 +1,7 @@
 // The boards that this browser made or opened, and what it stores of them.
 
 import { isStorageBlocked, local } from "../../assets/storage.js";
-import { keyIn, recall, recallBoard, remember } from "../page/address.js";
+import { keyIn, OWN, recall, recallBoard, remember } from "../page/address.js";
 import { openCopy } from "./offline_copy.js";
 import { openOutbox } from "./outbox.js";
 
@@ -45,8 +45,7 @@ export function myBoards() {
 
 /** Removes a board from the list, with its links and offline copies. Unsaved changes wait for the next visit. @param {string} room */
 export async function forgetBoard(room) {
-  local.removeItem(PREFIX + room);
-  local.removeItem(`liveboard-view-${room}`);
+  for (const own of [OWN, ""]) for (const item of [PREFIX, "liveboard-view-"]) local.removeItem(own + item + room);
   await removeCopies(room);
 }
 
@@ -69,5 +68,6 @@ export async function removeCopies(room, key) {
 const copies = () => JSON.parse(recall(COPIES) || "[]");
 
 function storedRooms() {
-  return Object.keys(local).flatMap((item) => (item.startsWith(PREFIX) ? item.slice(PREFIX.length) : []));
+  const items = Object.keys(local).map((item) => (item.startsWith(OWN) ? item.slice(OWN.length) : item));
+  return items.flatMap((item) => (item.startsWith(PREFIX) ? item.slice(PREFIX.length) : []));
 }

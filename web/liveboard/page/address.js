@@ -4,6 +4,11 @@ import { local, session } from "../../assets/storage.js";
 import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
 
+/** The `id` and `name` of the person who has signed in, if there is one. */
+export const signedIn = globalThis.document?.getElementById("sign-in")?.dataset;
+/** People who share a browser have their own items. All of them see the items from before the sign-in. */
+export const OWN = signedIn ? `${signedIn.id}\n` : "";
+
 /** The name of this browser's own demo board. Without storage, the tab's history holds it over a reload. */
 export function landingRoom() {
   const room = recall("liveboard-landing") || history.state?.room || `landing-${randomKey()}`;
@@ -15,14 +20,17 @@ export function landingRoom() {
 /** @param {{pathname: string, hash: string, search: string, origin: string}} location */
 export function placeOf({ pathname, hash, search, origin }, defaultRoom = () => "lobby") {
   const room = pathname.split("/liveboard/")[1]?.split("/").at(-1) || defaultRoom();
-  const key = new URLSearchParams(hash.slice(1)).get("key") ?? "";
+  const key = keyIn(search + hash);
   const seed = Number.parseInt(new URLSearchParams(search).get("seed") ?? "", 10);
   const demo = new URLSearchParams(search).has("demo") ? "?demo" : "";
   return { room, key, seed: Number.isFinite(seed) ? seed : null, socket: `${origin.replace(/^http/, "ws")}/api/liveboard/rooms/${room}/socket${demo}` };
 }
 
 /** @param {string} link @returns {string} its key, or "" */
-export const keyIn = (link) => new URLSearchParams(link.split("#")[1]).get("key") ?? "";
+export const keyIn = (link) => new URLSearchParams(link.split(/[?#]/).reverse().join("&")).get("key") ?? "";
+
+/** A link to pass on. A sign-in on the way to the board keeps the query, but loses the fragment. @param {string} link */
+export const toShare = (link) => (signedIn ? link.replace("#key=", "?key=") : link);
 
 export const randomKey = () => toHex(crypto.getRandomValues(new Uint8Array(16)));
 
@@ -72,12 +80,12 @@ export function seeded(seed) {
 }
 
 /** @param {string} item */
-export const recall = (item, storage = local) => storage.getItem(item) ?? "";
+export const recall = (item, storage = local) => storage.getItem(OWN + item) ?? storage.getItem(item) ?? "";
 
 /** @param {string} item @param {string} value */
 export function remember(item, value, storage = local) {
   try {
-    storage.setItem(item, value);
+    storage.setItem(OWN + item, value);
   } catch {
     // It is full.
   }

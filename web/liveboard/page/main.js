@@ -12,7 +12,7 @@ import { announceChanges } from "./announcements.js";
 import { keepContentInSight } from "./first_view.js";
 import { offerNaming } from "../panels/own_name.js";
 import { People } from "../panels/people.js";
-import { credentialsOf, placeOf, recall, remember } from "./address.js";
+import { credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
 import { chooseLanding, watchShared } from "./landing.js";
 import { createScreen, lazy } from "./screen.js";
 import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
@@ -46,7 +46,9 @@ const isAlwaysDemo = /^(lobby|landing-[0-9a-f]{32})$/.test(place.room);
 const isDemo = offersDemo && (isAlwaysDemo || new URLSearchParams(location.search).has("demo"));
 frame.toggleAttribute("data-demo", isDemo);
 const chance = crypto.getRandomValues(new Uint16Array(2));
-const name = recall("liveboard-name") || `Guest ${1000 + (Number(chance[0]) % 9000)}`;
+// Without the host, the links that this browser knows must do.
+if (signedIn) await import("./visit.js").then(({ fetchOwnBoards }) => fetchOwnBoards()).catch(() => {});
+const name = [...(signedIn?.name ?? "")].slice(0, 24).join("") || recall("liveboard-name") || `Guest ${1000 + (Number(chance[0]) % 9000)}`;
 remember("liveboard-name", name);
 const color = COLOURS[Number(chance[1]) % COLOURS.length] ?? 0;
 const board = new Board(place.socket, explainDisconnect, { ...credentialsOf(place), name, color });
@@ -108,7 +110,7 @@ function showStatus(news) {
     clearTimeout(stallTimer);
     [stallTimer, status.isStalled] = [0, false];
   }
-  write(byId("state"), statusOf(status));
+  write(byId("state"), statusOf(status).replace("Offline", signedIn && !byId("sign-in").hidden ? "Signed out" : "Offline"));
 }
 
 function showCounts() {
@@ -295,6 +297,7 @@ for (const each of [editor, board]) each.addEventListener("say", (event) => show
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
 above.addEventListener("pointerdown", () => Promise.all([editing(), toolbar.panel()]).catch(() => {}), { once: true });
+addEventListener("online", () => signedIn && board.link.state === "offline" && board.link.connect());
 addEventListener("hashchange", () => location.reload());
 addEventListener("beforeunload", (event) => {
   // What the browser keeps is sent by the next page.

@@ -24,7 +24,7 @@ export async function cacheForOffline(board, place) {
   // A board with a password is shown to nobody who has not said it.
   if (board.person.password || board.hasEnded) return;
   // The next visit comes by the address as it is now, which no longer shows an owner key.
-  const name = nameOf({ room: place.room, key: keyIn(location.hash) });
+  const name = nameOf({ room: place.room, key: keyIn(location.href) });
   await makeRoom(name);
   const copy = await openCopy(name);
   let timer = 0;

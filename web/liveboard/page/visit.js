@@ -3,7 +3,7 @@
 import { requestJson } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
-import { headersOf, keyIn, recallBoard } from "./address.js";
+import { headersOf, keyIn, recallBoard, signedIn, toShare } from "./address.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 
@@ -33,6 +33,13 @@ export function adoptLinks(room, { owner_url, edit_url, view_url }) {
   rememberBoard(room, { owner: owner_url, edit: edit_url, view: view_url });
   if (recallBoard(room).next === owner_url) rememberBoard(room, { next: undefined });
   // Without storage, the address is the only place that holds the owner key.
-  const link = keepsOwnerLink(room, owner_url) ? edit_url : owner_url;
-  if (location.hash) history.replaceState(history.state, "", `#key=${keyIn(link)}`);
+  const link = signedIn || keepsOwnerLink(room, owner_url) ? edit_url : owner_url;
+  if (location.hash || signedIn) history.replaceState(history.state, "", toShare(`#key=${keyIn(link)}`));
+}
+
+/** Learns the boards that the signed-in person owns, also from other devices. Throws `Problem`. */
+export async function fetchOwnBoards() {
+  const { data } = await requestJson("/api/liveboard/my-boards", { timeout_ms: 4000 });
+  for (const { room, title, owner_url, edit_url, view_url } of data.rooms)
+    rememberBoard(room, { title, owner: owner_url, edit: edit_url, view: view_url });
 }

@@ -18,7 +18,7 @@ export async function showEnded({ editor, place, pointers, look }, { reason, ret
   const { room } = place;
   const isGone = reason === BYE.noRoom;
   const { key } = board.person;
-  const inAddress = keyIn(location.hash);
+  const inAddress = keyIn(location.href);
   const { owner = "", next } = recallBoard(room);
   if (!isGone && (key !== inAddress || (next && key === keyIn(owner)))) {
     // The owner key was revoked. This browser may have renewed it, or the link in the address may still work.

@@ -3,9 +3,9 @@
 import { html } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { forgetBoard, LINKS, myBoards, rememberBoard, removeContent } from "../client/my_boards.js";
-import { keyIn } from "../page/address.js";
+import { keyIn, signedIn } from "../page/address.js";
 import { byId } from "../page/elements.js";
-import { NOT_KEPT } from "../page/visit.js";
+import { fetchOwnBoards, NOT_KEPT } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
 
 /** @typedef {ReturnType<typeof myBoards>[number]} Known */
@@ -29,6 +29,7 @@ export async function listMyBoards(here) {
   show(here, new Map());
   byId("my-boards-note").textContent = NOT_KEPT;
   try {
+    if (signedIn) await fetchOwnBoards();
     const standings = await lookUp(myBoards());
     for (const [room, [first]] of standings) {
       if (first?.state === "deleted") {
@@ -106,6 +107,8 @@ function itemOf(board, standings, here) {
     ? html("div", {}, ...words)
     : html("a", { href, "aria-current": board.room === here && "page" }, ...words);
   const item = html("li", { "data-room": board.room }, entry, forget);
+  // The host would list the board again.
+  forget.hidden = Boolean(signedIn) && role === "owner" && !isLost;
   forget.onclick = async () => {
     const warning = `This browser forgets the owner link of “${title}”. The board stays, but you cannot manage it without that link.`;
     if (role === "owner" && !isLost && !(await confirmed("Forget this board?", warning, "Forget board"))) return;

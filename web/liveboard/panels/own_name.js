@@ -1,12 +1,14 @@
 // Lets a person give their name: in the menu, and in a prompt that a guest gets when others are there.
 
-import { recall, remember } from "../page/address.js";
+import { recall, remember, signedIn } from "../page/address.js";
 import { byId, fieldById } from "../page/elements.js";
 
 const SKIPPED = "liveboard-name-skipped";
 
 /** @param {import("../client/board.js").Board} board @param {boolean} isDemo a demo board does not ask by itself */
 export function offerNaming(board, isDemo) {
+  byId("about").hidden = Boolean(signedIn);
+  if (signedIn) return;
   const prompt = byId("joining");
   const close = () => {
     prompt.hidden = true;

@@ -4,7 +4,7 @@ import { html } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { rememberBoard } from "../client/my_boards.js";
-import { headersOf, keyIn, randomKey, recallBoard } from "../page/address.js";
+import { headersOf, keyIn, randomKey, recallBoard, toShare } from "../page/address.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { adoptLinks, recordVisit } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
@@ -83,7 +83,8 @@ function expiryOf({ expires_at, owned_by, demo }) {
 
 /** @param {Board} board @param {any} about */
 function showLinks(board, about) {
-  const here = `/liveboard/${board.room}${location.hash}`;
+  const key = keyIn(location.href);
+  const here = `/liveboard/${board.room}${key && `#key=${key}`}`;
   const known = recallBoard(board.room);
   const links =
     board.role === 0
@@ -92,7 +93,7 @@ function showLinks(board, about) {
   const rows = /** @type {const} */ (["edit", "view"]).flatMap((link) => {
     // A public board needs no key, so a new edit link would lock nobody out.
     if (about?.role === "owner" && (link === "view" || about.access === "link")) return ownedRow(board, about, link);
-    return links[link] ? linkRow(LABELS[link], location.origin + links[link]) : [];
+    return links[link] ? linkRow(LABELS[link], location.origin + toShare(links[link])) : [];
   });
   if (document.querySelector("[data-embeddable]")) {
     const src = `${location.origin}/liveboard/-/embed/${board.room}${new URL(links.view ?? here, location.href).hash}`;
@@ -126,7 +127,12 @@ function ownedRow(board, about, link) {
     });
     document.getElementById(id)?.focus();
   };
-  return linkRow(LABELS[link], location.origin + about[`${link}_url`], button);
+  // A query gets into the logs of proxies, so the owner key stays in the fragment.
+  return linkRow(
+    LABELS[link],
+    location.origin + (link === "owner" ? about.owner_url : toShare(about[`${link}_url`])),
+    button,
+  );
 }
 
 /** @param {Board} board @param {Link} link @param {boolean} isOwnKey whether this page is connected with that link's key */

@@ -1,6 +1,7 @@
 // The editor of seat plans put together: what its buttons do, files, and saving.
 
 import { html, setDisabled } from "/assets/dom.js";
+import { reach } from "/assets/fetch.js";
 import { csvOf, draftOfCsv } from "./csv.js";
 import { EditorState } from "./editor-state.js";
 import { draftOf, planOf } from "./draft.js";
@@ -105,7 +106,7 @@ async function save() {
 async function send(url, body, more, warned = []) {
   const headers = { "content-type": "application/json", "x-form-token": words["token"] ?? "", ...more };
   try {
-    const answer = await fetch(url, { method: "POST", headers, body });
+    const answer = await reach(url, { method: "POST", headers, body });
     const found = await answer.json();
     tell(answer.ok ? [] : (found.faults ?? [found.detail]), [...warned, ...(found.warnings ?? [])]);
     return answer.ok ? found : null;

@@ -1,0 +1,91 @@
+"""The pages of a signed-in person. Here a plugin believes a cookie; `clients/` has a real proxy."""
+
+import pytest
+from playwright.sync_api import expect
+
+from host.testing import host_process
+from tests.browser.liveboard import BOARD, choose, draw, settle
+from tests.host.sign_in.kit import plugin_file
+
+pytestmark = pytest.mark.browser
+
+COOKIES = """
+import re
+
+from host.api import Person, PluginInfo, hookimpl
+
+@hookimpl
+def quartet_info():
+    return PluginInfo(summary="Believes a cookie.", requires_api="1.6")
+
+@hookimpl
+def quartet_person():
+    async def find(request):
+        found = re.search("person=([a-z]+)", request.headers.get("cookie", ""))
+        return found and Person(found[1], found[1].title(), ("staff",))
+    return find
+"""
+
+
+@pytest.fixture(scope="module")
+def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("host")
+    plugins = {"liveboard": {}, "frontrow": {"demo": False, "roles": {"organiser": ["staff"]}}}
+    sets = ('sign_in.private_paths=["/"]', "sign_in.websocket_max_age=4", "server.path_prefix=/team")
+    servers = {"postgres_url": module_postgres_url, "redis_url": redis_server_url}
+    with host_process(plugins | plugin_file(folder, "cookies", COOKIES), data_dir=folder, sets=sets, **servers) as host:
+        yield host.url
+
+
+def sign_in(page, name):
+    page.context.add_cookies([{"name": "person", "value": name, "domain": "127.0.0.1", "path": "/"}])
+
+
+def visit(open_page, name, path):
+    page = open_page("/team/", allowed=("401", "Authentication failed")).page
+    sign_in(page, name)
+    page.goto(path)
+    return page
+
+
+def test_a_board_follows_its_owner_and_keeps_work_through_a_new_sign_in(open_page):
+    page = visit(open_page, "ada", "/team/liveboard/start")
+    choose(page, "rooms")
+    page.get_by_label("Name", exact=True).fill("Plans")
+    page.get_by_role("button", name="Create board").click()
+    expect(page.locator("#title")).to_have_text("Plans")
+    page.wait_for_url("**/*?key=*")
+    address = page.url.partition("?")[0]
+    phone = visit(open_page, "ada", address)
+    expect(phone).to_have_url(page.url)
+    guest = visit(open_page, "bob", page.url)
+    expect(guest.locator(BOARD)).to_have_attribute("data-state", "live")
+
+    page.context.clear_cookies()
+    expect(page.locator("#sign-in")).to_be_visible()
+    expect(page.locator("#state")).to_have_text("Signed out")
+    draw(page, (300, 300), (400, 350))
+    expect(page.locator("#state")).to_have_text("Signed out · 1 waiting")
+    sign_in(page, "ada")
+    expect(page.locator("#sign-in")).to_be_hidden()
+    assert settle(page, guest) == 1
+
+    # The next person at Ada's browser does not get her board.
+    sign_in(phone, "cem")
+    phone.goto(address)
+    expect(phone.locator("#ended-words")).to_contain_text("needs a link with a key")
+    phone.get_by_role("button", name="Show my boards").click()
+    expect(phone.locator("#my-boards-empty")).to_be_visible()
+
+
+def test_a_form_of_the_office_waits_for_a_new_sign_in(open_page):
+    page = visit(open_page, "ada", "/team/frontrow/office/settings")
+    name = page.locator("input[name=name]")
+    name.fill("Little Theatre")
+    page.context.clear_cookies(name="person")
+    name.press("Enter")
+    expect(page.locator("#sign-in")).to_be_visible()
+    sign_in(page, "ada")
+    name.press("Enter")
+    expect(page.get_by_text("Saved.")).to_be_visible()
+    expect(name).to_have_value("Little Theatre")

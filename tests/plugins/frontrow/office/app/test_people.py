@@ -1,0 +1,42 @@
+"""The groups of the host's sign-in give roles in the office, and an order's page says who did what."""
+
+from contextlib import AsyncExitStack
+
+from host.testing import running_host
+from tests.host.sign_in.kit import proxy_sets, signed_in
+from tests.plugins.frontrow.office.app.kit import sell
+from tests.plugins.frontrow.office.app.visitor import Visitor
+from tests.plugins.frontrow.shop import Shop, open_house
+
+ROLES = {"organiser": ["management"], "box-office": ["desk"], "door": ["ushers"]}
+GROUPS = {"Ada": ("ushers", "management"), "Bob <b>": ("desk",), "Cem": ("ushers",), "Dan": ("organiser", "admins")}
+
+
+async def test_each_person_does_what_the_groups_allow(postgres_url, redis_url, tmp_path):
+    servers = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}
+    plugins = {"frontrow": {"roles": ROLES, "samples": False}}
+    async with running_host(plugins, sets=proxy_sets(tmp_path), **servers) as host, AsyncExitStack() as stack:
+        people = ada, bob, _, dan = [Visitor(None) for _ in GROUPS]
+        for visitor, (name, groups) in zip(people, GROUPS.items(), strict=True):
+            await stack.enter_async_context(visitor.http)
+            visitor.http.base_url = host.url
+            visitor.http.headers.update(signed_in(name, *groups))
+        shop = Shop(None, dan.http, *await open_house(dan.http))
+        for path, expected in (
+            ("office/money", [200, 403, 403, 302]),
+            ("office/orders", [200, 200, 403, 302]),
+            (f"door/api/events/{shop.event_id}/tickets", [200, 200, 200, 403]),
+        ):
+            answers = [await each.http.get(f"/frontrow/{path}", follow_redirects=False) for each in people]
+            assert [each.status_code for each in answers] == expected, path
+        assert "You are signed in as Dan, but none of your groups" in await dan.see("/")
+
+        order = await sell(bob, shop, 0)
+        await ada.see(f"/orders/{order}")
+        await ada.send(f"/orders/{order}", name="A buyer", language="en")
+        refund = await dan.http.post(f"/api/frontrow/orders/{order}/refund", json={"actor": "Ada", "reason": "ill"})
+        assert refund.is_success
+        history = (await bob.see(f"/orders/{order}")).partition("Who did what")[2]
+        for line in ("Sold · Bob <b>", "details saved · Ada", "Order ended · Dan"):
+            assert line in history
+        assert (await bob.http.post(f"/frontrow/office/orders/{order}/ticket")).status_code == 403

@@ -1,0 +1,62 @@
+"""Boards follow the people who own them, and an administrator can hand a board to somebody else."""
+
+from host.api import Person
+from plugins.liveboard.extension import Boards
+from tests.plugins.liveboard.api.kit import ROOMS, ask, make, sql
+from tests.plugins.liveboard.conftest import Client
+from tests.plugins.liveboard.open_rooms import host
+
+__all__ = ["host"]
+
+
+async def owned(host, headers):
+    listed = (await host.http.get("/api/liveboard/my-boards", headers=headers)).json()["rooms"]
+    return [each["owner_url"] for each in listed]
+
+
+async def test_a_board_follows_those_who_have_its_present_owner_link(host, postgres_url):
+    ada, bob = (host.headers_of(Person(name)) for name in ("ada", "bob"))
+    made = (await host.http.post(ROOMS, json={}, headers=ada)).json()
+    url, as_owner = f"{ROOMS}/{made['room']}", {"x-liveboard-key": made["owner_key"]}
+    await host.http.get(url, headers=bob | {"x-liveboard-key": made["edit_key"]})
+    assert [await owned(host, who) for who in (ada, bob, {})] == [[made["owner_url"]], [], []]
+
+    await host.http.get(url, headers=bob | as_owner)
+    assert await owned(host, bob) == [made["owner_url"]]
+    renewed = (await host.http.post(f"{url}/links/owner", headers=ada | as_owner)).json()
+    assert [await owned(host, who) for who in (ada, bob)] == [[renewed["owner_url"]], []]
+
+    # So a host of 0.1.4 renews the link.
+    sql(postgres_url, "UPDATE liveboard.rooms SET owner_renewals = owner_renewals + 1")
+    assert await owned(host, ada) == []
+
+
+async def test_an_administrator_gives_any_board_a_new_owner(host):
+    ada = host.headers_of(Person("ada"))
+    made = (await host.http.post(ROOMS, json={}, headers=ada)).json()
+    async with Client().connected(host.url, "without-owner"):
+        pass
+    for room in (made["room"], "without-owner"):
+        url = f"/api/liveboard/storage/{room}/owner-link"
+        assert (await host.http.post(url, headers=ada)).status_code == 403
+        key = (await host.http.post(url)).json()["owner_url"].partition("#key=")[2]
+        assert (await ask(host, "GET", room, key)).json()["role"] == "owner"
+    assert await owned(host, ada) == []
+    assert (await ask(host, "GET", made["room"], made["owner_key"])).status_code == 403
+    assert (await ask(host, "GET", made["room"], made["edit_key"])).json()["role"] == "edit"
+    assert (await host.http.post("/api/liveboard/storage/missing/owner-link")).status_code == 404
+
+
+async def test_a_signed_in_person_cannot_choose_another_name(host):
+    client = Client("The teacher")
+    client.headers = list(host.headers_of(Person("li", "A" + "李" * 40)).items())
+    async with client.connected(host.url, "class"):
+        await client.until(lambda: client.people)
+        assert [each.name for each in client.people.values()] == ["A" + "李" * 31]
+
+
+async def test_a_plugin_lists_the_real_boards(host):
+    made = await make(host, title="Plans")
+    async with Client().connected(host.url, "lobby"):
+        with host.borrow("liveboard", Boards) as boards:
+            assert await boards.titles() == {made["room"]: "Plans"}
