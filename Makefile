@@ -14,12 +14,12 @@ unexport PYTHONDONTWRITEBYTECODE
 # The supported versions.
 PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # Each step of `make release-check` is one call of make. The clients come before test-all, which uses their etcd.
-RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway test-clients-frontrow "test-all WITHOUT=clients" \
+RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in "test-all WITHOUT=clients" \
   "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster test-upgrades soak-short soak-cluster autobahn
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
-.PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
+.PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -90,7 +90,7 @@ test-upgrades: setup
 	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py
 
 ## test-clients: all of the following
-test-clients: test-clients-raft test-clients-gateway test-clients-frontrow
+test-clients: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in
 
 ## test-clients-raft: install etcd, kube-apiserver, Patroni, etcd3gw and npm's etcd3 under .cache/clients, and judge Raft's store with them
 test-clients-raft: setup
@@ -107,6 +107,11 @@ test-clients-gateway: setup
 test-clients-frontrow: setup
 	@$(BIN)/python -m tests.plugins.frontrow.clients.broker
 	@$(BIN)/python -m pytest tests/plugins/frontrow/clients
+
+## test-clients-sign-in: install Keycloak and oauth2-proxy under .cache/clients, and use the site through them in a browser
+test-clients-sign-in: setup
+	@$(BIN)/python -m tests.browser.clients.sign_in_stack
+	@$(BIN)/python -m pytest tests/browser/clients
 
 ## format: format Python and JavaScript, and sort the imports
 format: setup

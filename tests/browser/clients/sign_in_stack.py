@@ -1,0 +1,135 @@
+"""Real Keycloak and oauth2-proxy on loopback. Running this module installs them, which needs Maven and Java 17."""
+
+import asyncio
+import json
+import os
+import re
+import secrets
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import httpx
+
+ROOT = Path(__file__).parents[3]
+FOLDER = ROOT / ".cache" / "clients" / "sign-in"
+KEYCLOAK_VERSION = "26.7.3"
+KEYCLOAK = FOLDER / f"keycloak-{KEYCLOAK_VERSION}"
+PROXY = FOLDER / "oauth2-proxy" / "bin" / "oauth2-proxy"
+CLIENT_SECRET = "only-for-tests"
+START_S = 600
+PEOPLE = {"ada": ["research", "research-leads", "desk"], "bob": ["sales", "ushers"], "root": ["admins"]}
+"""Each one's password is the name."""
+
+
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as bound:
+        return bound.getsockname()[1]
+
+
+def _realm():
+    """The client `quartet` has the two mappers of the manual. `other` has Keycloak's defaults."""
+    settings = {
+        "audience": {"included.client.audience": "quartet"},
+        "group-membership": {"claim.name": "groups", "full.path": "false", "id.token.claim": "true"},
+    }
+    mappers = [
+        {"name": kind, "protocol": "openid-connect", "protocolMapper": f"oidc-{kind}-mapper"}
+        | {"config": config | {"access.token.claim": "true"}}
+        for kind, config in settings.items()
+    ]
+    client = {"secret": CLIENT_SECRET, "directAccessGrantsEnabled": True, "redirectUris": ["*"]}
+    return {
+        "realm": "staff",
+        "enabled": True,
+        "clients": [client | {"clientId": "quartet", "protocolMappers": mappers}, client | {"clientId": "other"}],
+        "groups": [{"name": group} for groups in PEOPLE.values() for group in groups],
+        "users": [
+            {"username": name, "firstName": name.title(), "lastName": "Müller", "groups": groups, "enabled": True}
+            | {"email": f"{name}@example.org", "emailVerified": True}
+            | {"credentials": [{"type": "password", "value": name}]}
+            for name, groups in PEOPLE.items()
+        ],
+    }
+
+
+@contextmanager
+def _serving(command, ready_url, log, **env):
+    with log.open("w") as output:
+        process = subprocess.Popen(command, env=os.environ | env, stdout=output, stderr=output, start_new_session=True)
+    try:
+        deadline = time.monotonic() + START_S
+        while True:
+            assert process.poll() is None, log.read_text()
+            assert time.monotonic() < deadline, log.read_text()
+            with suppress(httpx.HTTPError):
+                httpx.get(ready_url, trust_env=False).raise_for_status()
+                break
+            time.sleep(0.5)
+        yield
+    finally:
+        with suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+@contextmanager
+def keycloak(folder):
+    """Yields the issuer's address."""
+    (KEYCLOAK / "data/import").mkdir(parents=True, exist_ok=True)
+    (KEYCLOAK / "data/import/staff-realm.json").write_text(json.dumps(_realm()))
+    port = free_port()
+    issuer = f"http://127.0.0.1:{port}/realms/staff"
+    options = ("--import-realm", "--db=dev-mem", "--http-host=127.0.0.1", f"--http-port={port}")
+    java = {"JAVA_OPTS_KC_HEAP": "-Xmx512m", "JAVA_OPTS_APPEND": "-XX:TieredStopAtLevel=1"}
+    with _serving([KEYCLOAK / "bin/kc.sh", "start-dev", *options], issuer, folder / "keycloak.log", **java):
+        yield issuer
+
+
+def access_token(issuer, name, client="quartet"):
+    form = {"grant_type": "password", "username": name, "password": name}
+    answer = httpx.post(f"{issuer}/protocol/openid-connect/token", data=form, auth=(client, CLIENT_SECRET), timeout=60)
+    return answer.raise_for_status().json()["access_token"]
+
+
+@contextmanager
+def oauth2_proxy(folder, issuer, host_url, *options):
+    """Runs it with the manual's lines, and yields its address."""
+    lines = re.search(r"```ini\n(.*?)```", (ROOT / "docs/operating/sign-in.md").read_text(), re.DOTALL)[1]
+    (folder / "proxy.cfg").write_text(lines.replace("http://127.0.0.1:8000", host_url))
+    address = f"127.0.0.1:{free_port()}"
+    usual = f"""--config={folder}/proxy.cfg --http-address={address} --redirect-url=http://{address}/oauth2/callback
+        --provider=oidc --oidc-issuer-url={issuer} --client-id=quartet --client-secret={CLIENT_SECRET} --email-domain=*
+        --cookie-secret={secrets.token_hex(16)} --cookie-secure=false --skip-provider-button"""
+    with _serving([PROXY, *usual.split(), *options], f"http://{address}/ping", folder / "proxy.log"):
+        yield f"http://{address}"
+
+
+async def _install_proxy(cache):
+    import rattler
+
+    from host.services.embedded.download import solve
+
+    records = await solve(rattler.Gateway(cache_dir=cache / "index"), ["oauth2-proxy ==7.15.1"])
+    await rattler.install(records, PROXY.parents[1], cache_dir=cache / "packages", show_progress=False)
+
+
+def main():
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=FOLDER) as download:
+        if not PROXY.exists():
+            asyncio.run(_install_proxy(Path(download)))
+        if not KEYCLOAK.exists():
+            artifact = f"-Dartifact=org.keycloak:keycloak-quarkus-dist:{KEYCLOAK_VERSION}:tar.gz"
+            subprocess.run(["mvn", "-q", "dependency:copy", artifact, f"-DoutputDirectory={download}"], check=True)
+            subprocess.run(["tar", "xzf", *Path(download).glob("*.tar.gz")], cwd=download, check=True)
+            shutil.move(Path(download) / KEYCLOAK.name, KEYCLOAK)
+
+
+if __name__ == "__main__":
+    main()
