@@ -40,6 +40,7 @@ from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
 from plugins.gateway.demo.sandbox import SIMULATED
 from plugins.gateway.extension import Hooks, Models
 from plugins.gateway.figures import routes as figures
+from plugins.gateway.keys.people import with_people
 from plugins.gateway.litellm.requests import health_mounts
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
@@ -101,7 +102,7 @@ def quartet_info() -> PluginInfo:
     """The gateway's description and dependencies. It uses Postgres and Redis as configured."""
     return PluginInfo(
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
-        requires_api="1.5",
+        requires_api="1.6",
         services_of=_services,
         notes_of=_notes,
         redis_rights=(
@@ -158,12 +159,13 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
     ):
         mount = Mount(
             path,
-            app,
+            with_people(app, state.admission, state.keys),
             operations,
             content_types=(),
             body_bytes_max=bytes_max,
             request_timeout_s=slow_s,
             cross_origin=True,
+            own_sign_in=True,
             # Limits are by key.
             rate_limit="none",
         )
@@ -172,8 +174,9 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
     if state.mcp is not None:
         yield Mount(
             "/mcp",
-            state.keyed,
+            with_people(state.keyed, state.admission, state.keys),
             (MCP_OPERATION,),
+            own_sign_in=True,
             body_bytes_max=state.settings.body_bytes_max,
             request_timeout_s=slow_s,
             rate_limit="none",

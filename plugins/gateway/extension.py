@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal
 
-from host.api import PluginContext, hookspec
+from host.api import Person, PluginContext, hookspec
 
 __all__ = [
     "Charge",
@@ -88,6 +88,7 @@ class FinishedCall:
     input_tokens: int
     output_tokens: int
     cost_usd: float
+    person: Person | None = None
     prompt: tuple[Text, ...] | None = None
     answer: tuple[Text, ...] | None = None
 
@@ -104,6 +105,7 @@ class Charge:
     output_tokens: int
     cost_usd: float | None
     is_estimated: bool
+    person: Person | None = None
 
 
 class Observer:

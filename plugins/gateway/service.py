@@ -133,6 +133,7 @@ class Gateway:
         self.request_log = RequestLog(settings.request_log, postgres)
         self.filters = Filters(ExtensionCalls("filter", ctx.extensions(Hooks.quartet_gateway_filter)), settings.filters)
         self.observers = Observers(ExtensionCalls("observer", ctx.extensions(Hooks.quartet_gateway_observer)), texts_in)
+        self.observers.owner_of = self.keys.owner_of
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
         self.request_log.observers, self.telemetry.on_charge = self.observers, self._charged
         self.keyed = KeyedRoutes(self.admission, self.limits)
@@ -288,6 +289,7 @@ class Gateway:
         return {
             **await self.admin.page(request.params, is_admin=is_admin),
             "is_admin": is_admin,
+            "is_member": bool(request.person and self.keys.teams.of(request.person)),
             "needs_key": self.admission.needs_keys or not (may_spend or models),
             "example_model": models[0] if models else None,
             "has_cache": self.settings.cache.enabled,

@@ -169,7 +169,7 @@ POST /v1/responses/input_tokens
 POST /v1/responses/{response_id}/cancel
 POST /v2/rerank
 """
-"""For whoever shows a virtual key of the gateway."""
+"""For whoever shows a virtual key of the gateway, and for the signed-in members of its teams."""
 
 OWNER: Final = """
 DELETE /api/frontrow/bookings/{booking_id}
@@ -221,10 +221,20 @@ POST /frontrow/door/api/events/{event_id}/sync
 """
 """For whoever is signed in with an account of FrontRow's office."""
 
+TEAM: Final = """
+DELETE /api/gateway/keys/{name}
+GET /api/gateway/keys
+GET /api/gateway/spend
+GET /api/gateway/spend.csv
+GET /api/gateway/teams
+PATCH /api/gateway/keys/{name}
+POST /api/gateway/keys
+"""
+"""For administrators. The signed-in members of a gateway's team get their own part."""
+
 ADMINISTRATOR: Final = """
 DELETE /api/frontrow/events/{event_id}/queue
 DELETE /api/frontrow/subscriptions/{subscription_id}
-DELETE /api/gateway/keys/{name}
 DELETE /api/gateway/prices
 DELETE /api/gateway/teams/{name}
 DELETE /api/liveboard/storage/{room}
@@ -234,17 +244,12 @@ GET /api/frontrow/operations
 GET /api/frontrow/reconciliation
 GET /api/frontrow/orders.csv
 GET /api/frontrow/subscriptions
-GET /api/gateway/keys
 GET /api/gateway/prices
 GET /api/gateway/requests
 GET /api/gateway/requests/{number}
-GET /api/gateway/spend
-GET /api/gateway/spend.csv
-GET /api/gateway/teams
 GET /api/gateway/usage
 GET /api/liveboard/storage
 PATCH /api/frontrow/events/{event_id}/queue
-PATCH /api/gateway/keys/{name}
 POST /api/frontrow/chaos
 POST /api/frontrow/events
 POST /api/frontrow/events/{event_id}/blocks
@@ -253,7 +258,6 @@ POST /api/frontrow/subscriptions
 POST /api/frontrow/venues
 POST /api/gateway/cache/clear
 POST /api/gateway/heal
-POST /api/gateway/keys
 POST /api/gateway/keys/{name}/settle
 POST /api/gateway/teams/{name}/settle
 POST /api/gateway/prices/update

@@ -82,7 +82,7 @@ async def asked(client: httpx.AsyncClient, method: str, path: str, token: str, b
 
 
 async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded) -> None:
-    tables = (callers.PUBLIC, callers.KEY, callers.OWNER, callers.DOOR, callers.ADMINISTRATOR)
+    tables = (callers.PUBLIC, callers.KEY, callers.OWNER, callers.DOOR, callers.TEAM, callers.ADMINISTRATOR)
     listed = [route for table in tables for route in callers.routes(table)]
     document = (await host.http.get("/openapi.json")).json()
     documented = {(method.upper(), path) for path, item in document["paths"].items() for method in item}
@@ -113,6 +113,7 @@ async def test_each_route_is_for_those_of_its_table(host: RunningHost) -> None:
                 (callers.PUBLIC, set(SHOWN)),
                 (callers.KEY, {"key"}),
                 (callers.DOOR, set()),
+                (callers.TEAM, {"administrator"}),
                 (callers.ADMINISTRATOR, {"administrator"}),
             ):
                 for method, path in callers.routes(table):

@@ -126,10 +126,12 @@ def _teams(parser: ArgumentParser) -> None:
     change = order(
         "set",
         "create a team, or replace its limits",
-        lambda given: ("PUT", _path("teams", given), _given(given, *_LIMITS)),
+        lambda given: ("PUT", _path("teams", given), _given(given, *_LIMITS, "member_groups", "lead_groups")),
     )
     change.add_argument("name")
     _limits(change)
+    for role in ("member", "lead"):
+        change.add_argument(f"--{role}-groups", nargs="*", metavar="GROUP", help=f"the sign-in groups of its {role}s")
     delete = order("delete", "delete a team that has no keys", lambda given: ("DELETE", _path("teams", given), None))
     delete.add_argument("name")
     _settle("teams", order)
@@ -143,13 +145,14 @@ def _spend(parser: ArgumentParser) -> None:
     parser.add_argument("--by", metavar="COLUMNS", help="the columns to group by; day,key,team,model by default")
     parser.add_argument("--key", metavar="NAME", help="only this key")
     parser.add_argument("--team", metavar="NAME", help="only this team")
+    parser.add_argument("--person", metavar="ID", help="only this person's keys")
     parser.add_argument("--model", metavar="TEXT", help="only models whose name contains this text")
     parser.add_argument("--csv", action="store_true", help="print CSV instead of JSON")
     parser.set_defaults(build=_spend_request)
 
 
 def _spend_request(given: Namespace) -> _Request:
-    query = urlencode(_given(given, "first", "last", "by", "key", "team", "model"))
+    query = urlencode(_given(given, "first", "last", "by", "key", "team", "person", "model"))
     return "GET", f"/spend{'.csv' if given.csv else ''}?{query}", None
 
 

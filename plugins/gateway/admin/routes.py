@@ -17,9 +17,11 @@ from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, changed
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.spend import SpendQuery
+from plugins.gateway.admin.viewer import Viewer
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyManager, NewKey
+from plugins.gateway.keys.people import make_own_key
 from plugins.gateway.keys.teams import NAME
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
@@ -78,16 +80,20 @@ class AdminRoutes:
 
     async def keys_page(self, request: Request) -> Mapping[str, Any]:
         """The data for the keys and teams page."""
-        if not self.is_admin(request):
+        try:
+            viewer = Viewer(self._ctx, self._keys, request)
+        except HttpProblem:
             return {"is_admin": False}
         await self._keys.refresh()
         lines = await self._keys.ledger.by_day(*SpendQuery().period())
         return {
-            "is_admin": True,
-            "has_unpriced": any(line.unpriced_requests for line in lines),
+            "is_admin": viewer.is_admin,
+            "is_member": True,
+            "led_teams": viewer.led_teams,
+            "has_unpriced": any(line.unpriced_requests for line in lines if viewer.manages(line.team)),
             "is_stored": self._keys.is_stored,
-            "teams": self._keys.teams.listed(),
-            "keys": self._keys.listed(),
+            "teams": viewer.teams(),
+            "keys": viewer.keys(),
             "edited": {kind: request.query.get(kind) for kind in ("key", "team", "settle")},
         }
 
@@ -159,12 +165,12 @@ class AdminRoutes:
     async def _clear_memory(self) -> int:
         return sum(store.memory.clear() for store in (self._store, self._visitors_store) if store is not None)
 
-    @Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"}, admin=True)
+    @Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"})
     async def list_keys(self, request: Request) -> Response:
         """The keys, never their texts."""
-        self._ctx.require_admin(request.scope)
+        viewer = Viewer(self._ctx, self._keys, request)
         await self._keys.refresh()
-        return json_response({"keys": self._keys.listed()}, headers={"Cache-Control": "no-store"})
+        return json_response({"keys": viewer.keys()}, headers={"Cache-Control": "no-store"})
 
     @Operation(
         "POST",
@@ -172,15 +178,19 @@ class AdminRoutes:
         "Create a virtual key; it is shown only once",
         request=NewKey,
         responses={201: "The key", 409: "The name is taken"},
-        admin=True,
     )
     async def make_key(self, request: Request) -> Response:
         """Make a key."""
-        self._ctx.require_admin(request.scope)
+        viewer = Viewer(self._ctx, self._keys, request)
         wanted = await request.json(NewKey)
         async with self._keys.changing():
-            text = await self._keys.make(wanted)
-        document = {"name": wanted.name, "key": text} | self._warning("key")
+            if viewer.is_admin:
+                name, text = wanted.name, await self._keys.make(wanted)
+            elif viewer.person is not None and wanted.team in viewer.own_teams:
+                name, text = await make_own_key(self._keys, viewer.person, wanted)
+            else:
+                raise HttpProblem(403, f"team: name one of your teams ({', '.join(viewer.own_teams) or 'none'})")
+        document = {"name": name, "key": text} | self._warning("key")
         return json_response(document, 201, {"Cache-Control": "no-store"})
 
     @Operation(
@@ -189,39 +199,40 @@ class AdminRoutes:
         "Change some limits of a key; its text and its spend stay",
         request=KeyChange,
         responses={200: "The key as it is listed", 404: "No such key", 409: "It is in the configuration"},
-        admin=True,
     )
     async def change_key(self, request: Request) -> Response:
         """Change some limits of a key."""
-        self._ctx.require_admin(request.scope)
+        viewer = Viewer(self._ctx, self._keys, request)
         name, change = request.params["name"], await request.json(KeyChange)
         # Another host may have changed the members that this request leaves as they are.
         await self._keys.refresh()
         async with self._keys.changing():
-            await self._keys.change(name, changed(self._keys.limits_of_key(name), change))
-            listed = next(key for key in self._keys.listed() if key["name"] == name)
+            team, wanted = viewer.key(name)["team"], changed(self._keys.limits_of_key(name), change)
+            if not (viewer.is_admin or (viewer.manages(team) and wanted.team == team)):
+                raise HttpProblem(403, "only the team's lead can edit this key, and only an administrator can move it")
+            await self._keys.change(name, wanted)
+            listed = viewer.key(name)
         return json_response(listed, headers={"Cache-Control": "no-store"})
 
     @Operation(
-        "DELETE",
-        f"{BASE}/keys/{{name}}",
-        "Revoke a virtual key",
-        responses={204: "Revoked", 404: "No such key"},
-        admin=True,
+        "DELETE", f"{BASE}/keys/{{name}}", "Revoke a virtual key", responses={204: "Revoked", 404: "No such key"}
     )
     async def revoke_key(self, request: Request) -> Response:
         """Revoke a key."""
-        self._ctx.require_admin(request.scope)
+        viewer = Viewer(self._ctx, self._keys, request)
+        if not viewer.is_admin:
+            await self._keys.refresh()
+            viewer.key(request.params["name"])
         async with self._keys.changing():
             await self._keys.revoke(request.params["name"])
         return Response(204)
 
-    @Operation("GET", f"{BASE}/teams", "The teams and what they have used", responses={200: "Teams"}, admin=True)
+    @Operation("GET", f"{BASE}/teams", "The teams and what they have used", responses={200: "Teams"})
     async def list_teams(self, request: Request) -> Response:
         """The teams."""
-        self._ctx.require_admin(request.scope)
+        viewer = Viewer(self._ctx, self._keys, request)
         await self._keys.refresh()
-        return json_response({"teams": self._keys.teams.listed()}, headers={"Cache-Control": "no-store"})
+        return json_response({"teams": viewer.teams()}, headers={"Cache-Control": "no-store"})
 
     @Operation(
         "PUT",

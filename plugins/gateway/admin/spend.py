@@ -14,7 +14,7 @@ from plugins.gateway.budgets.ledger import DayLine
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.providers.price_list import REMEDY
 
-Column = Literal["day", "key", "team", "model"]
+Column = Literal["day", "key", "team", "model", "person", "person_name"]
 COLUMNS: Final[tuple[Column, ...]] = ("day", "key", "team", "model")
 COUNTS: Final = ("requests", "estimated_requests", "input_tokens", "cached_tokens", "output_tokens", "reasoning_tokens")
 DAYS_DEFAULT: Final = 30
@@ -47,6 +47,7 @@ class SpendQuery(BaseModel):
     )
     key: str = Field(default="", description="Only this key")
     team: str = Field(default="", description="Only this team")
+    person: str = Field(default="", description="Only the keys of the person with this id")
     model: str = Field(default="", description="Only models whose name contains this text")
 
     def period(self) -> tuple[date, date]:
@@ -61,7 +62,8 @@ class SpendQuery(BaseModel):
 
     def finds(self, line: DayLine) -> bool:
         """Whether a line passes the filters."""
-        return self.key in ("", line.key) and self.team in ("", line.team) and self.model.lower() in line.model.lower()
+        is_named = self.key in ("", line.key) and self.team in ("", line.team) and self.person in ("", line.person)
+        return is_named and self.model.lower() in line.model.lower()
 
 
 def summed(lines: Iterable[DayLine], by: Sequence[Column]) -> list[Row]:

@@ -13,7 +13,7 @@ import trio
 from cachetools import LRUCache
 from pydantic_core import to_json
 
-from host.api import HttpProblem, Receive, Scope, Send, read_body
+from host.api import HttpProblem, Receive, Scope, Send, person_of, read_body
 from plugins.gateway.api.delivery import Delivery
 from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.api.file_references import inline_files
@@ -172,13 +172,13 @@ class Api:
         else:
             raw = b"" if exchange.guards else exchange.raw
             failures = _failures(exchange, may_quote=exchange.send is capture and self._request_log.settings.bodies)
-            self._request_log.append(record, exchange.headers, raw, capture, failures)
+            self._request_log.append(record, exchange.headers, raw, capture, failures, person_of(exchange.scope))
 
     async def _serve_others(self, exchange: Exchange, path: str) -> None:
         method = exchange.scope["method"]
         is_models = path == MODELS or path.startswith(f"{MODELS}/")
         if is_models and method in ("GET", "HEAD"):
-            key = self._admission.identify(exchange.headers)
+            key = self._admission.identify(exchange.headers, scope=exchange.scope)
             await self._limits.charge(key, now_ms())
             name = path.removeprefix(MODELS).lstrip("/")
             if not self._is_visitor(key, exchange):
@@ -191,7 +191,7 @@ class Api:
             await send_whole(exchange.send, b"" if method == "HEAD" else body, ())
             return
         if path.startswith(RESPONSES) and not exchange.endpoint:
-            key = self._admission.identify(exchange.headers)
+            key = self._admission.identify(exchange.headers, scope=exchange.scope)
             await self._limits.charge(key, now_ms())
             if self._filters is not None and method != "DELETE":
                 exchange.key, exchange.team = key.tenant, key.team_name
@@ -199,7 +199,7 @@ class Api:
             await self._responses.serve(exchange, key.tenant, is_visitor=self._is_visitor(key, exchange))
             return
         if path == BALANCE and method == "GET":
-            key = self._admission.identify(exchange.headers)
+            key = self._admission.identify(exchange.headers, scope=exchange.scope)
             if key.is_open:
                 raise ApiError(401, "key_required", "Only a key has a balance. Send a key of this gateway.")
             await self._limits.charge(key, now_ms())
@@ -248,7 +248,7 @@ class Api:
         exchange.is_form = kind == b"multipart/form-data" and exchange.endpoint in RELAYED
         if not exchange.is_form and not kind.startswith(b"application/json"):
             raise ApiError(415, "unsupported_media_type", "send the request as application/json")
-        key = self._admission.identify(headers, exchange.scope.get(TENANT))
+        key = self._admission.identify(headers, exchange.scope.get(TENANT), exchange.scope)
         exchange.key, exchange.team = key.tenant, key.team_name
         exchange.is_stranger = key.tenant == VISITORS
         filters = self._filters

@@ -60,7 +60,7 @@ class KeyedRoutes:
 
     async def _admit(self, request: Request) -> Key:
         headers = dict(request.scope["headers"])
-        key = self._admission.identify(headers)
+        key = self._admission.identify(headers, scope=request.scope)
         if key.is_open and not self._admission.may_spend(request.scope, headers):
             raise ApiError(401, "key_required", "This needs a key of the gateway, or its administrator")
         if key.has_limits:

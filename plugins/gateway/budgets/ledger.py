@@ -46,6 +46,9 @@ class DayLine(NamedTuple):
     """The requests whose cost is unknown, and missing in `nano_usd`: none or all of the line."""
     may_be_unpriced: bool = False
     """An earlier release billed these tokens at zero, as it did for both free models and unknown prices."""
+    person: str = ""
+    person_name: str = ""
+    """The key's owner. Only the reports fill these two."""
 
 
 class Ledger:
@@ -90,7 +93,7 @@ class Ledger:
     def _in_memory(self) -> list[DayLine]:
         return [
             DayLine._make(
-                (_FIRST_DAY + timedelta(day), *place, *(min(n, TOKENS_MAX) for n in counts), nano_usd, 0, False)
+                (_FIRST_DAY + timedelta(day), *place, *(min(n, TOKENS_MAX) for n in counts), nano_usd, 0, False, "", "")
             )
             for (day, *place), (*counts, nano_usd) in self._lines.items()
         ]

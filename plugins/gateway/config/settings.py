@@ -159,8 +159,14 @@ class LimitedSettings(Part):
     )
 
 
+_Group = Annotated[str, Field(min_length=1, max_length=255, pattern=r"^[^\x00]*$")]
+
+
 class TeamSettings(LimitedSettings):
     """A team. Its limits apply to all of its keys together."""
+
+    member_groups: tuple[_Group, ...] = Field(default=(), description="The sign-in groups whose people are members.")
+    lead_groups: tuple[_Group, ...] = Field(default=(), description="The groups whose people manage all of its keys.")
 
 
 class KeySettings(LimitedSettings):

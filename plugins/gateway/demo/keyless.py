@@ -55,7 +55,8 @@ class Keyless:
             return False
         headers = dict(scope["headers"])
         try:
-            return self._admission.identify(headers).is_open and not self._admission.may_spend(scope, headers)
+            key = self._admission.identify(headers, scope=scope)
+            return key.is_open and not self._admission.may_spend(scope, headers)
         except ApiError:
             return False
 

@@ -10,7 +10,7 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import is_json
 from plugins.gateway.core.sse import EventDecoder, frame
 from plugins.gateway.core.usage import nested
-from plugins.gateway.extension import ModelRequest, Role, Text
+from plugins.gateway.extension import Filter, ModelRequest, Role, Text
 from plugins.gateway.filters.chain import Guard, expect_none
 from plugins.gateway.filters.texts import PROSE, Found, Place, Trail
 
@@ -96,7 +96,8 @@ class AnswerFilter:
         if flow.place.role == "tool_call":
             return 0 if is_json(flow.held) else len(flow.held)
         with self._guard.use() as found:
-            count = found.hold(self._request, Text(flow.held, flow.place.role))
+            # The base class stands in for a filter that a reload has removed.
+            count = 0 if type(found) is Filter else found.hold(self._request, Text(flow.held, flow.place.role))
             if type(count) is not int or count < 0:
                 raise TypeError("Filter.hold must return a number of characters")
             return count

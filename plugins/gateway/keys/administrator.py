@@ -10,7 +10,7 @@ from typing import Final
 
 from cachetools import LRUCache
 
-from host.api import HttpProblem, Scope
+from host.api import HttpProblem, Scope, person_of
 
 WRONG_TOKENS_MAX: Final = 4096
 """The oldest is forgotten beyond this, and counts as a guess again."""
@@ -38,4 +38,6 @@ class Administrator:
 
 
 def _digest(scope: Scope) -> bytes:
-    return hashlib.sha256(dict(scope["headers"]).get(b"authorization", b"")).digest()
+    headers = dict(scope["headers"])
+    shown = headers.get(b"authorization"), headers.get(b"x-admin-token"), person_of(scope)
+    return hashlib.sha256(repr(shown).encode()).digest()

@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final
 
-from host.api import Scope
+from host.api import Scope, is_stranger
 from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
@@ -28,10 +28,13 @@ PREFIX: Final = "sk-quartet-"
 """How the text of a key begins that was made at run time."""
 TENANT: Final = "quartet.gateway.tenant"
 """In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
+SIGNED_IN: Final = "quartet.gateway.signed_in"
+"""In the scope of a person's request without a key: the name of the person's key, or the `ApiError` instead."""
 WAIT_S: Final = "quartet.gateway.wait_s"
 """In the scope of such a request: the longest that it waits for open reservations."""
 _MAY_SPEND: Final = "quartet.gateway.may_spend"
 """In the scope of a request that was found to be the administrator's, so that it is checked only once."""
+GROUPS: Final = ("member_groups", "lead_groups")
 NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
 NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
@@ -59,6 +62,8 @@ class Key:
     team_name: str = ""
     team: "Key | None" = None
     parallel_requests_max: int | None = None
+    groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Of a team: its settings of `GROUPS`."""
 
     @property
     def accounts(self) -> "tuple[Key, ...]":
@@ -200,6 +205,7 @@ class Admission:
     def add_team(self, name: str, settings: LimitedSettings) -> None:
         """Have this team from now on, for all keys that name it. What one of its name has used, it has used."""
         team = account_of(f"{TEAM}{name}", settings)
+        team.groups = {role: getattr(settings, role, ()) for role in GROUPS}
         known = self.teams.get(name)
         if known is not None:
             team.inherit_usage(known)
@@ -227,12 +233,21 @@ class Admission:
         for key in self.keys_of(name):
             self.by_name[key].team = self.teams.get(name)
 
-    def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None) -> Key:
+    def shows_key(self, headers: Mapping[bytes, bytes]) -> bool:
+        """Whether a request shows a key, good or bad, which then counts instead of its person."""
+        shown = _shown(headers)
+        return bool(shown) and (not _is_jwt(shown) or _digest(shown) in self._by_digest)
+
+    def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None, scope: Scope | None = None) -> Key:
         """Identify a request's key. `tenant` identifies it for the gateway's internal requests.
 
         Raises:
             ApiError: 401 without a key that is good, 503 while the answer depends on what is not loaded yet.
         """
+        if scope is not None and SIGNED_IN in scope and not self.shows_key(headers):
+            if isinstance(scope[SIGNED_IN], ApiError):
+                raise scope[SIGNED_IN]
+            tenant = scope[SIGNED_IN]
         if tenant is not None:
             named = (self.by_name.get(tenant) or self.temporary.get(tenant)) if tenant else self._open
             if named is None or not named.is_valid:
@@ -243,10 +258,14 @@ class Admission:
         if self.awaits_stored_keys and (key is None or key.needs_reservations or (key.team_name and key.team is None)):
             raise ApiError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
         if key is None and not self.needs_keys and not shown.startswith(PREFIX.encode()):
+            if scope is not None and is_stranger(scope) and not self.administrator.has_sent(scope):
+                raise ApiError(401, "key_required", "This site is private. Sign in, or send a key of this gateway.")
             # Clients that cannot do without a key send anything.
             return self._open
         if not shown:
             raise ApiError(401, "invalid_api_key", "You did not provide an API key: send Authorization: Bearer KEY")
+        if key is None and _is_jwt(shown):
+            raise ApiError(401, "invalid_api_key", "This token signs nobody in. Send it to /-/person for the reason.")
         if key is None or key.has_expired:
             raise ApiError(401, "invalid_api_key", "Incorrect API key provided, or it has expired")
         if key.team is None and key.team_name:
@@ -343,9 +362,13 @@ def _shown(headers: Mapping[bytes, bytes]) -> bytes:
     if own := headers.get(b"x-litellm-api-key"):
         return own.rpartition(b" ")[2]
     scheme, _, shown = headers.get(b"authorization", b"").partition(b" ")
-    if scheme.lower() == b"bearer" and shown:
-        return shown.strip()
-    return headers.get(b"x-api-key", b"") or headers.get(b"api-key", b"")
+    other = headers.get(b"x-api-key", b"") or headers.get(b"api-key", b"")
+    # A sign-in proxy may put its ID token into Authorization.
+    return shown.strip() if scheme.lower() == b"bearer" and shown and not (other and _is_jwt(shown)) else other
+
+
+def _is_jwt(token: bytes) -> bool:
+    return token.startswith(b"ey") and token.count(b".") == 2
 
 
 def _digest(key: bytes) -> bytes:

@@ -19,7 +19,7 @@ import trio
 from pydantic import Field
 from pydantic_core import from_json
 
-from host.api import HttpProblem, Secret, ServiceError, ServiceUnavailable, next_tick
+from host.api import HttpProblem, Person, Secret, ServiceError, ServiceUnavailable, next_tick
 from plugins.gateway.budgets.books import Book, MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import start_of
@@ -90,6 +90,7 @@ class KeyManager:
         workers.register("flush_spend", self._flush)
         self._loading = trio.Lock()
         self._loaded: dict[str, str] = {}
+        self._owners: dict[str, tuple[str, str]] = {}
 
     @property
     def is_stored(self) -> bool:
@@ -155,6 +156,21 @@ class KeyManager:
         self._admission.add(key)
         await self._flush(key)
         return text
+
+    async def note_owner(self, tag: str, person: Person) -> None:
+        """Give the person the keys whose names end with this tag. Raises `HttpProblem` 409 if it is another's."""
+        is_own = self._owners.get(tag, (person.id,))[0] == person.id
+        if self._postgres is not None:
+            query = "INSERT INTO gateway.people VALUES (%s, %s, %s) ON CONFLICT (tag)"
+            query += " DO UPDATE SET name = excluded.name WHERE people.id = excluded.id"
+            is_own = bool(await self._postgres.execute(query, (tag, person.id, person.name)))
+        if not is_own:
+            raise HttpProblem(409, f"the names that end with .{tag} are another person's: ask the administrator")
+        self._owners[tag] = person.id, person.name
+
+    def owner_of(self, name: str) -> tuple[str, str]:
+        """The id and the name of the person who has or had this key, or two empty texts."""
+        return self._owners.get(name.rpartition(".")[2], ("", ""))
 
     def limits_of_key(self, name: str) -> KeyLimits:
         """A key's limits as they are. Raises `HttpProblem` 404 if there is none."""
@@ -253,6 +269,7 @@ class KeyManager:
                 "name": name,
                 "configured": name in self._admission.configured,
                 "team": key.team_name,
+                **dict(zip(("person", "person_name"), self.owner_of(name), strict=True)),
                 **limits_of(key),
                 "expires": key.expires.isoformat() if key.expires else None,
             }
@@ -330,6 +347,8 @@ class KeyManager:
             await self._book.open()
         await self.teams.load()
         rows = await self._postgres.fetch_all(f"SELECT name, digest, {LIMITS_SQL}::text FROM gateway.keys")
+        people = await self._postgres.fetch_all("SELECT tag, id, name FROM gateway.people")
+        self._owners = {tag: (person, name) for tag, person, name in people}
         if await self._postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
             self._admission.remember_keys_existed()
         self._mark_stored(has_keys=bool(rows))

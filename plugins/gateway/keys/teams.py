@@ -6,10 +6,10 @@ In Postgres, where the gateway may use it, so that all of its hosts have the sam
 import re
 from typing import TYPE_CHECKING, Any, Final
 
-from host.api import HttpProblem
+from host.api import HttpProblem, Person
 from plugins.gateway.config.settings import LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.keys.admission import Admission, Key, period_of
+from plugins.gateway.keys.admission import GROUPS, Admission, Key, period_of
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -29,7 +29,7 @@ class TeamManager:
         self._loaded: dict[str, str] = {}
 
     async def put(self, name: str, limits: TeamSettings) -> None:
-        """Create a team, or replace its limits. What it has used stays.
+        """Create a team, or replace its limits. What it has used stays, and so do groups that are not given.
 
         Raises:
             HttpProblem: 409 it is in the configuration, 429 there are too many.
@@ -40,11 +40,19 @@ class TeamManager:
             raise HttpProblem(429, f"there are {TEAMS_MAX} teams already")
         if self._postgres is not None:
             query = (
-                "INSERT INTO gateway.teams (name, limits, weekly_limits) VALUES (%s, %s, %s) "
-                "ON CONFLICT (name) DO UPDATE SET limits = excluded.limits, weekly_limits = excluded.weekly_limits"
+                "INSERT INTO gateway.teams (name, limits, weekly_limits, groups) VALUES (%s, %s, %s, %s) "
+                "ON CONFLICT (name) DO UPDATE SET limits = excluded.limits, weekly_limits = excluded.weekly_limits, "
+                "groups = teams.groups || excluded.groups"
             )
-            await self._postgres.execute(query, (name, *stored(limits)))
-        self._admission.add_team(name, limits)
+            groups = limits.model_dump_json(include={*GROUPS}, exclude_unset=True)
+            await self._postgres.execute(query, (name, *stored(limits), groups))
+        before = self._admission.teams[name].groups if name in self._admission.teams else {}
+        self._admission.add_team(name, limits.model_copy(update={**before, **limits.model_dump(exclude_unset=True)}))
+
+    def of(self, person: Person, *roles: str) -> list[str]:
+        """The teams in which the person has one of these `GROUPS`, by default any."""
+        own, teams = set(person.groups), self._admission.teams.items()
+        return [name for name, team in teams if any(own.intersection(team.groups[role]) for role in roles or GROUPS)]
 
     async def delete(self, name: str) -> None:
         """Have a team no more.
@@ -69,6 +77,7 @@ class TeamManager:
                 "configured": name in self._admission.configured_teams,
                 "keys": self._admission.keys_of(name),
                 **limits_of(team),
+                **team.groups,
             }
             for name, team in self._admission.teams.items()
         ]
@@ -76,7 +85,8 @@ class TeamManager:
     async def load(self) -> None:
         """Take over what other hosts have made, changed or deleted."""
         assert self._postgres is not None
-        rows = dict[str, str](await self._postgres.fetch_all(f"SELECT name, {LIMITS_SQL}::text FROM gateway.teams"))
+        query = f"SELECT name, ({LIMITS_SQL} || groups)::text FROM gateway.teams"
+        rows = dict[str, str](await self._postgres.fetch_all(query))
         for name, limits in rows.items():
             if self._loaded.get(name) != limits and name not in self._admission.configured_teams:
                 self._admission.add_team(name, TeamSettings.model_validate_json(limits))
@@ -93,7 +103,8 @@ class TeamManager:
 def stored(limits: LimitedSettings) -> tuple[str, str | None]:
     """The columns `limits` and `weekly_limits`. Hosts of earlier releases refuse limits that they do not know."""
     is_weekly = limits.budget_period == "week"
-    text = limits.model_copy(update={"budget_period": "month"} if is_weekly else {}).model_dump_json(exclude_none=True)
+    known = limits.model_copy(update={"budget_period": "month"} if is_weekly else {})
+    text = known.model_dump_json(exclude_none=True, exclude={*GROUPS})
     return text, text if is_weekly else None
 
 

@@ -72,4 +72,4 @@ def health_mounts(ctx: PluginContext) -> Iterator[Mount]:
     router = Router()
     for path in ("/health/liveliness", "/health/liveness", "/health/readiness"):
         router.add("GET", path, answer)
-        yield Mount(path, router, gives_way=True)
+        yield Mount(path, router, gives_way=True, own_sign_in=True)

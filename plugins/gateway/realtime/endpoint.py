@@ -87,7 +87,7 @@ class Realtime:
         scope = exchange.scope
         offered = tuple(scope.get("subprotocols") or ())
         headers = _with_key(exchange.headers, offered)
-        key = self._admission.identify(headers)
+        key = self._admission.identify(headers, scope=scope)
         exchange.key, exchange.team = key.tenant, key.team_name
         if key.is_open:
             # No simulated model has sessions, and a visitor's names must not push real targets out.
@@ -106,7 +106,7 @@ class Realtime:
         target = None
 
         def authorize() -> Key:
-            current = self._admission.identify(headers)
+            current = self._admission.identify(headers, scope=scope)
             # The key may have got a budget since, and the session cannot leave its target.
             used = tuple(each for each in route.members if each.target is target) or route.members
             self._admission.check(current, exchange.model, replace(route, members=used), scope, headers)

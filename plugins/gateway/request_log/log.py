@@ -19,6 +19,7 @@ from host.api import (
     ClientLimiter,
     HttpProblem,
     Message,
+    Person,
     RateLimit,
     Scope,
     Send,
@@ -126,10 +127,13 @@ class RequestLog:
         raw: bytes,
         capture: Capture | None,
         failures: tuple[FailedAttempt, ...] = (),
+        person: Person | None = None,
     ) -> None:
         """A request has ended."""
         if self.observers is not None and self.observers.calls.extensions.names:
-            self.observers.finished(record, (raw if _is_text(headers) else b"", capture.body) if capture else ())
+            self.observers.finished(
+                record, (raw if _is_text(headers) else b"", capture.body) if capture else (), person
+            )
         settings = self._settings
         if not settings.enabled:
             return

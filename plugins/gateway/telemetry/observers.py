@@ -9,7 +9,7 @@ from typing import Final
 
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, Person, ServiceUnavailable
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.extension import Charge, FinishedCall, Observer, Role, Text
@@ -36,6 +36,7 @@ class Observers:
         self.calls = calls
         self.nursery: trio.Nursery | None = None
         self.ended = trio.Event()
+        self.owner_of: Callable[[str], tuple[str, str]] = lambda key: ("", "")
         self._read_texts = read_texts
         self._context = copy_context()
         self._queues: dict[str, _Queue] = {}
@@ -55,9 +56,10 @@ class Observers:
         names = self.calls.extensions.names
         return bool(names) and any(self.calls.declares(name, "wants_texts") for name in names)
 
-    def finished(self, record: Record, bodies: tuple[bytes, ...] = ()) -> None:
+    def finished(self, record: Record, bodies: tuple[bytes, ...] = (), person: Person | None = None) -> None:
         """A request has ended. `bodies` are its own and its answer's, if they were kept."""
         same = {name: getattr(record, name) for name in FinishedCall.__slots__ if name in record._fields}
+        same["person"] = person
         call = FinishedCall(**same, duration_s=record.duration_us / 1e6, cost_usd=record.cost_nano_usd / NANO)
         self._tell(call, tuple(body if len(body) < BODY_BYTES_MAX else b"" for body in bodies))
 
@@ -76,6 +78,8 @@ class Observers:
         self._tell(charge)
 
     def _tell(self, news: FinishedCall | Charge, bodies: tuple[bytes, ...] = ()) -> None:
+        if news.person is None and any(owner := self.owner_of(news.key)):
+            news = replace(news, person=Person(*owner))
         for name in self.calls.extensions.names:
             waiting = self._queues.setdefault(name, deque())
             if self.nursery is None or len(waiting) >= WAITING_MAX:

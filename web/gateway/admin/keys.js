@@ -15,6 +15,7 @@ const LISTS = ["models", "tools"];
  * @returns {unknown} null when it is empty
  */
 function valueIn({ name, type, value }) {
+  if (name.endsWith("_groups")) return listOf(value);
   if (value.trim() === "") return null;
   if (LISTS.includes(name)) return listOf(value);
   return type === "number" ? Number(value) : value.trim();
@@ -41,7 +42,7 @@ function limitsOf(form, isSent) {
  */
 function send(form, name) {
   const path = encodeURIComponent(name);
-  const filled = limitsOf(form, (field) => valueIn(field) !== null);
+  const filled = limitsOf(form, (field) => (field.name.endsWith("_groups") ? isChanged(field) : valueIn(field) !== null));
   if (form.dataset.save === "new-key") return requestJson(`${API}/keys`, { method: "POST", body: { name, ...filled } });
   if (form.dataset.save === "settle") return requestJson(`${API}/${form.dataset.kind}/${path}/settle`, { method: "POST", body: filled });
   // Only changed fields go out, so that another administrator's changes stay.
@@ -59,7 +60,7 @@ async function save(form) {
   const made = one("[data-made]", HTMLElement);
   const isNewKey = form.dataset.save === "new-key";
   if (isNewKey) {
-    one("[data-name]", HTMLElement, made).textContent = name;
+    one("[data-name]", HTMLElement, made).textContent = data.name;
     one("pre", HTMLElement, made).textContent = data.key;
     made.hidden = false;
   }

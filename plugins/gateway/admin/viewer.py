@@ -1,0 +1,47 @@
+"""Decides which keys, teams and spend a caller of the admin routes may see and change."""
+
+from typing import Any
+
+from host.api import HttpProblem, PluginContext, Request
+from plugins.gateway.keys.manager import KeyManager
+
+
+class Viewer:
+    """An administrator, or a person with a team or a key. For anybody else, it raises like `require_admin`."""
+
+    def __init__(self, ctx: PluginContext, keys: KeyManager, request: Request) -> None:
+        self.person = person = request.person
+        self.own_teams = keys.teams.of(person) if person else []
+        self.led_teams = keys.teams.of(person, "lead_groups") if person else []
+        self.is_admin = True
+        self._keys = keys
+        try:
+            ctx.require_admin(request.scope)
+        except HttpProblem:
+            self.is_admin = False
+            if person is None or not (self.own_teams or self.keys()):
+                raise
+
+    def manages(self, team: str) -> bool:
+        """Whether the caller may change all keys of the team."""
+        return self.is_admin or team in self.led_teams
+
+    def sees(self, team: str, owner: str) -> bool:
+        """Whether the caller may see a key or its spend."""
+        return self.manages(team) or (self.person is not None and self.person.id == owner)
+
+    def keys(self) -> list[dict[str, Any]]:
+        """The keys that the caller may see and revoke."""
+        return [key for key in self._keys.listed() if self.sees(key["team"], key["person"])]
+
+    def key(self, name: str) -> dict[str, Any]:
+        """One of `keys`. Raises `HttpProblem` 404 for any other."""
+        if found := next((key for key in self.keys() if key["name"] == name), None):
+            return found
+        raise HttpProblem(404, f"there is no key named {name}")
+
+    def teams(self) -> list[dict[str, Any]]:
+        """The caller's teams, each with its visible keys."""
+        seen = {key["name"] for key in self.keys()}
+        teams = (team for team in self._keys.teams.listed() if self.is_admin or team["name"] in self.own_teams)
+        return [team | {"keys": [name for name in team["keys"] if name in seen]} for team in teams]

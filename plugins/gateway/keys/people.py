@@ -1,0 +1,85 @@
+"""Gives signed-in people keys of their own, so that their calls meet every check of a key.
+
+Spend, files and responses belong to a key's name. The names of a person's keys end with a tag that follows from the
+person's id. So nobody can take over the name of another's key, and the spend of a revoked key keeps its owner.
+"""
+
+import hashlib
+from collections.abc import Awaitable
+from typing import Final
+
+from host.api import ASGIApp, HttpProblem, Person, Receive, Scope, Send, ServiceError, person_of
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.keys.admission import SIGNED_IN, Admission
+from plugins.gateway.keys.manager import KeyManager, NewKey
+
+_KEYS_PER_PERSON_MAX: Final = 50
+_LIMITS_CHARS_MAX: Final = 8192
+_TAG_CHARS: Final = 10
+_NAME_CHARS_MAX: Final = 63 - _TAG_CHARS
+
+
+async def make_own_key(keys: KeyManager, person: Person, wanted: NewKey) -> tuple[str, str]:
+    """Create a key of the person, inside `keys.changing`. Return its name and its text. Raises like `keys.make`."""
+    if len(wanted.name) > _NAME_CHARS_MAX:
+        raise HttpProblem(422, f"name: use at most {_NAME_CHARS_MAX} characters")
+    if len(wanted.model_dump_json()) > _LIMITS_CHARS_MAX:
+        raise HttpProblem(422, "the lists of models and tools are too long: use * in their names")
+    if sum(key["person"] == person.id for key in keys.listed()) >= _KEYS_PER_PERSON_MAX:
+        raise HttpProblem(429, f"you have {_KEYS_PER_PERSON_MAX} keys already: revoke one")
+    await keys.note_owner(_tag(person), person)
+    name = f"{wanted.name}.{_tag(person)}"
+    return name, await keys.make(wanted.model_copy(update={"name": name}))
+
+
+def with_people(app: ASGIApp, admission: Admission, keys: KeyManager) -> ASGIApp:
+    """An app that finds the key for a person who shows none. `Admission.identify` reads the result."""
+
+    async def serve_person(person: Person, scope: Scope, receive: Receive, send: Send) -> None:
+        headers = dict(scope["headers"])
+        teams, asked = keys.teams.of(person), headers.get(b"x-quartet-team", b"").decode("latin-1")
+        if not admission.shows_key(headers) and (teams or asked or admission.needs_keys):
+            try:
+                keys.require_loaded()
+                scope[SIGNED_IN] = await key_name(person, _choose_team(teams, asked))
+            except HttpProblem as problem:
+                scope[SIGNED_IN] = ApiError(problem.status, "sign_in_refused", problem.detail)
+            except ServiceError:
+                scope[SIGNED_IN] = ApiError(503, "keys_unavailable", "Your key cannot be read now.", retry_after_s=1)
+        await app(scope, receive, send)
+
+    async def key_name(person: Person, team: str) -> str:
+        stem = f"sign-in-{team}"[:_NAME_CHARS_MAX]
+        name = f"{stem}.{_tag(person)}"
+        if name not in admission.by_name:
+            try:
+                async with keys.changing():
+                    await make_own_key(keys, person, NewKey(name=stem, team=team))
+            except HttpProblem:
+                # Another request, worker or host may have made it first.
+                await keys.refresh()
+                if name not in admission.by_name:
+                    raise
+        key = admission.by_name.get(name)
+        if key is None or key.team_name != team or keys.owner_of(name)[0] != person.id:
+            raise HttpProblem(403, f"The key {name} has another team or owner. Ask the administrator to revoke it.")
+        return name
+
+    # A plain function saves other requests a coroutine.
+    def serve(scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
+        person = person_of(scope)
+        return app(scope, receive, send) if person is None else serve_person(person, scope, receive, send)
+
+    return serve
+
+
+def _choose_team(teams: list[str], asked: str) -> str:
+    if not teams:
+        raise HttpProblem(403, "None of your groups belongs to a team. Send a key, or ask the administrator.")
+    if asked not in teams and (asked or len(teams) > 1):
+        raise HttpProblem(403, f"Name one of your teams in the header x-quartet-team: {', '.join(teams)}.")
+    return asked or teams[0]
+
+
+def _tag(person: Person) -> str:
+    return hashlib.sha256(person.id.encode()).hexdigest()[:_TAG_CHARS]

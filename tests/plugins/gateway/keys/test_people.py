@@ -1,0 +1,159 @@
+"""Signed-in people on a private site: their keys, their calls and their spend."""
+
+from contextlib import asynccontextmanager
+
+import httpx
+import pytest
+import trio
+
+from host.testing import running_host
+from tests.host.sign_in.kit import ADMIN_TOKEN, proxy_sets, signed_in, simulated_issuer
+from tests.plugins.gateway.extension.kit import BESIDE, MAIL, said
+from tests.plugins.gateway.kit import INSTANT
+from tests.waiting import eventually
+
+ADA, BEN, LEA = signed_in("Ada", "a"), signed_in("Ben", "a"), signed_in("Lea", "a-leads", "b")
+ZOE, ROOT = signed_in("Zoe", "b"), signed_in("Root", "admins")
+API = "/api/gateway"
+
+
+@asynccontextmanager
+async def open_site(folder, *sets, postgres_url="embedded"):
+    gateway = {**INSTANT, "providers_from_environment": False, "use_postgres": postgres_url != "embedded"}
+    plugins = {"gateway": gateway | {"filters": {"personal_data": {"teams": ["a"], "allow": ["realtime"]}}}, **BESIDE}
+    sets = (*proxy_sets(folder), *sets)
+    async with running_host(plugins, data_dir=folder, postgres_url=postgres_url, sets=sets) as host:
+        for team in () if await listed(host, ROOT, "teams") else "ab":
+            await put_team(host, team, member_groups=[team], lead_groups=[f"{team}-leads"])
+        yield host
+
+
+async def put_team(host, name, **limits):
+    (await host.http.put(f"{API}/teams/{name}", json=limits, headers=ROOT)).raise_for_status()
+
+
+async def listed(host, who, kind="keys"):
+    return [each["name"] for each in (await host.http.get(f"{API}/{kind}", headers=who)).json()[kind]]
+
+
+async def chat(host, headers, text="hi", **more) -> httpx.Response:
+    body = {"model": "simulated/echo", "messages": said(text), **more}
+    return await host.http.post("/v1/chat/completions", json=body, headers=headers)
+
+
+async def spenders(host, who):
+    lines = (await host.http.get(f"{API}/spend?by=person_name", headers=who)).json()["lines"]
+    return {line["person_name"]: line["requests"] for line in lines}
+
+
+async def test_members_and_leads_see_and_change_only_their_part(tmp_path):
+    async with open_site(tmp_path) as host:
+        for who, team in ((ADA, "a"), (BEN, "a"), (ZOE, "b")):
+            made = await host.http.post(f"{API}/keys", json={"name": "laptop", "team": team}, headers=who)
+            (await chat(host, {"authorization": f"Bearer {made.json()['key']}"})).raise_for_status()
+        ada, ben, zoe = await listed(host, ROOT)
+        assert [await listed(host, who) for who in (ADA, LEA, signed_in("Zoe"))] == [[ada], [ada, ben], [zoe]]
+        assert await listed(host, ADA, "teams") == ["a"]
+        for path in ("/gateway/keys", "/gateway/spend", f"{API}/teams", f"{API}/spend.csv"):
+            text = (await host.http.get(path, headers=ADA)).text
+            assert [name in text for name in (ada, ben, zoe)] == [True, False, False], path
+        for who, method, path, body, status in (
+            (signed_in("Nobody"), "GET", "keys", None, 401),
+            (ADA, "POST", "keys", {"name": "x"}, 403),
+            (ADA, "POST", "keys", {"name": "x", "team": "b"}, 403),
+            (ADA, "POST", "keys", {"name": "x" * 54, "team": "a"}, 422),
+            (ADA, "POST", "keys", {"name": "x", "team": "a", "models": ["m"] * 9000}, 422),
+            (ADA, "PATCH", f"keys/{ada}", {"budget_usd": 9}, 403),
+            (ADA, "DELETE", f"keys/{ben}", None, 404),
+            (LEA, "PATCH", f"keys/{zoe}", {"team": "a"}, 404),
+            (LEA, "DELETE", f"keys/{zoe}", None, 404),
+            (LEA, "PATCH", f"keys/{ada}", {"team": None}, 403),
+            (LEA, "PATCH", f"keys/{ada}", {"team": "b"}, 403),
+            (LEA, "PUT", "teams/a", {"budget_usd": 9}, 401),
+            (LEA, "POST", "teams/a/settle", {}, 401),
+            (LEA, "GET", "requests", None, 401),
+            (LEA, "PATCH", f"keys/{ada}", {"budget_usd": 9}, 200),
+            (LEA, "DELETE", f"keys/{ben}", None, 204),
+            (ADA, "DELETE", f"keys/{ada}", None, 204),
+            (ADA, "POST", "keys", {"name": ben, "team": "a"}, 201),
+        ):
+            answer = await host.http.request(method, f"{API}/{path}", json=body, headers=who)
+            assert answer.status_code == status, (method, path, body)
+        assert ben not in await listed(host, ROOT)
+        assert [await spenders(host, who) for who in (ADA, LEA)] == [{"Ada": 1}, {"Ada": 1, "Ben": 1}]
+
+
+async def test_a_token_meets_the_guards_of_a_key(tmp_path):
+    def token(name, *groups, **claims):
+        return {"authorization": f"Bearer {issuer.token(sub=name, groups=groups, **claims)}"}
+
+    with simulated_issuer() as issuer:
+        async with open_site(tmp_path, *issuer.sets) as host:
+            ada, ben, both = token("ada", "a"), token("ben", "a"), token("max", "a", "b")
+            answers = [await chat(host, who, MAIL, temperature=0) for who in (ada, ada, ben)]
+            assert [each.headers["x-quartet-cache"] for each in answers] == ["miss", "hit", "miss"]
+            assert "[email]" in answers[0].text
+            with host.application.supervisor.service_of("probe", "quartet_gateway_observer") as probe:
+                await eventually(lambda: len(probe.calls) == 3)
+            assert [each.person.id for each in probe.calls + probe.charges] == ["ada", "ada", "ben", "ada", "ben"]
+            line = b'{"custom_id":"1","method":"POST","url":"/v1/responses","body":{"model":"demo","input":"hi"}}'
+            for path, sent in (
+                ("/v1/files", {"data": {"purpose": "batch"}, "files": {"file": line}}),
+                ("/openai/responses", {"json": {"model": "demo", "input": "hi"}}),
+            ):
+                url = f"{path}/{(await host.http.post(path, headers=ada, **sent)).json()['id']}"
+                assert [(await host.http.get(url, headers=who)).status_code for who in (ada, ben)] == [200, 404]
+            upgrade = {"connection": "upgrade", "upgrade": "websocket", "sec-websocket-version": "13"}
+            upgrade |= {"sec-websocket-key": "A" * 22 + "=="}
+            sessions = [await host.http.get("/v1/realtime", headers=upgrade | who) for who in (ada, both, {})]
+            assert [each.status_code for each in sessions] == [400, 403, 401]
+            key = (await host.http.post(f"{API}/keys", json={"name": "app"}, headers=ROOT)).json()["key"]
+            for headers, status in (
+                (token("ada"), 403),
+                (token("ada", "a", exp=1), 401),
+                (token("ada", "a", aud="other"), 401),
+                (ada | {"x-quartet-team": "b"}, 403),
+                (ada | {"x-api-key": "wrong"}, 401),
+                (ada | {"origin": "https://other.example"}, 401),
+                (both, 403),
+                (both | {"x-quartet-team": "b"}, 200),
+                (token("ada", aud="other") | {"x-api-key": key}, 200),
+            ):
+                assert (await chat(host, headers)).status_code == status, headers
+            assert (await host.http.get("/v1/balance", headers=ada | {"x-api-key": key})).json()["key"]["name"] == "app"
+            for limits, code in (
+                ({"models": ["other"]}, "model_not_allowed"),
+                ({"budget_usd": 0}, "insufficient_quota"),
+                ({"requests_per_minute": 1}, "rate_limit_exceeded"),
+            ):
+                await put_team(host, "a", **limits)
+                await chat(host, ben)
+                assert (await chat(host, ada)).json()["error"]["code"] == code
+
+
+async def test_a_private_gateway_without_keys_refuses_strangers(tmp_path):
+    async with open_site(tmp_path) as host:
+        for path in ("/v1/models", "/models", "/openai/v1/files", "/v1/responses/resp_1", "/v1/batches"):
+            assert (await host.http.get(path)).status_code == 401
+        callers = {}, {"x-admin-token": "wrong"}, {"x-admin-token": ADMIN_TOKEN}, ROOT, signed_in("Nobody")
+        assert [(await chat(host, who)).status_code for who in callers] == [401, 401, 200, 200, 200]
+        assert (await host.http.get("/health/liveness")).status_code == 200
+
+
+@pytest.mark.slow
+async def test_two_hosts_make_one_key_and_a_restart_keeps_groups_and_owners(tmp_path_factory, postgres_url):
+    def site():
+        return open_site(tmp_path_factory.mktemp("host"), postgres_url=postgres_url)
+
+    async def call(host):
+        (await chat(host, ADA)).raise_for_status()
+
+    async with site() as one, site() as other, trio.open_nursery() as nursery:
+        await put_team(one, "a", budget_usd=5, budget_period="week")
+        for host in (one, other) * 4:
+            nursery.start_soon(call, host)
+    async with site() as host:
+        assert len(await listed(host, ADA)) == 1
+        assert await spenders(host, LEA) == {"Ada": 8}
+        await put_team(host, "a", member_groups=[])
+        assert (await chat(host, ADA)).status_code == 403
