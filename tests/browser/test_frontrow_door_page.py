@@ -3,11 +3,13 @@
 import base64
 import re
 from collections.abc import Iterator
+from io import BytesIO
 from pathlib import Path
 from random import Random
 
 import httpx
 import pytest
+import segno
 from PIL import Image, ImageChops, ImageFilter
 from playwright.sync_api import Browser, BrowserContext, Page, Route, expect
 
@@ -212,6 +214,13 @@ def test_page_reads_tickets_that_are_held_badly(open_page: Open) -> None:
         code = base64.urlsafe_b64encode(random.randbytes(36)).decode()
         assert page.evaluate(READ, base64.b64encode(photograph(code, random).tobytes()).decode()) == code
     assert page.evaluate(READ, base64.b64encode(random.randbytes(FRAME[0] * FRAME[1])).decode()) == ""
+
+
+def test_page_reads_a_code_as_pretix_prints_it(open_page: Open) -> None:
+    code, picture = "k7" * 16, Image.new("L", FRAME, 255)
+    segno.make(code, error="H").save(file := BytesIO(), kind="png", scale=7)
+    picture.paste(Image.open(file), (150, 90))
+    assert open_page("/frontrow/door").page.evaluate(READ, base64.b64encode(picture.tobytes()).decode()) == code
 
 
 def test_phone_without_space_for_the_page_says_that_it_must_stay_open(open_page: Open, host_url: str) -> None:

@@ -13,7 +13,9 @@ EXCHANGE: Final = "exchange"
 """The method of money that moves between two orders."""
 PAID_LATER: Final = ("cash", "terminal", "transfer")
 """How a reservation can be paid."""
-WITHOUT_PROVIDER: Final = (*DESK_METHODS, "transfer", RESERVED, EXCHANGE)
+IMPORTED: Final = "imported"
+"""The method of tickets whose money another system has."""
+WITHOUT_PROVIDER: Final = (*DESK_METHODS, "transfer", RESERVED, EXCHANGE, IMPORTED)
 EXCHANGED: Final = "exchanged for other tickets"
 """The reason of an order or a refund whose money pays for a new order."""
 BY_OFFICE: Final = "by the box office"

@@ -12,12 +12,22 @@ from host.api import HttpProblem, Operation, Postgres, Request, Response, json_r
 from plugins.frontrow import problems
 from plugins.frontrow.accounts.accounts import Accounts
 from plugins.frontrow.core.name_search import sort_key
-from plugins.frontrow.core.ticket_code import CHARS, BadCode, TicketPlace, decode, digest_of, encode
+from plugins.frontrow.core.ticket_code import (
+    CHARS,
+    IMPORTED_CHARS_MAX,
+    IMPORTED_CHARS_MIN,
+    BadCode,
+    TicketPlace,
+    decode,
+    digest_of,
+    encode,
+)
 from plugins.frontrow.door.admissions import Admissions
 from plugins.frontrow.door.pictures import PICTURE_BYTES_MAX, InvalidPicture, code_in
 from plugins.frontrow.door.schedule import offered_first, read_slots, title_of
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests
+from plugins.frontrow.office.order_search import ticket_with_code
 from plugins.frontrow.office.printed import label_words
 from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.shop import read_shop
@@ -55,7 +65,7 @@ class AdmissionRequest(StrictBody):
 
     device: uuid.UUID = Field(strict=False)
     door: DoorName
-    code: str = Field(min_length=CHARS, max_length=CHARS)
+    code: str = Field(min_length=IMPORTED_CHARS_MIN, max_length=IMPORTED_CHARS_MAX)
     scan: uuid.UUID | None = Field(None, strict=False)
 
 
@@ -185,7 +195,12 @@ class DoorRoutes:
         try:
             place = decode(asked.code, self._secret)
         except BadCode:
-            return _answer(Decision("invalid"), None)
+            if imported := await ticket_with_code(self._postgres, asked.code, event_id):
+                place = imported
+            elif len(asked.code) == CHARS:
+                return _answer(Decision("invalid"), None)
+            else:
+                raise HttpProblem(422, "this is not the code of a ticket") from None
         # Read first: an error after the admission would leave the guest outside with a used ticket.
         ticket = await self._tickets.at_place(event_id, place, language_of(request))
         decision = await self._admissions.admit(event_id, place, str(asked.device), asked.door, asked.scan)
@@ -354,6 +369,6 @@ def _details(ticket: Ticket, party: str) -> dict[str, str]:
         "party": party,  # The same for all tickets of a booking, whose id is a secret.
         "reduction": ticket.reduction,
         "buyer": "" if ticket.buyer == ticket.holder else ticket.buyer,
-        "plain_digest": ticket.plain_code and digest_of(ticket.plain_code),
+        "plain_digest": ticket.imported_digest or (ticket.plain_code and digest_of(ticket.plain_code)),
     }
     return {name: value for name, value in details.items() if value}

@@ -14,7 +14,7 @@ from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.demo_ids import is_demo
-from plugins.frontrow.core.desk import BUYER, EXCHANGE, EXCHANGED, WITHOUT_PROVIDER
+from plugins.frontrow.core.desk import BUYER, EXCHANGE, EXCHANGED, IMPORTED, WITHOUT_PROVIDER
 from plugins.frontrow.core.items import scaled
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.office.desk import CLAIM_S
@@ -137,6 +137,9 @@ class DateChanges:
         ]
         new = priced_places(event, hold, reductions)
         paid, price = sum(line.price for line in old), sum(place.price for place in new)
+        if order.method == IMPORTED:
+            # FrontRow does not know what was paid, and the guest must not pay twice.
+            price = 0
         await check_order(connection, event.event_id, max(paid, price), order.currency)
         # The provider must be able to refund each part of the payment. The buyer gains by the rounding.
         unit = await self._refunds.unit_of(connection, order)

@@ -45,6 +45,7 @@ _ERASE: Final = (
          WHERE booking_id = %(order)s AND kind <> 'performance.cancelled' AND payload ->> 'reason' <> ALL(%(own)s)""",
     """UPDATE frontrow.operations SET detail = detail - 'reason'
         WHERE detail ? 'reason' AND detail ->> 'order' = %(order)s""",
+    "UPDATE frontrow.imported_tickets SET note = '' WHERE booking_id = %(order)s",
     "DELETE FROM frontrow.idempotency_keys WHERE booking_id = %(order)s",
     "DELETE FROM frontrow.mails WHERE booking_id = %(order)s",
 )

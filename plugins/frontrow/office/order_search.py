@@ -11,7 +11,7 @@ import trio
 
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
-from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, TicketPlace, decode
+from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, TicketPlace, decode, digest_of
 from plugins.frontrow.office.printed import without_labels
 from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER
@@ -42,6 +42,8 @@ SELECT {_COLUMNS} FROM {_TABLES}
  WHERE {_OF_EVENT} AND known.state NOT IN ('held', 'expired', 'cancelled', 'declined', 'voided')
  ORDER BY known.created_at DESC, known.id LIMIT %(limit)s OFFSET %(offset)s
 """
+_IMPORTED: Final = """SELECT uuid_send(booking_id), place_id, nth FROM frontrow.imported_tickets
+ WHERE digest = %s ORDER BY event_id = %s DESC, event_id DESC LIMIT 1"""
 # The names are compared in Python. The digest is that of `ticket_code.number_of`; lists of release 0.1.1 have the
 # start of the order's id.
 _CANDIDATES: Final = f"""
@@ -124,7 +126,7 @@ async def find_orders(
     words = " ".join(words.split())
     if not words:
         rows = await postgres.fetch_all(_NEWEST, {"event": event_id, "limit": limit + 1, "offset": page * limit})
-    elif order_id := await _order_named(postgres, words):
+    elif order_id := await _order_named(postgres, words, event_id):
         rows = await postgres.fetch_all(_FIND, [order_id])
     else:
         values = {"event": event_id, "words": words, "bare": (bare := without_labels(words))}
@@ -150,8 +152,11 @@ async def seats_named(postgres: Postgres, event_id: int, names: list[str]) -> li
     return [row[0] for row in await postgres.fetch_all(_NAMED, values)]
 
 
-async def ticket_with_code(postgres: Postgres, code: str) -> TicketPlace | None:
+async def ticket_with_code(postgres: Postgres, code: str, event_id: int | None = None) -> TicketPlace | None:
     """The ticket whose code was pasted or scanned into a search field. None for any other text."""
+    # An imported season ticket has one code for several performances, so `event_id` comes first.
+    if imported := await postgres.fetch_one(_IMPORTED, [digest_of(code), event_id]):
+        return TicketPlace(*imported)
     if len(code) != CHARS:
         return None
     try:
@@ -160,9 +165,9 @@ async def ticket_with_code(postgres: Postgres, code: str) -> TicketPlace | None:
         return None
 
 
-async def _order_named(postgres: Postgres, words: str) -> str | None:
+async def _order_named(postgres: Postgres, words: str, event_id: int | None) -> str | None:
     """The order that the words name by its id or by a ticket's code."""
-    ticket = await ticket_with_code(postgres, words)
+    ticket = await ticket_with_code(postgres, words, event_id)
     try:
         return str(uuid.UUID(bytes=ticket.booking) if ticket else uuid.UUID(without_labels(words)))
     except ValueError:

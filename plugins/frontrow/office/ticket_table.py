@@ -20,7 +20,7 @@ _COLUMNS: Final = {
     "row": "seatrow sitzreihe rangeedusiege filadelabutaca row reihe rang rangee fila",
     "seat": "seatnumber sitzplatznummer nomdusiege numerodelabutaca seat seatno platz sitz place siege asiento number",
     "seatname": "seatname sitzbezeichnung nombredelasiento",
-    "name": "attendeename nameteilnehmerin nomduparticipant nombredelasistente name fullname lastname nom nombre",
+    "name": "attendeename nameteilnehmerin nomduparticipant nombredelasistente name lastname nachname nom nombre",
     "firstname": "firstname vorname prenom",
     "buyer": "invoiceaddressname rechnungsadressename nomdeladressedefacturation direcciondefacturacion buyer",
     "email": "email courriel correoelectronico emailaddress emailadresse mail correo",

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, Literal
 
-from plugins.frontrow.core.desk import DESK_METHODS
+from plugins.frontrow.core.desk import DESK_METHODS, IMPORTED
 from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.performances import zone_of
@@ -81,6 +81,8 @@ def news_of(
         paragraphs.append(say("no_tickets"))
     elif key in ("part_refunded", "refund_failed") and has_tickets:
         paragraphs.append(say("rest_is_valid"))
+    if order.method == IMPORTED and key in ("cancelled", "withdrawn"):
+        paragraphs.append(say("money_elsewhere"))
     return News(say(f"{key}_subject"), tuple(filter(None, paragraphs)))
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from host.api import Postgres
+from plugins.frontrow.core.desk import IMPORTED
 from plugins.frontrow.core.ticket_code import TicketPlace, encode, encode_plain, number_of
 from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.order_lines import Line, places_of
@@ -17,12 +18,13 @@ from plugins.frontrow.sale.shop import Brand, read_brand
 from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.texts import Language, money, texts_in
 
-_TICKETS: Final = """
+_TICKETS: Final = f"""
 SELECT ticket.booking_id::text, ticket.place_id, ticket.nth, ticket.holder, ticket.reduction,
-       coalesce(paid.buyer_name, ''), booking.has_plain_codes
+       coalesce(paid.buyer_name, ''), booking.has_plain_codes, coalesce(old.digest, ''), paid.method = '{IMPORTED}'
   FROM frontrow.valid_tickets AS ticket JOIN frontrow.bookings AS booking ON booking.id = ticket.booking_id
   LEFT JOIN frontrow.orders AS paid ON paid.id = ticket.booking_id
- WHERE {0} ORDER BY 1, 2, 3
+  LEFT JOIN frontrow.imported_tickets AS old USING (booking_id, place_id, nth)
+ WHERE {{0}} ORDER BY 1, 2, 3
 """
 _OF_BOOKING: Final = _TICKETS.format("ticket.booking_id = %(id)s::uuid")
 _OF_EVENT: Final = _TICKETS.format("ticket.event_id = %(id)s")
@@ -52,6 +54,8 @@ class Ticket:
     plain_code: str = ""
     kind: str = ""
     """Says in words that it is a wheelchair place or a companion's seat."""
+    imported_digest: str = ""
+    is_imported: bool = False
 
     @property
     def place(self) -> str:
@@ -112,7 +116,7 @@ class Tickets:
         return tuple(await paced(self._ticket(event, language, row) for row in rows))
 
     def _ticket(self, event: SeatMap, language: Language, row: Sequence[Any]) -> Ticket:
-        booking_id, place_id, nth, holder, reduction, buyer, has_plain_codes = row
+        booking_id, place_id, nth, holder, reduction, buyer, has_plain_codes, imported_digest, is_imported = row
         label, tier = place_names(event, place_id, language, is_area=nth > 0)
         place = TicketPlace(uuid.UUID(booking_id).bytes, place_id, nth)
         return Ticket(
@@ -127,6 +131,8 @@ class Tickets:
             reduction=reduction,
             number=number_of(place),
             buyer=buyer,
+            imported_digest=imported_digest,
+            is_imported=bool(is_imported),
             kind="" if nth else _kind_of(event, place_id, language),
             plain_code=encode_plain(place, self._secret) if has_plain_codes else "",
         )
@@ -134,6 +140,8 @@ class Tickets:
 
 def _as_paid(ticket: Ticket, lines: dict[tuple[int, int], Line], currency: str | None, language: Language) -> Ticket:
     """A ticket with the price that its buyer paid, which may differ from today's price of the category."""
+    if ticket.is_imported:
+        return replace(ticket, price=texts_in(language)["paid_elsewhere"])
     line = lines.get((0 if ticket.nth else ticket.place_id, ticket.nth))
     if line is None:
         return replace(ticket, price=money(0, None, language))

@@ -16,6 +16,7 @@ from plugins.frontrow.office.app.buyer_pages import BuyerPages
 from plugins.frontrow.office.app.exchange_pages import ExchangePages
 from plugins.frontrow.office.app.guard import Guard, OfficeOf, refusal
 from plugins.frontrow.office.app.guest_pages import GuestPages
+from plugins.frontrow.office.app.import_pages import ImportPages
 from plugins.frontrow.office.app.invoice_pages import InvoicePages
 from plugins.frontrow.office.app.money_pages import MoneyPages
 from plugins.frontrow.office.app.order_page import OrderPage
@@ -85,6 +86,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     ExchangePages(guard, ctx, order_page)
     ReservationPages(guard, ctx, order_page)
     GuestPages(guard, ctx)
+    ImportPages(guard, ctx)
     MoneyPages(guard, ctx)
     VoucherPages(guard, ctx)
 

@@ -53,6 +53,7 @@ def method_of(method: str) -> str:
     words = {
         "cash": say("Cash"),
         "terminal": say("Card terminal"),
+        "imported": say("Imported"),
         "free": say("Free ticket"),
         "card": say("Online, card"),
         "instant": say("Online, bank"),

@@ -1,0 +1,78 @@
+"""Books tickets that another system has sold, as orders with the price 0. They pass the claim of every sale."""
+
+import uuid
+from collections import defaultdict
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Final
+
+import trio
+from psycopg.errors import UniqueViolation
+from psycopg.types.json import Jsonb
+
+from host.api import HttpProblem, Postgres
+from plugins.frontrow import problems
+from plugins.frontrow.core.desk import BUYER, IMPORTED
+from plugins.frontrow.office.desk import CLAIM_S
+from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places
+from plugins.frontrow.office.import_plan import ImportPlan, OldTicket
+from plugins.frontrow.office.ticket_table import Rows
+from plugins.frontrow.orders.models import HOLDERS_MAX, BuyerDetails
+from plugins.frontrow.orders.store import NewOrder, Transition, insert_order, made_or_found, step_in
+from plugins.frontrow.sale.hold_service import SeatSelection
+from plugins.frontrow.sale.performances import Performance
+from plugins.frontrow.sale.service import Sale
+from plugins.frontrow.texts import LANGUAGES
+from plugins.frontrow.tickets.mail_queue import SKIP_MAILS
+
+_EARLIER: Final = """
+SELECT digest, place_id, (booking_id, place_id, nth) IN (
+       SELECT booking_id, place_id, nth FROM frontrow.valid_tickets WHERE event_id = %(event)s)
+  FROM frontrow.imported_tickets WHERE event_id = %(event)s
+"""
+_KEEP: Final = "INSERT INTO frontrow.imported_tickets VALUES (%s, %s, %s, %s, %s, %s)"
+_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, 'import', %s, %s)"
+
+
+async def plan_import(postgres: Postgres, sale: Sale, event_id: int, rows: Rows) -> ImportPlan:
+    """What an import would do now. Changes nothing."""
+    if (live := await sale.live_seats.get(event_id, age_max_s=0)) is None:
+        raise problems.no_event(event_id)
+    earlier = {row[0]: row[1:] for row in await postgres.fetch_all(_EARLIER, {"event": event_id})}
+    return await trio.to_thread.run_sync(ImportPlan, rows, live, earlier)
+
+
+async def run_import(postgres: Postgres, sale: Sale, event: Performance, plan: ImportPlan, actor: str) -> int:
+    """Book each old order in one transaction, unless somebody was faster. Returns the number of tickets."""
+    orders: dict[tuple[str, str, int], list[OldTicket]] = defaultdict(list)
+    for ticket in plan.ready:
+        orders[ticket.row["order"] or ticket.row["email"] or ticket.digest, ticket.row["email"], ticket.area] += [
+            ticket
+        ]
+    count = 0
+    for tickets in (each[at : at + HOLDERS_MAX] for each in orders.values() for at in range(0, len(each), HOLDERS_MAX)):
+        # A browser that leaves must not leave a hold behind, which would fail the next run.
+        with trio.move_on_after(CLAIM_S, shield=True), suppress(HttpProblem, UniqueViolation):
+            await _book(postgres, sale, event, sorted(tickets, key=lambda ticket: ticket.seat), actor)
+            count += len(tickets)
+        await trio.lowlevel.checkpoint()
+    return count
+
+
+async def _book(postgres: Postgres, sale: Sale, event: Performance, tickets: Sequence[OldTicket], actor: str) -> None:
+    order_id, row, area, holders = str(uuid.uuid4()), tickets[0].row, tickets[0].area, [each.holder for each in tickets]
+    language = next((each for each in LANGUAGES if row["language"].lower().startswith(each)), LANGUAGES[0])
+    buyer = BuyerDetails(name=row["buyer"] or holders[0], email=row["email"], language=language, holders=holders)
+    seats = tuple(each.seat for each in tickets if each.seat)
+    wanted = SeatSelection(event.event_id, "", seats, area, len(tickets) - len(seats))
+    async with holding(sale.hold_service, wanted) as hold, postgres.transaction() as connection:
+        await lock_places(connection, hold)
+        new = NewOrder(order_id, hold, f"{BUYER} {order_id}", event.currency or "EUR", 0, IMPORTED, CLAIM_S, buyer)
+        await claim_in(connection, made_or_found(await insert_order(connection, new)))
+        await step_in(connection, Transition(order_id, "capture", 0, 0))
+        for nth, each in enumerate(tickets, 1):
+            note = " · ".join(filter(None, (each.row[name] for name in ("order", "product", "price"))))
+            place = (area, nth) if area else (each.seat, 0)
+            await connection.execute(_KEEP, [each.digest, event.event_id, order_id, *place, note])
+        await connection.execute(SKIP_MAILS, [order_id])
+        await connection.execute(_LOG, [actor, event.event_id, Jsonb({"order": order_id})])

@@ -1,0 +1,213 @@
+"""Tickets that another system has sold: the preview, the import, and what the other features do with them."""
+
+import re
+import uuid
+from html import unescape
+from io import BytesIO
+from pathlib import Path
+from urllib.parse import urlencode
+
+import pytest
+import trio
+import xlsxwriter
+
+from host.api import Secret
+from plugins.frontrow.core.ticket_code import digest_of
+from plugins.frontrow.office.imports import plan_import, run_import
+from plugins.frontrow.office.money import journal
+from plugins.frontrow.office.ticket_table import read_tickets, text_of
+from plugins.frontrow.sale.table_file import UnreadableTable
+from tests.plugins.frontrow.conftest import open_front_row
+from tests.plugins.frontrow.mail_server import serve_mail
+from tests.plugins.frontrow.office.app.kit import holds_all, make, sell
+from tests.plugins.frontrow.outbox.kit import sent
+from tests.plugins.frontrow.small_venue import PLAN, open_house
+from tests.waiting import eventually
+
+SOLD = """section,row,seat,name,email,code,order,status
+Main,A,2,Zoë,zoe@example.org,old-1,K7,paid
+,,a-01,Bo,zoe@example.org,old-2,K7,paid
+Main,B,6,Cy,cy@example.org,old-3,,
+Floor,,,Di,,old-4,,
+Main,A,3,Ed,,old-5,,canceled
+"""
+
+
+@pytest.fixture
+def mail_server(monkeypatch, tmp_path):
+    yield from serve_mail(monkeypatch, tmp_path)
+
+
+@pytest.fixture
+async def front_row(mail_server, postgres_url, redis_url, tmp_path):
+    mail = {"mail_server": mail_server.address, "mail_from": "tickets@example.org", "mail_username": "box"}
+    async with open_front_row(postgres_url, redis_url, tmp_path, mail_password=Secret("office"), **mail) as opened:
+        yield opened
+
+
+async def preview(organiser, event_id, text):
+    """The faults by their rows."""
+    await organiser.send(f"/performances/{event_id}/import", files={"file": ("sold.csv", text.encode())})
+    return {int(row): kind for row, kind in re.findall(r'data-fault="(\d+) (\w+)"', organiser.page.text)}
+
+
+async def imported(organiser, event_id, text=SOLD):
+    await preview(organiser, event_id, text)
+    return await organiser.send(
+        f"/performances/{event_id}/import", table=unescape(organiser.hidden["table"]), confirm=""
+    )
+
+
+async def scan(organiser, event_id, code):
+    body = {"device": str(uuid.uuid4()), "door": "Front", "code": code}
+    answer = (await organiser.http.post(f"/frontrow/door/api/events/{event_id}/admissions", json=body)).json()
+    return answer.get("reason") or answer.get("verdict")
+
+
+async def order_of(organiser, code):
+    await organiser.see(f"/orders?words={code}")
+    return re.search(r"/orders/([\w-]{36})", organiser.page.text)[1]
+
+
+async def test_import_books_each_ticket_once_without_money_or_mail(organiser, shop, front_row):
+    assert await preview(organiser, shop.event_id, SOLD) == {}
+    assert await shop.value("SELECT count(*) FROM frontrow.orders") == 0
+    assert "Imported tickets: 4" in await imported(organiser, shop.event_id)
+    assert "Already imported: 4" in await imported(organiser, shop.event_id)
+    await sent(front_row)
+    counts = {"orders": 3, "invoices": 0, "invoices_due": 0, "mails WHERE state <> 'given_up'": 0}
+    assert {each: await shop.value(f"SELECT count(*) FROM frontrow.{each}") for each in counts} == counts
+    assert [row async for rows in journal(front_row.ctx.postgres) for row in rows] == []
+    assert await holds_all(shop)
+    listed = (await organiser.http.get(f"/frontrow/door/api/events/{shop.event_id}/tickets")).json()
+    (own,) = (row for row in listed["tickets"] if listed["details"][row[0]]["plain_digest"] == digest_of("old-1"))
+    assert own[1:3] == ["Row A, seat 2", "Zoë"]
+    scans = {"old-1": "admitted", own[0]: "used", "old-4": "admitted", "old-5": None}
+    assert {code: await scan(organiser, shop.event_id, code) for code in scans} == scans
+
+
+async def test_preview_names_each_bad_row(organiser, shop):
+    await imported(organiser, shop.event_id)
+    await sell(organiser, shop, 3)
+    await shop.hold(4)
+    rows = {
+        ",A,6,,,good,,": None,
+        ",A,6,,,new-1,,": "seat_twice",
+        ",B,1,,,good,,": "code_twice",
+        ",A,4,,,new-2,,": "sold",
+        ",A,5,,,new-3,,": "held",
+        ",A,7,,,new-4,,": "no_seat",
+        "Pit,,,,,new-5,,": "no_area",
+        ",B,2,,,4.01235E+12,,": "converted",
+        ",B,2,,,,,": "code",
+        ",B,2,,ann@,new-6,,": "email",
+        f",B,2,{'n' * 300},,new-7,,": "name",
+        ",B,2,,,new-8,,pending": "status",
+        ",B,2,,,old-1,,": "moved",
+        ",A,1,,,old-2,,canceled": "ended",
+    } | {f"Floor,,,,,floor-{n},,": "full" if n == 4 else None for n in range(5)}
+    faults = await preview(organiser, shop.event_id, "\n".join(["Sold so far", SOLD.splitlines()[0], *rows]))
+    assert faults == {number: kind for number, kind in enumerate(rows.values(), 3) if kind}
+    assert "this file lacks: 2" in organiser.text
+
+
+async def test_preview_takes_the_rows_of_its_own_date_and_warns_of_another(organiser):
+    event_id, sunday = await make(organiser), "seat,code,start date\nA1,old-1,2031-01-16 20:00:00\n"
+    await preview(organiser, event_id, sunday)
+    assert "Check that the file’s date" in organiser.text
+    await preview(organiser, event_id, sunday + "A1,old-2,2031-01-15 20:00:00")
+    assert [each in organiser.text for each in ("old-1", "old-2", "Check that")] == [False, True, False]
+
+
+async def test_no_section_is_guessed(organiser, shop):
+    names = "Box 1", "Box 10", "Stalls Left", "Stalls Right", "Circle", "Circle (2)"
+    sections = [
+        {"name": name, "tier": "gold", "rows": [{"label": "A", "seats": [{"number": "1", "x": x, "y": 2}]}]}
+        for x, name in enumerate(names)
+    ]
+    event_id, *_ = await open_house(shop.client, name="Opera", plan=PLAN | {"sections": sections})
+    rows = "Box 1,A1,", 'Stalls,A1,"Stalls, Right, row A, Seat 1"', ",Circle A 1,", "Circle,A1,", ",A1,", "Box 2,A1,"
+    text = "section,seat,seat name,code\n" + "".join(f"{row},old-{n}\n" for n, row in enumerate(rows))
+    assert await preview(organiser, event_id, text) == {5: "ambiguous", 6: "ambiguous", 7: "no_seat"}
+    assert all(f"{name} A 1" in organiser.text for name in ("Box 1", "Stalls Right"))
+
+
+async def test_two_imports_and_a_sale_after_the_preview_take_no_place_twice(organiser, shop, front_row):
+    postgres, sale = front_row.ctx.postgres, front_row.sale
+    plan = await plan_import(postgres, sale, shop.event_id, read_tickets(SOLD.encode())[0])
+    await sell(organiser, shop, 0)
+    event = await sale.performances.find(shop.event_id)
+    async with trio.open_nursery() as nursery:
+        for _ in range(2):
+            nursery.start_soon(run_import, postgres, sale, event, plan, "Ada")
+    assert await shop.value("SELECT count(*) FROM frontrow.valid_tickets") == 3
+    assert await preview(organiser, shop.event_id, SOLD) == {3: "sold"}
+    assert await holds_all(shop)
+
+
+async def test_a_season_ticket_admits_once_per_performance_also_to_a_draft(organiser, shop):
+    draft = await make(organiser)
+    await imported(organiser, draft)
+    assert await scan(organiser, shop.event_id, "old-1") == "other-performance"
+    await preview(organiser, shop.event_id, SOLD)
+    assert "for another performance: 4" in organiser.text
+    await imported(organiser, shop.event_id)
+    assert [await scan(organiser, each, "old-1") for each in (draft, shop.event_id, draft)] == ["admitted"] * 2 + [
+        "used"
+    ]
+
+
+async def test_exchange_refund_and_erasure_outlast_a_second_import(organiser, shop, front_row):
+    await imported(organiser, shop.event_id)
+    zoe, cy = await order_of(organiser, "old-1"), await order_of(organiser, "old-3")
+    assert "Refund them in the old system. K7" in await organiser.see(f"/orders/{zoe}")
+    sunday, seats, _ = await open_house(shop.client, name="Sunday")
+    query = urlencode({"ticket": shop.seats[1], "to": sunday, "seat": seats[0], "quote": "yes"})
+    await organiser.see(f"/orders/{zoe}/exchange?{query}")
+    assert organiser.hidden["difference"] == "0"
+    await organiser.send(f"/orders/{zoe}/exchange?{query}", **organiser.hidden)
+    new = await front_row.tickets.tickets.of_booking(sunday, organiser.page.url.path.rsplit("/", 1)[1], "en")
+    assert [(each.holder, each.price) for each in new.tickets] == [("Zoë", "already paid")]
+    await organiser.see(f"/orders/{cy}")
+    await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
+    await organiser.send(f"/orders/{zoe}/erase", sure="yes")
+    assert "Imported tickets: 0" in await imported(organiser, shop.event_id)
+    assert not re.search("K7|Zoë", await organiser.see(f"/orders/{zoe}"))
+    scans = {"old-1": "exchanged", "old-2": "admitted", "old-3": "refunded"}
+    assert {code: await scan(organiser, shop.event_id, code) for code in scans} == scans
+    assert await holds_all(shop)
+
+
+async def test_buyers_get_lost_tickets_and_hear_of_a_cancellation(organiser, shop, mail_server):
+    await imported(organiser, shop.event_id)
+    await shop.client.post("/api/frontrow/lost-tickets", json={"email": "cy@example.org"})
+    await eventually(lambda: mail_server.taken)
+    await organiser.send(f"/performances/{shop.event_id}/cancel", sure="yes")
+    await eventually(lambda: len(mail_server.taken) >= 3)
+    assert "about the refund" in mail_server.taken[2].get_body(("plain",)).get_content()
+    await eventually(lambda: shop.value("SELECT count(*) = 0 FROM frontrow.valid_tickets"))
+    assert await scan(organiser, shop.event_id, "old-1") == "cancelled"
+
+
+@pytest.mark.parametrize("language", ["en", "de", "fr", "es"])
+def test_reads_the_export_of_pretix(language):
+    """pretix 2026.10.1 wrote these files from made-up orders."""
+    rows, warnings = read_tickets((Path(__file__).with_name("pretix") / f"{language}.csv").read_bytes())
+    wanted = {"section": "Stalls", "row": "A", "seat": "1", "name": "Zoë Ångström", "buyer": "Zoë Ångström"}
+    wanted |= {"email": "guest0@example.org", "language": "de-informal", "date": "2031-03-14 20:00:00"}
+    assert wanted.items() <= rows[2].items()
+    assert (len(rows[2]["code"]), rows[5]["addon"], warnings) == (32, "3", [])
+    assert read_tickets(text_of(rows).encode())[0] == rows
+
+
+def test_workbook_gives_codes_as_it_shows_them_and_marks_a_rounded_one():
+    with xlsxwriter.Workbook(file := BytesIO()) as book:
+        book.add_worksheet().write(0, 0, "Notes")
+        sheet = book.add_worksheet()
+        sheet.write_row(2, 1, ["Seat", "Code"])
+        sheet.write_column(3, 2, [4012345678901, 12345678901234567])
+        sheet.write(5, 2, 417, book.add_format({"num_format": "000000"}))
+    rows, _ = read_tickets(file.getvalue())
+    assert {number: row["code"] for number, row in rows.items()} == {4: "4012345678901", 5: "1.234568E+16", 6: "000417"}
+    with pytest.raises(UnreadableTable, match="damaged"):
+        read_tickets(file.getvalue()[:-200])
