@@ -3,6 +3,7 @@
 Everything is worked out from the orders, so it agrees with them at any time.
 """
 
+import json
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterable
 from dataclasses import dataclass, field
@@ -20,31 +21,53 @@ from plugins.frontrow.sale.order_lines import lines_of
 from plugins.frontrow.sale.performances import zone_of
 
 PAGE: Final = 500
+"""About so many places are read at once."""
 
-# A day more on both sides: which day it is depends on the place.
+# Orders that were paid and never changed have equal sums if they agree in all of this. Near the ends of the period, the
+# quarter of an hour decides the local date.
+_PAID_S: Final = "split_part(split_part(steps, 'captured@', 2), ' ', 1)::bigint / 1000"
+_LIKENESS: Final = f"""
+CASE WHEN %(folded)s AND state = 'confirmed' AND refunded = 0 AND steps LIKE '%%captured@%%' AND changed IS NULL
+THEN (event_id, method, currency, captured, price, area_id, quantity, nths_given_back,
+      CASE WHEN to_timestamp({_PAID_S}) NOT BETWEEN %(first)s::date + 2 AND %(last)s::date - 1 THEN {_PAID_S} / 900 END,
+      ARRAY(SELECT tier FROM frontrow.places WHERE seat_id = ANY(seats) ORDER BY seat_id),
+      ARRAY(SELECT (array_position(seats, seat_id), nth, price, tax_rate) FROM frontrow.order_lines
+             WHERE order_id = known.id ORDER BY seat_id, nth))::text
+ELSE id::text END"""
+# Each page has its orders, and how many orders each stands for. A day more on both sides: the date depends on the zone.
+_PAGES: Final = f"""
+SELECT json_object_agg(id, times)::text FROM (
+    SELECT min(id::text) AS id, count(*) AS times,
+           sum(max(cardinality(seats) + quantity)) OVER (ORDER BY min(id::text)) / {PAGE} AS page
+      FROM frontrow.orders AS known
+      LEFT JOIN (SELECT order_id FROM frontrow.refunds UNION SELECT order_id FROM frontrow.exchanges
+                 UNION SELECT order_id FROM frontrow.invoices WHERE kind = 'credit_note') AS changed ON order_id = id
+     WHERE (%(event)s::bigint IS NULL OR known.event_id = %(event)s)
+       AND (known.captured > 0 OR known.state = 'confirmed') AND NOT frontrow.is_demo(known.id)
+       AND (known.steps LIKE '%%confirmed@%%' OR known.method NOT IN ('cash', 'terminal'))
+       AND (%(first)s::date IS NULL OR known.changed_at > %(first)s::date - 1)
+       AND (%(last)s::date IS NULL OR known.created_at < %(last)s::date + 2)
+     GROUP BY {_LIKENESS}
+) AS alike GROUP BY page ORDER BY page
+"""
 _ORDERS: Final = """
 SELECT known.id::text, known.event_id, event.name, coalesce(performance.time_zone, 'UTC'), performance.starts_at,
        coalesce(nullif(known.buyer_name, ''), CASE WHEN known.buyer NOT LIKE '%% %%' THEN known.buyer END, ''),
        known.method, known.currency, known.captured, known.refunded, known.steps, known.state
   FROM frontrow.orders AS known JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
- WHERE (%(event)s::bigint IS NULL OR known.event_id = %(event)s) AND known.id > %(after)s::uuid
-   AND (known.captured > 0 OR known.state = 'confirmed') AND NOT frontrow.is_demo(known.id)
-   AND (known.steps LIKE '%%confirmed@%%' OR known.method NOT IN ('cash', 'terminal'))
-   AND (%(first)s::date IS NULL OR known.changed_at > %(first)s::date - 1)
-   AND (%(last)s::date IS NULL OR known.created_at < %(last)s::date + 2)
- ORDER BY known.id LIMIT %(limit)s
+ WHERE known.id = ANY(%s::uuid[]) ORDER BY known.id
 """
-# A reservation may have had several invoices before it was paid. The last of them counts.
+# A reservation may have had several invoices before it was paid. The last of them counts, unless it expired.
 _FIRST_INVOICES: Final = """
 SELECT DISTINCT ON (order_id) order_id::text, number FROM frontrow.invoices
  WHERE order_id = ANY(%s::uuid[]) AND kind = 'invoice'
+   AND NOT (content ? 'due_by' AND (SELECT steps FROM frontrow.orders WHERE id = order_id) LIKE '%%expired@%%')
  ORDER BY order_id, CASE WHEN content ? 'due_by' THEN -position ELSE position END
 """
 _CARRIED: Final = "SELECT order_id::text, carried FROM frontrow.exchanges WHERE order_id = ANY(%s::uuid[])"
 BY_HAND: Final = "by_hand"
 """The method of a refund for an online payment that the office paid back itself."""
-_BEFORE_ALL: Final = "00000000-0000-0000-0000-000000000000"
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +84,7 @@ class JournalRow:
     method: str
     currency: str
     document: str = ""
+    times: int = 1
 
 
 @dataclass(slots=True)
@@ -79,13 +103,13 @@ class Sums:
     def net(self) -> int:
         return self.balance - self.tax
 
-    def add(self, entry: Entry) -> None:
+    def add(self, entry: Entry, times: int = 1) -> None:
         """Count an entry."""
         if entry.is_correction or entry.is_moved or (entry.gross > 0 and not entry.is_refund):
-            self.paid += entry.gross
+            self.paid += entry.gross * times
         else:
-            self.refunded -= entry.gross
-        self.tax += entry.tax
+            self.refunded -= entry.gross * times
+        self.tax += entry.tax * times
 
 
 @dataclass(slots=True)
@@ -110,16 +134,21 @@ class Category:
 
 
 async def journal(
-    postgres: Postgres, *, event_id: int | None = None, first: date | None = None, last: date | None = None
+    postgres: Postgres,
+    *,
+    event_id: int | None = None,
+    first: date | None = None,
+    last: date | None = None,
+    folded: bool = False,
 ) -> AsyncIterator[list[JournalRow]]:
     """All entries of an event, or of the days from `first` to `last` as the calendars of the places have them.
 
-    Some hundred orders at a time, so that any number takes little memory.
+    It reads one `PAGE` at a time. For sums, a `folded` journal has equal payments once, with their `times`.
     """
-    after = _BEFORE_ALL
-    while rows := await _page(postgres, event_id, first, last, after):
-        after = rows[-1][0]
-        ids = [row[0] for row in rows]
+    values = {"event": event_id, "first": first, "last": last, "folded": folded}
+    for (page,) in await postgres.fetch_all(_PAGES, values):
+        counts = json.loads(page)
+        rows = await postgres.fetch_all(_ORDERS, [ids := list(counts)])
         lines = await lines_of(postgres, ids)
         parts: dict[str, list[Part]] = defaultdict(list)
         for refund in await refunds_of(postgres, ids):
@@ -130,21 +159,8 @@ async def journal(
         for document in await Invoices(postgres).rate_corrections(ids):
             corrections[document.order_id].append(document)
         booked = []
-        for (
-            order_id,
-            of_event,
-            event,
-            zone_name,
-            starts_at,
-            buyer,
-            method,
-            currency,
-            captured,
-            refunded,
-            steps,
-            _,
-        ) in rows:
-            zone = zone_of(zone_name)
+        for order_id, of_event, event, zone_name, starts_at, buyer, method, currency, *money, _ in rows:
+            zone, (captured, refunded, steps) = zone_of(zone_name), money
             kept = [Part(line.price, line.tax_rate, places=line.places) for line in lines.get(order_id, ())]
             changes = parts[order_id], corrections[order_id], carried.get(order_id, 0)
             for entry in entries_of(order_id, captured, refunded, steps, kept, *changes):
@@ -152,18 +168,12 @@ async def journal(
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
                     way = BY_HAND if entry.by_hand and method not in WITHOUT_PROVIDER else entry.paid_by or method
-                    number = entry.document if entry.is_refund or entry.is_correction else invoices.get(order_id, "")
-                    about = (
-                        of_event,
-                        event,
-                        starts,
-                        buyer,
-                        entry.places,
-                        EXCHANGE if entry.is_moved else way,
-                        currency,
-                        number,
-                    )
-                    booked.append(JournalRow(at, entry, *about))
+                    about = of_event, event, starts, buyer, entry.places, EXCHANGE if entry.is_moved else way, currency
+                    # An order that stands for others may have got a refund just now, which counts once.
+                    if entry.is_refund or entry.is_correction:
+                        booked.append(JournalRow(at, entry, *about, entry.document))
+                    else:
+                        booked.append(JournalRow(at, entry, *about, invoices.get(order_id, ""), counts[order_id]))
         yield booked
 
 
@@ -181,25 +191,17 @@ def add_to(found: dict[str, Summary], booked: Iterable[JournalRow]) -> None:
         event = (each.event_id, each.event, each.starts_at)
         sums = (summary.total, summary.methods[each.method], summary.taxes[each.entry.tax_rate], summary.events[event])
         for one in sums:
-            one.add(each.entry)
+            one.add(each.entry, each.times)
 
 
 async def categories(postgres: Postgres, event_id: int) -> list[Category]:
     """An event's current sales, including free tickets, highest price first."""
     sold: dict[tuple[str, int], int] = defaultdict(int)
-    after = _BEFORE_ALL
-    while rows := await _page(postgres, event_id, None, None, after):
-        after = rows[-1][0]
+    for (page,) in await postgres.fetch_all(_PAGES, {"event": event_id, "first": None, "last": None, "folded": False}):
+        rows = await postgres.fetch_all(_ORDERS, [list(json.loads(page))])
         for lines in (await lines_of(postgres, [row[0] for row in rows if row[-1] == "confirmed"])).values():
             for line in lines:
                 for price in shares(line.price, [1] * line.quantity):
                     sold[line.category, price] += 1
     found = [Category(name, price, places, price * places) for (name, price), places in sold.items()]
     return sorted(found, key=lambda each: (-each.price, each.name))
-
-
-async def _page(
-    postgres: Postgres, event_id: int | None, first: date | None, last: date | None, after: str
-) -> list[tuple[str, int, str, str, datetime | None, str, str, str, int, int, str, str]]:
-    values = {"event": event_id, "first": first, "last": last, "after": after, "limit": PAGE}
-    return await postgres.fetch_all(_ORDERS, values)

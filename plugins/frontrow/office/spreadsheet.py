@@ -1,6 +1,8 @@
 """The journal as a workbook for Excel and LibreOffice, with real dates and sums, and texts that stay texts."""
 
-from collections.abc import AsyncIterable, Sequence
+import heapq
+from collections.abc import AsyncIterable, AsyncIterator, Iterable, Sequence
+from datetime import datetime
 from io import BytesIO
 from typing import Any, Final
 
@@ -48,20 +50,26 @@ WORDS: Final = (
 
 
 async def workbook(
-    pages: AsyncIterable[list[JournalRow]], words: dict[str, str], invoices: Sequence[Invoice] = ()
+    pages: AsyncIterable[list[JournalRow]],
+    words: dict[str, str],
+    invoices: Sequence[Invoice] = (),
+    invoice_pages: AsyncIterator[list[Invoice]] | None = None,
 ) -> bytes:
     """Sheets with the entries by date, their sums, and the invoices and credit notes. `words` translates headings."""
     file = BytesIO()
-    book = xlsxwriter.Workbook(file, PLAIN)
-    writer = _Writer(book, words)
     found: dict[str, Summary] = {}
-    rows: list[JournalRow] = []
+    runs = []
     async for booked in pages:
         add_to(found, booked)
-        rows += booked
-    await trio.to_thread.run_sync(lambda: writer.add(sorted(rows, key=lambda row: row.at.replace(tzinfo=None))))
+        runs.append(iter(sorted(booked, key=_local_time)))
+    book = xlsxwriter.Workbook(file, PLAIN | {"in_memory": False})
+    writer = _Writer(book, words)
+    # One sort of all rows would let no other thread run.
+    await trio.to_thread.run_sync(writer.add, heapq.merge(*runs, key=_local_time))
     writer.add_sums(found)
     await trio.to_thread.run_sync(writer.add_invoices, invoices)
+    while invoice_pages and (page := await anext(invoice_pages, None)) is not None:
+        await trio.to_thread.run_sync(writer.add_invoices, page)
     await trio.to_thread.run_sync(book.close)
     return file.getvalue()
 
@@ -84,6 +92,10 @@ async def table(headings: Sequence[str], lines: Sequence[Sequence[str]]) -> byte
     return file.getvalue()
 
 
+def _local_time(row: JournalRow) -> datetime:
+    return row.at.replace(tzinfo=None)
+
+
 class _Writer:
     def __init__(self, book: Any, words: dict[str, str]) -> None:
         self._words = words
@@ -93,7 +105,7 @@ class _Writer:
         self._sums = {n: book.add_format({"num_format": "#,##0" + ("." + "0" * n if n else "")}) for n in (0, 2, 3)}
         self._sheet: Any = book.add_worksheet(self._say("Journal"))
         self._totals: Any = book.add_worksheet(self._say("Sums"))
-        self._row = 1
+        self._row = self._invoice_row = 1
         self._invoices: Any = book.add_worksheet(self._say("Invoices"))
         for sheet, headings in ((self._sheet, HEADINGS), (self._invoices, INVOICE_HEADINGS)):
             for column, (heading, width) in enumerate(headings):
@@ -101,7 +113,7 @@ class _Writer:
                 sheet.set_column(column, column, width)
             sheet.freeze_panes(1, 0)
 
-    def add(self, booked: list[JournalRow]) -> None:
+    def add(self, booked: Iterable[JournalRow]) -> None:
         """Write entries below those that are there."""
         for each in booked:
             sheet, row, entry = self._sheet, self._row, each.entry
@@ -119,9 +131,10 @@ class _Writer:
             self._row += 1
 
     def add_invoices(self, invoices: Sequence[Invoice]) -> None:
-        """Write the sheet with the invoices and credit notes."""
-        sheet = self._invoices
-        for row, each in enumerate(sorted(invoices, key=lambda each: each.issued_at.replace(tzinfo=None)), 1):
+        """Write invoices and credit notes below those that are there."""
+        sheet, first = self._invoices, self._invoice_row
+        self._invoice_row += len(invoices)
+        for row, each in enumerate(sorted(invoices, key=lambda each: each.issued_at.replace(tzinfo=None)), first):
             is_credit, content = each.kind == "credit_note", each.content
             sheet.write_datetime(row, 0, each.issued_at.replace(tzinfo=None), self._time)
             kind = self._say("Credit note" if is_credit else "Invoice")

@@ -5,7 +5,7 @@ after the order's and before those of seats. A purchase only notes that its invo
 moment later, and so does everything that reads or changes the order first.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any, Final, Literal
@@ -20,6 +20,7 @@ from plugins.frontrow.seats.batcher import records
 
 Kind = Literal["invoice", "credit_note"]
 AT_ONCE_MAX: Final = 200
+_PAGE: Final = 100
 
 _PREFIX: Final = {"invoice": "", "credit_note": "C-"}
 _LOCK: Final = "SELECT FROM frontrow.organiser FOR NO KEY UPDATE"
@@ -56,9 +57,10 @@ SELECT number, %s, year, nth, order_id, %s, total, content
 """
 _SELECT: Final = "SELECT number, kind, order_id::text, issued_at, content FROM frontrow.invoices"
 _OF_ORDER: Final = f"{_SELECT} WHERE order_id = %s ORDER BY position"
+_NUMBERED: Final = f"{_SELECT} WHERE number = ANY(%s) ORDER BY issued_at, position"
 # A day more on both sides: the date depends on the time zone of the place.
-_OF_PERIOD: Final = f"""
-{_SELECT}
+_OF_PERIOD: Final = """
+SELECT number FROM frontrow.invoices
  WHERE (%(event)s::bigint IS NULL OR order_id IN (SELECT id FROM frontrow.orders WHERE event_id = %(event)s))
    AND (%(first)s::date IS NULL OR issued_at > %(first)s::date - 1)
    AND (%(last)s::date IS NULL OR issued_at < %(last)s::date + 2)
@@ -169,11 +171,18 @@ class Invoices:
 
     async def of_period(self, event_id: int | None, first: date | None, last: date | None) -> list[Invoice]:
         """The documents of an event, or of the days from `first` to `last`, by date."""
+        return [each async for page in self.pages(event_id, first, last) for each in page]
+
+    async def pages(self, event_id: int | None, first: date | None, last: date | None) -> AsyncIterator[list[Invoice]]:
+        """Like `of_period`, some at a time."""
         while await self.issue_due() == AT_ONCE_MAX:
             pass
         rows = await self._postgres.fetch_all(_OF_PERIOD, {"event": event_id, "first": first, "last": last})
-        found = map(_invoice, rows)
-        return [each for each in found if (first or date.min) <= each.issued_at.date() <= (last or date.max)]
+        for at in range(0, len(rows), _PAGE):
+            found = map(
+                _invoice, await self._postgres.fetch_all(_NUMBERED, [[row[0] for row in rows[at : at + _PAGE]]])
+            )
+            yield [each for each in found if (first or date.min) <= each.issued_at.date() <= (last or date.max)]
 
     async def is_outdated(self, invoice: Invoice) -> bool:
         """Whether the seller's or the buyer's details have changed since the invoice was issued."""
@@ -236,9 +245,9 @@ async def prepare_change(connection: Any, order_id: str) -> None:
     await _issue_due(connection, {order_id: await lines_in(connection, order_id)})
 
 
-async def refresh_rates(connection: Any, order_id: str) -> None:
-    """Give a locked reservation today's tax rates, unless it has an invoice."""
-    if await _newest_invoice(connection, order_id) is None:
+async def refresh_rates(connection: Any, order_id: str, *, is_credited: bool = False) -> None:
+    """Give a locked reservation today's tax rates, unless it has a valid invoice."""
+    if is_credited or await _newest_invoice(connection, order_id) is None:
         await connection.execute(_TAKE_RATES, [order_id])
 
 

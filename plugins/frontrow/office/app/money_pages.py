@@ -57,8 +57,10 @@ class MoneyPages:
         event_id = request.args.get("performance", type=id_of)
         first, last = (None, None) if event_id is not None else _days(Form(request.args))
         words = {text: say(text) for text in WORDS} | {name: method_of(name) for name in _METHODS}
-        invoices = await self._office().orders.invoices.of_period(event_id, first, last)
-        content = await workbook(journal(self._postgres, event_id=event_id, first=first, last=last), words, invoices)
+        invoices = self._office().orders.invoices.pages(event_id, first, last)
+        content = await workbook(
+            journal(self._postgres, event_id=event_id, first=first, last=last), words, invoice_pages=invoices
+        )
         name = f"performance-{event_id}" if event_id is not None else f"{first}-{last}"
         headers = {"content-disposition": f'attachment; filename="frontrow-{name}.xlsx"'}
         return Response(content, content_type=MEDIA_TYPE, headers=headers)
@@ -113,7 +115,7 @@ class MoneyPages:
         self, *, event_id: int | None = None, first: date | None = None, last: date | None = None
     ) -> list[Summary]:
         found: dict[str, Summary] = {}
-        async for booked in journal(self._postgres, event_id=event_id, first=first, last=last):
+        async for booked in journal(self._postgres, event_id=event_id, first=first, last=last, folded=True):
             add_to(found, booked)
         return [found[currency] for currency in sorted(found)]
 

@@ -2,11 +2,12 @@
 
 import re
 import zipfile
+from datetime import date
 from io import BytesIO
 
 from openpyxl import load_workbook
 
-from plugins.frontrow.office.money import journal
+from plugins.frontrow.office.money import journal, summaries
 from tests.plugins.frontrow.office.app.kit import holds_all, sell
 from tests.waiting import eventually
 
@@ -32,6 +33,24 @@ def cells(text, name):
     """The numbers beside a name in a table."""
     found = re.search(rf"{re.escape(name)}((?: -?[\d.]+)+)", text)
     return found[1].split() if found else None
+
+
+async def test_folded_journal_is_shorter_and_has_the_same_sums(organiser, shop):
+    postgres, prices = shop.front_row.ctx.postgres, f"/performances/{shop.event_id}/prices"
+    await paid_and_refunded(organiser, shop)
+    # Equal prices with other rates, by category and by the day of the sale.
+    for seats, tax in (((1, 2, 7, 8), "20"), ((4, 5, 9), "7")):
+        gold = {"name-gold": "Gold", "price-gold": "15", "tax-gold": tax}
+        await organiser.send(prices, **gold, **{"name-tin": "Tin", "price-tin": "15", "tax-tin": "5.5"})
+        orders = [await sell(organiser, shop, seat) for seat in seats]
+    backdate = "UPDATE frontrow.orders SET created_at = '2019-12-31', steps = %s WHERE id = %s"
+    for order, at_ms in zip(orders, (1577836799_000, 1577836800_000), strict=False):  # Around New Year 2020.
+        await postgres.execute(backdate, [f"captured@{at_ms} confirmed@{at_ms} ", order])
+    for period in ({}, {"first": date(2020, 1, 1), "last": date(2999, 1, 1)}):
+        whole = [row async for page in journal(postgres, **period) for row in page]
+        folded = [row async for page in journal(postgres, **period, folded=True) for row in page]
+        assert summaries(folded) == summaries(whole)
+        assert len(folded) < len(whole)
 
 
 async def test_sums_are_those_of_the_orders(organiser, shop):
