@@ -42,6 +42,9 @@ class Step:
 RETRY_S: Final = 5.0
 """How long an unfinished order waits before any host may take it up again."""
 
+NEVER: Final = 32_503_680_000
+"""The year 3000 as `pay_by`. Such a reservation is *on account*: it has its tickets before it is paid."""
+
 PERFORMANCE_CANCELLED: Final = "the performance was cancelled"
 SALE_ENDED: Final = "the sale has ended"
 

@@ -46,7 +46,7 @@ SELECT booking_id, place_id, nth, position, state, door, extract(epoch FROM admi
 _LIST_VERSION: Final = """
 SELECT concat_ws(' ', count(*), sum(extract(epoch FROM changed_at)::numeric),
                  (SELECT cancelled_at FROM frontrow.performances WHERE event_id = %(event)s))
-  FROM frontrow.orders WHERE event_id = %(event)s AND state = 'confirmed'
+  FROM frontrow.orders WHERE event_id = %(event)s AND state IN ('confirmed', 'unpaid')
 """
 
 

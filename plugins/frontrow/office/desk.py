@@ -1,7 +1,7 @@
 """Sells at the desk for cash, by card or for free, and reserves. It takes blocked seats and ignores a closed sale."""
 
 import uuid
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Final
@@ -118,6 +118,13 @@ class Desk:
             order = await self._write(sale, hold)
             await self.reservations.start(order, until, note, actor)
         return order.id
+
+    async def pay_reservation(self, order_id: str, method: str, amount: int, actor: str) -> None:
+        """Take the money, also after the deadline if the places are still free. Raises `HttpProblem` 409."""
+        order = await self._checkout.store.find(order_id)
+        places = SeatSelection(order.event_id, "", order.seats, order.area, order.quantity)
+        async with holding(self._hold_service, places) if order.state == "expired" else nullcontext():
+            await self.reservations.pay(order_id, method, amount, actor)
 
     async def _write(self, sale: DeskSale, hold: Hold) -> Order:
         event = await self._venues.seat_map(sale.event_id)

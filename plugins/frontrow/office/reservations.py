@@ -1,7 +1,8 @@
 """Keeps places under a name until they are paid at the desk or by invoice.
 
 A reservation is an "unpaid" order: it owns its places and has no tickets. The checkout ends it at its deadline, as it
-ends any unpaid order. `close_ended` then credits its invoice and tells the buyer.
+ends any unpaid order. `close_ended` then credits its invoice and tells the buyer. A reservation on account has its
+tickets, and outlives its deadline.
 """
 
 from collections.abc import AsyncIterator
@@ -12,6 +13,7 @@ from typing import Any, Final, NamedTuple
 from psycopg.types.json import Jsonb
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow.core.checkout import NEVER
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.desk_claims import claim_in, lock_places, refuse_cancelled
 from plugins.frontrow.orders.checks import check_order
@@ -28,28 +30,31 @@ WITH made AS (INSERT INTO frontrow.reservations (order_id, note) VALUES (%(order
 UPDATE frontrow.orders SET state = 'unpaid', method = '{RESERVED}', pay_by = %(until)s, try_at = %(until)s,
        steps = frontrow.step('held') || frontrow.step('claimed') WHERE id = %(order)s
 """
-_CHANGE: Final = """
-WITH noted AS (UPDATE frontrow.reservations SET note = %(note)s WHERE order_id = %(order)s)
-UPDATE frontrow.orders SET pay_by = %(until)s, try_at = %(until)s WHERE id = %(order)s AND pay_by <> %(until)s
+_CHANGE: Final = f"""
+WITH noted AS (UPDATE frontrow.reservations SET note = %(note)s, due_by = %(due)s WHERE order_id = %(order)s)
+UPDATE frontrow.orders SET pay_by = until, try_at = until, changed_at = clock_timestamp()
+  FROM coalesce(%(until)s, to_timestamp({NEVER})) AS until WHERE id = %(order)s AND pay_by <> until
 """
-_PAY: Final = "UPDATE frontrow.orders SET state = 'claimed', method = %s WHERE id = %s"
+_PAY: Final = "UPDATE frontrow.orders SET state = 'claimed', method = %s, reason = '' WHERE id = %s"
+_DROP_BOOKING: Final = "DELETE FROM frontrow.bookings WHERE id = %s AND state = 'cancelled'"
 _NO_SECOND_INVOICE: Final = """
 DELETE FROM frontrow.invoices_due WHERE order_id IN (SELECT order_id FROM frontrow.invoices WHERE order_id = %s)
 """
-_TERMS: Final = "UPDATE frontrow.reservations SET terms = %s WHERE order_id = %s"
+_TERMS: Final = "UPDATE frontrow.reservations SET terms = %s WHERE order_id = %s RETURNING due_by"
 _CLOSE: Final = "UPDATE frontrow.reservations SET is_open = false WHERE order_id = %s AND is_open"
 _TABLES: Final = "frontrow.reservations JOIN frontrow.orders AS known ON known.id = order_id"
 _ENDED: Final = f"SELECT order_id::text FROM {_TABLES} WHERE is_open AND state <> 'unpaid' LIMIT {AT_ONCE_MAX}"
 _LAST_TERMS: Final = f"SELECT terms FROM {_TABLES} WHERE terms <> '' ORDER BY id = %s DESC, created_at DESC LIMIT 1"
 _SELECT: Final = f"""
-SELECT coalesce(time_zone, 'UTC'), pay_by, starts_at, order_id::text, buyer_name, note, event.name,
-       cardinality(seats) + quantity
+SELECT coalesce(time_zone, 'UTC'), least(due_by, pay_by), starts_at, order_id::text, buyer_name, note, event.name,
+       cardinality(seats) + quantity, pay_by = to_timestamp({NEVER})
   FROM {_TABLES} JOIN frontrow.events AS event ON event.id = event_id LEFT JOIN frontrow.performances USING (event_id)
 """
 # A performance may have moved to a day before the deadline.
+_DUE: Final = "coalesce(due_by, least(pay_by, starts_at))"
 _OPEN: Final = f"""{_SELECT}
  WHERE is_open AND known.state = 'unpaid' AND event_id = coalesce(%s::bigint, event_id)
-   AND (NOT %s OR least(pay_by, starts_at) < now() + interval '{SOON_DAYS} days') ORDER BY least(pay_by, starts_at)
+   AND (NOT %s OR {_DUE} < now() + interval '{SOON_DAYS} days') ORDER BY {_DUE}
 """
 _TELL: Final = """
 INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
@@ -71,6 +76,7 @@ class Reservation(NamedTuple):
     note: str
     event: str
     places: int
+    is_on_account: bool = False
 
 
 class Reservations:
@@ -89,10 +95,13 @@ class Reservations:
             await announce(connection, order.id, "reservation.made")
             await connection.execute(_LOG, [actor, "reserve", order.event_id, Jsonb({"order": order.id})])
 
-    async def change(self, order_id: str, until: datetime, note: str, actor: str) -> None:
-        """Set the deadline and the note."""
-        async with self._changing(order_id, actor, "change reservation") as (connection, _):
-            if (await connection.execute(_CHANGE, {"order": order_id, "until": until, "note": note})).rowcount:
+    async def change(self, order_id: str, until: datetime, note: str, actor: str, *, on_account: bool = False) -> None:
+        """Set the deadline and the note. `on_account` issues the tickets, and cannot be undone."""
+        action = "sell on account" if on_account else "change reservation"
+        async with self._changing(order_id, actor, action) as (connection, order):
+            due, end = (until, None) if on_account or order.pay_by == NEVER else (None, until)
+            values = {"order": order_id, "until": end, "due": due, "note": note}
+            if (await connection.execute(_CHANGE, values)).rowcount:
                 await announce(connection, order_id)
 
     async def invoice(self, order_id: str, terms: str, actor: str) -> None:
@@ -100,21 +109,29 @@ class Reservations:
         async with self._changing(order_id, actor, "invoice reservation") as (connection, order):
             await check_order(connection, order.event_id, order.price, order.currency)
             await prepare_change(connection, order_id)
-            await issue_unpaid(connection, order_id, datetime.fromtimestamp(order.pay_by, UTC), terms)
-            await connection.execute(_TERMS, [terms, order_id])
+            (due_by,) = await (await connection.execute(_TERMS, [terms, order_id])).fetchone()
+            await issue_unpaid(connection, order_id, due_by or datetime.fromtimestamp(order.pay_by, UTC), terms)
             await announce(connection, order_id)
 
     async def pay(self, order_id: str, method: str, amount: int, actor: str) -> None:
-        """Record the payment and issue the tickets. Refuses an `amount` that is not the price."""
-        async with self._changing(order_id, actor, "pay reservation") as (connection, order):
+        """Record the payment and issue the tickets. Refuses an `amount` that is not the price.
+
+        An expired reservation claims its places again, and gets a new invoice. `Desk.pay_reservation` holds them first.
+        """
+        async with self._changing(order_id, actor, "pay reservation", late_too=True) as (connection, order):
             if amount != order.price:
                 raise HttpProblem(409, "the price has changed", type="price-changed")
             await check_order(connection, order.event_id, order.price, order.currency)
-            await refresh_rates(connection, order_id)
+            if has_expired := order.state == "expired":
+                await _close(connection, order_id)
+                await lock_places(connection, order.hold)
+                await connection.execute(_DROP_BOOKING, [order_id])
+                await claim_in(connection, order)
             await connection.execute(_PAY, [method if amount else "free", order_id])
             await step_in(connection, Transition(order_id, "capture", amount, amount))
-            await connection.execute(_NO_SECOND_INVOICE, [order_id])
-            await connection.execute(_CLOSE, [order_id])
+            await refresh_rates(connection, order_id, is_credited=has_expired)
+            if (await connection.execute(_CLOSE, [order_id])).rowcount:
+                await connection.execute(_NO_SECOND_INVOICE, [order_id])
 
     async def close_ended(self) -> int:
         """Credit and announce the next reservations that have ended unpaid. Returns how many."""
@@ -122,9 +139,7 @@ class Reservations:
         for (order_id,) in rows:
             async with self._postgres.transaction() as connection:
                 await lock_order(connection, order_id)
-                if (await connection.execute(_CLOSE, [order_id])).rowcount:
-                    await prepare_change(connection, order_id)
-                    await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
+                if await _close(connection, order_id):
                     await announce(connection, order_id, "reservation.ended")
         return len(rows)
 
@@ -147,16 +162,27 @@ class Reservations:
         ]
 
     @asynccontextmanager
-    async def _changing(self, order_id: str, actor: str, action: str) -> AsyncIterator[tuple[Any, Order]]:
+    async def _changing(
+        self, order_id: str, actor: str, action: str, *, late_too: bool = False
+    ) -> AsyncIterator[tuple[Any, Order]]:
         async with self._postgres.transaction() as connection:
             order = await lock_order(connection, order_id)
             await refuse_cancelled(connection, order.event_id)
+            is_unpaid = order.method == RESERVED and order.state in ("unpaid", "expired")
             # After the deadline, the checkout may be about to end it.
-            if not order.is_reserved or order.is_overdue:
+            if not is_unpaid or (order.is_overdue and not late_too):
                 kind = "paid" if order.state == "confirmed" else "reservation-ended"
                 raise HttpProblem(409, "the order is no open reservation", type=kind)
             yield connection, order
             await connection.execute(_LOG, [actor, action, order.event_id, Jsonb({"order": order_id})])
+
+
+async def _close(connection: Any, order_id: str) -> bool:
+    """Credit the invoice of a locked reservation that has ended. False if that was done before."""
+    if was_open := bool((await connection.execute(_CLOSE, [order_id])).rowcount):
+        await prepare_change(connection, order_id)
+        await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
+    return was_open
 
 
 async def announce(connection: Any, order_id: str, kind: str = "reservation.changed") -> None:

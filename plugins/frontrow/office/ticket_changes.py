@@ -10,12 +10,14 @@ from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
+from plugins.frontrow.office.reservations import announce
 from plugins.frontrow.sale.order_lines import places_in
 from plugins.frontrow.tickets import check_in
 from plugins.frontrow.tickets.used_places import lock_admissions
 
 _LOCK: Final = """
-SELECT seats, holders, buyer_name FROM frontrow.orders WHERE id = %s AND state = 'confirmed' FOR NO KEY UPDATE
+SELECT seats, holders, buyer_name, state FROM frontrow.orders
+ WHERE id = %s AND (state = 'confirmed' OR state = 'unpaid' AND method = 'reserved') FOR NO KEY UPDATE
 """
 _RENAME: Final = "UPDATE frontrow.orders SET holders = %s, changed_at = clock_timestamp() WHERE id = %s"
 _TELL: Final = """
@@ -78,7 +80,7 @@ class TicketChanges:
             line = lines.get((0, place.nth) if place.nth else (place.place_id, 0))
             if row is None or line is None:
                 raise NoTicket("the order has no such ticket; look at it again")
-            seats, holders, buyer_name = row
+            seats, holders, buyer_name, state = row
             index = place.nth - 1 if place.nth else seats.index(place.place_id)
             holders += [""] * (index + 1 - len(holders))
             if (holders[index] or buyer_name) == (name or buyer_name):
@@ -86,7 +88,10 @@ class TicketChanges:
             holders[index] = name
             await connection.execute(_RENAME, [holders, order_id])
             told = {"renamed": [{"place": line.name, "name": name or buyer_name}]}
-            await connection.execute(_TELL, [order_id, event_id, Jsonb(told)])
+            if state == "unpaid":
+                await announce(connection, order_id)
+            else:
+                await connection.execute(_TELL, [order_id, event_id, Jsonb(told)])
             await _log(connection, actor, "rename ticket", event_id, place)
 
 

@@ -15,7 +15,15 @@ import trio
 from cachetools import LRUCache
 
 from host.api import HttpProblem, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable, SideJob
-from plugins.frontrow.core.checkout import FINAL, MAY_GET_MONEY, RETRY_S, event_of_loss, event_of_money, next_action
+from plugins.frontrow.core.checkout import (
+    FINAL,
+    MAY_GET_MONEY,
+    NEVER,
+    RETRY_S,
+    event_of_loss,
+    event_of_money,
+    next_action,
+)
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import Hold
@@ -181,7 +189,9 @@ class Checkout:
         await self._postgres.execute(_SOON, [order_id])
 
     async def cancel(self, order_id: str) -> Order:
-        """Give up an order that is not paid; money that still comes goes back."""
+        """Give up an order that is not paid; money that still comes goes back. Only the office ends one on account."""
+        if (order := await self.store.find(order_id)).pay_by == NEVER:
+            return order
         return await self._end(order_id, "by the buyer", held="cancel", unpaid="give_up")
 
     async def refund(self, order_id: str, reason: str) -> tuple[Order, bool]:

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
+from plugins.frontrow.core.checkout import NEVER, PERFORMANCE_CANCELLED
 from plugins.frontrow.core.desk import DESK_METHODS, EXCHANGED
 from plugins.frontrow.orders.purchases import Purchase
 from plugins.frontrow.orders.refund_states import Refund, sum_of
@@ -18,7 +18,8 @@ def reserved_until(order: Order, performance: Performance, language: Language) -
     """The sentence with the sum and the deadline of a reservation. The performance may have moved before it."""
     pay_by = min(order.pay_by, performance.starts_at.timestamp()) if performance.starts_at else order.pay_by
     until = date_and_time(datetime.fromtimestamp(pay_by, zone_of(performance.time_zone)), language)
-    return texts_in(language)["order_reserved"].format(until=until, sum=money(order.price, order.currency, language))
+    text = texts_in(language)["order_on_account" if order.pay_by == NEVER else "order_reserved"]
+    return text.format(until=until, sum=money(order.price, order.currency, language))
 
 
 def reservation_news(kind: Kind, order: Order, performance: Performance, language: Language, places: str) -> News:

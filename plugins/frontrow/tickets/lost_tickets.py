@@ -42,7 +42,7 @@ INSERT INTO frontrow.mails (booking_id, kind)
 SELECT id, 'tickets' FROM (
     SELECT paid.id, row_number() OVER (PARTITION BY lower(buyer_email) ORDER BY starts_at, paid.created_at) AS nth
       FROM frontrow.orders AS paid LEFT JOIN frontrow.performances AS known USING (event_id)
-     WHERE paid.state = 'confirmed' AND known.cancelled_at IS NULL
+     WHERE EXISTS (SELECT FROM frontrow.valid_tickets WHERE booking_id = paid.id) AND known.cancelled_at IS NULL
        AND coalesce(ends_at, starts_at + interval '1 day', archived_at, 'infinity') > now()
        AND {_DIGEST.format("buyer_email")} = ANY(%s)
 ) AS found WHERE nth <= %s

@@ -61,7 +61,7 @@ class TicketRoutes:
     @Operation(
         "GET",
         TICKETS,
-        "The tickets of an order; none until it is confirmed",
+        "The tickets of an order; none until it is confirmed, unless the desk issues them earlier",
         parameters=(_LANGUAGE,),
         responses={200: TicketsAnswer, 404: "No such order", 503: _AWAY},
     )

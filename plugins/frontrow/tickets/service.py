@@ -59,7 +59,8 @@ def open_tickets(
         seats = [seat_names(event, seat, buyer[2])[0] for seat in order.seats] if event else []
         places = "\n".join(seats or (line.description for line in lines))
         news = reservation_news(kind, order, booked.performance, buyer[2], places)
-        written = message(kind, booked, buyer, settings.mail_from, url, b"", b"", news=news)
+        pdf = await print_tickets(booked, buyer[2]) if booked.tickets else b""
+        written = message("reserved", booked, buyer, settings.mail_from, url, pdf, b"", news=news)
         documents = await orders.invoices.of_order(order.id)
         if print_invoice and (newest := newest_invoice(documents)):
             for each in documents[documents.index(newest) :]:
@@ -75,7 +76,7 @@ def open_tickets(
         buyer = await tickets.contact(booking_id)
         booked = await tickets.of_booking(order.event_id, booking_id, buyer[2])
         url = f"{settings.public_url.rstrip('/')}/frontrow/orders/{booking_id}" if settings.public_url else ""
-        if order.is_reserved and buyer[1] and kind in ("reserved", "moved"):
+        if order.is_reserved and buyer[1] and kind in ("reserved", "moved", "tickets"):
             return await compose_reservation(kind, order, booked, url)
         # An e-mail may have waited for days.
         performance = booked.performance

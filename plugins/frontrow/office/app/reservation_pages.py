@@ -38,13 +38,14 @@ class ReservationPages:
     async def change_reservation(self, order_id: UUID) -> ResponseReturnValue:
         order, form = await self._page.found(order_id), Form(await request.form)
         until, note = await read_reservation(form, self._office(), order.event_id)
-        return await self._act(order_id, form, lambda: self._reservations.change(order.id, until, note, account().name))
+        change, on_account = (order.id, until, note, account().name), "on_account" in form.values
+        return await self._act(order_id, form, lambda: self._reservations.change(*change, on_account=on_account))
 
     async def pay_reservation(self, order_id: UUID) -> ResponseReturnValue:
         form = Form(await request.form)
         paid = str(order_id), form.choice("method", PAID_LATER), id_of(form.text("amount")), account().name
         notice = "saved" if form.values.get("method") == "transfer" else "sold"
-        return await self._act(order_id, form, lambda: self._reservations.pay(*paid), notice)
+        return await self._act(order_id, form, lambda: self._office().desk.pay_reservation(*paid), notice)
 
     async def invoice_reservation(self, order_id: UUID) -> ResponseReturnValue:
         form = Form(await request.form)
@@ -65,7 +66,8 @@ class ReservationPages:
         try:
             await action()
         except HttpProblem as problem:
-            return await self._page.refuse(order_id, refusal_of(problem))
+            taken = say("Somebody else has or is buying some of these places. Sell other places, or return the money.")
+            return await self._page.refuse(order_id, taken if problem.type in ("sold", "held") else refusal_of(problem))
         return redirect(f"{url_for('order', order_id=order_id)}?{notice}=1", 303)
 
 
@@ -76,6 +78,6 @@ async def read_reservation(form: Form, office: Office, event_id: int) -> tuple[d
     until, now = form.local_time("until", zone), datetime.now(zone)
     if until is None or until <= now:
         form.refuse("until", say("Choose a time in the future."))
-    elif start is not None and until > start:
+    elif start is not None and until > start and "on_account" not in form.values:
         form.refuse("until", say("The latest deadline is the start of the performance: {date}.", date=when(start)))
     return until or now, form.text("note", chars_max=TEXT_CHARS_MAX)
