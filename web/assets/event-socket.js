@@ -11,7 +11,7 @@ import { reach, signIn } from "./fetch.js";
  * @throws {import("./fetch.js").Problem} when the host does not answer
  */
 export async function openEvents(url, { lastId, signal }) {
-  const answer = await overSocket(url, lastId, signal);
+  const answer = signIn.isOut ? null : await overSocket(url, lastId, signal);
   if (answer?.status === 401) await signIn.hasEnded();
   if (answer !== null) return answer;
   const headers = { accept: "text/event-stream", ...(lastId === "" ? {} : { "last-event-id": lastId }) };

@@ -9,8 +9,11 @@ import { retryAfter_ms } from "./backoff.js";
  * @property {string} message
  */
 
-/** signed-in.js sets this on the pages of a signed-in person. */
-export const signIn = { hasEnded: async () => false };
+/**
+ * signed-in.js sets this on the pages of a signed-in person. While `isOut`, send nothing: a proxy would begin a sign-in
+ * for each request, and so spoil the one that the person has begun.
+ */
+export const signIn = { isOut: false, hasEnded: async () => false };
 
 /** An answer that is no success, or no answer at all. */
 export class Problem extends Error {
@@ -111,10 +114,12 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
 export async function reach(url, options = {}) {
   // `fetch` would reject a bad header with the same error as a dead host.
   new Headers(options.headers);
+  // Pages keep their work and try again, as they do without a network.
+  const signedOut = () => new Problem({ kind: "offline", type: "host-signed-out" });
+  if (signIn.isOut && (await signIn.hasEnded())) throw signedOut();
   const answer = fetch(url, options).catch(connectionFailed);
   const isRefused = await answer.then(({ status, redirected }) => redirected || status === 401 || status === 403, ({ kind }) => kind === "offline");
-  // Pages keep their work and try again, as they do without a network.
-  if (isRefused && (await signIn.hasEnded())) throw new Problem({ kind: "offline", type: "host-signed-out" });
+  if (isRefused && (await signIn.hasEnded())) throw signedOut();
   return answer;
 }
 

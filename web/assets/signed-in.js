@@ -10,20 +10,22 @@ const checked = new WeakSet();
 
 signIn.hasEnded = async () => {
   try {
-    // A proxy redirects to its provider, or refuses.
-    const answer = await fetch("/-/person", { redirect: "manual", signal: AbortSignal.timeout(ANSWER_MS) });
+    // With this header, a proxy refuses instead of beginning a sign-in.
+    const headers = { accept: "application/json" };
+    const answer = await fetch("/-/person", { headers, redirect: "manual", signal: AbortSignal.timeout(ANSWER_MS) });
     const isRefused = answer.type === "opaqueredirect" || [401, 403].includes(answer.status);
     notice.hidden = answer.ok ? (await answer.json()).person?.id === notice.dataset.id : !isRefused;
   } catch {
     // The network has failed, and the page says so itself.
     notice.hidden = true;
   }
-  return !notice.hidden;
-};
-setInterval(async () => {
+  const isBack = signIn.isOut && notice.hidden;
+  signIn.isOut = !notice.hidden;
   // Connections then try again at once.
-  if (!(notice.hidden || document.hidden || (await signIn.hasEnded()))) dispatchEvent(new Event("online"));
-}, AGAIN_MS);
+  if (isBack) dispatchEvent(new Event("online"));
+  return signIn.isOut;
+};
+setInterval(() => signIn.isOut && !document.hidden && signIn.hasEnded(), AGAIN_MS);
 
 // On its way through a sign-in, a form would lose its fields.
 addEventListener("submit", async (event) => {

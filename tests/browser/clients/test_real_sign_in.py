@@ -55,7 +55,9 @@ def host_url(issuer, module_postgres_url, redis_server_url, tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def site(issuer, host_url, tmp_path_factory):
-    with stack.oauth2_proxy(tmp_path_factory.mktemp("proxy"), issuer, host_url) as url:
+    # With the proxy's default, any request of a signed-out page would spoil the sign-in in the other tab.
+    default = "--cookie-csrf-per-request=false"
+    with stack.oauth2_proxy(tmp_path_factory.mktemp("proxy"), issuer, host_url, default) as url:
         yield url
 
 
@@ -86,6 +88,8 @@ def sign_out_and_in_again(page, name, meanwhile):
     meanwhile()
     with page.context.expect_page() as opened:
         page.get_by_role("link", name="Sign in again in a new tab").click()
+    for _ in range(3):
+        page.wait_for_event("response")
     fill_in(opened.value, name)
     opened.value.close()
     expect(page.locator("#sign-in")).to_be_hidden()

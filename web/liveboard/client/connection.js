@@ -1,6 +1,7 @@
 // The WebSocket to the server. It reconnects by itself, and can simulate faults.
 
 import { delay_ms } from "/assets/backoff.js";
+import { signIn } from "/assets/fetch.js";
 import { decodeFrame, encodeFrame } from "./frames.js";
 
 const PING_EVERY_MS = 2000;
@@ -55,6 +56,7 @@ export class Connection extends EventTarget {
     clearTimeout(this.#retry);
     this.#drop();
     if (this.faults.cut) return;
+    if (signIn.isOut) return void this.#lost();
     this.#tell("connecting", this.#attempt ? `Connecting again (${this.#attempt}) …` : "Connecting …");
     const socket = new WebSocket(this.#url, ["liveboard.v1", "lean"]);
     socket.binaryType = "arraybuffer";

@@ -2,7 +2,7 @@
 
 import "./upgrade.js";
 import { setDisabled, write } from "/assets/dom.js";
-import { explain, Problem, requestJson } from "/assets/fetch.js";
+import { explain, Problem, requestJson, signIn } from "/assets/fetch.js";
 import { session } from "/assets/storage.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { Board } from "../client/board.js";
@@ -110,7 +110,7 @@ function showStatus(news) {
     clearTimeout(stallTimer);
     [stallTimer, status.isStalled] = [0, false];
   }
-  write(byId("state"), statusOf(status).replace("Offline", signedIn && !byId("sign-in").hidden ? "Signed out" : "Offline"));
+  write(byId("state"), statusOf(status).replace("Offline", signIn.isOut ? "Signed out" : "Offline"));
 }
 
 function showCounts() {
