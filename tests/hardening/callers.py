@@ -275,6 +275,27 @@ PUT /api/gateway/teams/{name}
 PUT /api/raft/kv/{key}
 """
 
+WITHOUT_PERSON: Final = """
+GET /-/person
+GET /health/liveliness
+GET /health/liveness
+GET /health/readiness
+GET /healthz
+GET /livez
+GET /readyz
+OPTIONS /healthz
+OPTIONS /readyz
+"""
+"""Those of the tables above that a private site answers to anybody."""
+
+PEOPLE: Final = {
+    "nothing": (PUBLIC,),
+    "team": (PUBLIC, KEY, TEAM),
+    "ushers": (PUBLIC, DOOR),
+    "admins": (PUBLIC, TEAM, ADMINISTRATOR),
+}
+"""The tables for a signed-in person, by group."""
+
 
 def routes(table: str) -> list[tuple[str, str]]:
     """The methods and paths of one of these tables."""

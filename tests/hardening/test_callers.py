@@ -23,6 +23,7 @@ from tests.hardening import callers
 from tests.hardening.conftest import PLUGINS
 from tests.host.http.serving import UPGRADE, Peer
 from tests.host.services.proxy import open_proxy
+from tests.host.sign_in.kit import proxy_sets, signed_in
 from tests.plugins.liveboard.conftest import Client
 
 TOKEN = "an-admin-token-that-nobody-guesses"
@@ -122,6 +123,34 @@ async def test_each_route_is_for_those_of_its_table(host: RunningHost) -> None:
                         # Guessing at the token is limited, too.
                         if (status in (*REFUSED, 429) if who not in may else status not in REFUSED) is False:
                             wrong.append(f"{who} at {method} {path}: {status}")
+    assert wrong == []
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.slow
+async def test_on_a_private_site_each_route_is_for_the_people_of_its_table(postgres_url, redis_url, tmp_path):
+    (tmp_path / "key").write_text(KEY)
+    gateway = {
+        "virtual_keys": {"alice": {"key": {"file": f"{tmp_path}/key"}}},
+        "tool_servers": {"broken": {"command": ["false"]}},
+        "teams": {"team": {"member_groups": ["team"]}},
+    }
+    plugins = PLUGINS | {"gateway": PLUGINS["gateway"] | gateway, "frontrow": {"roles": {"door": ["ushers"]}}}
+    plugins["liveboard"] = {"crash_interval": "1h"}
+    everybody = [(signed_in(group, group), tables) for group, tables in callers.PEOPLE.items()]
+    everybody += [
+        ({"x-api-key": KEY}, (callers.WITHOUT_PERSON, callers.KEY)),
+        (signed_in("Forged", *callers.PEOPLE) | {"x-proxy-secret": "guessed"}, (callers.WITHOUT_PERSON,)),
+    ]
+    listed = callers.routes(callers.PUBLIC + callers.KEY + callers.DOOR + callers.TEAM + callers.ADMINISTRATOR)
+    servers, wrong = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}, []
+    async with running_host(plugins, sets=proxy_sets(tmp_path), **servers) as host:
+        for headers, tables in everybody:
+            host.http.headers, allowed = headers, callers.routes("".join(tables))
+            for route in (each for each in listed if each[0] != "WEBSOCKET"):
+                if ((status := await asked(host.http, *route, "")) in REFUSED) == (route in allowed):
+                    wrong.append((headers.get("remote-id", "key"), *route, status))
+        assert "signature" in (await host.http.post("/api/frontrow/payments/events", json={})).text
     assert wrong == []
 
 

@@ -93,6 +93,7 @@ async def test_a_websocket_needs_a_person_and_must_show_one_again(tmp_path):
                 await socket.get_message()
 
 
+@pytest.mark.slow
 def test_workers_pass_the_person_on_and_the_log_names_an_administrator(tmp_path):
     sets = (*proxy_sets(tmp_path), "server.workers=2", "server.path_prefix=/q")
     with host_process(plugin_file(tmp_path), data_dir=tmp_path, sets=sets) as host:
