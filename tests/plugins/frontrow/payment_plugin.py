@@ -165,7 +165,9 @@ class Provider(PaymentProvider):
         ]
         disputes = [
             Dispute(
-                **id_and_amount(each),
+                **id_and_amount(
+                    each | {"amount": -sum(one["amount"] for one in each["balance_transactions"]) or each["amount"]}
+                ),
                 state=each["status"] if each["status"] in ("won", "lost") else "open",
                 reason=each["reason"],
                 due_by=each["evidence_details"]["due_by"],

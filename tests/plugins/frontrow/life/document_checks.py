@@ -28,7 +28,7 @@ def check_invoices(theatre: Theatre, order: Order) -> Iterator[Fault]:
     if theatre.is_life_over or not answer.is_success:
         office_copy = theatre.browser.get(f"{OFFICE}/orders/{order.id}/invoice.pdf").content
         if office_copy.startswith(b"%PDF"):
-            text = _text_of(office_copy)
+            text = text_in_pdf(office_copy)
             yield from _check_unchanged(theatre, order, re.search(r"Invoice (\S+)", text)[1], text)
     if not answer.is_success:
         yield Fault("buyers cannot get their invoices", f"{answer.status_code} from {answer.url.path}")
@@ -37,7 +37,7 @@ def check_invoices(theatre: Theatre, order: Order) -> Iterator[Fault]:
     for each in documents:
         text = theatre.documents.get(each["number"])
         if theatre.is_life_over or not text:
-            text = _text_of(theatre.browser.get(each["url"]).content)
+            text = text_in_pdf(theatre.browser.get(each["url"]).content)
         yield from _check_unchanged(theatre, order, each["number"], text)
         if each["number"] not in text or order.currency.major(each["total"]) not in numbers_in(text):
             yield Fault("a PDF differs from its entry in the API", f"{each}: {text}", order)
@@ -112,5 +112,5 @@ def _numbers_in(sheets: list[list[tuple]]) -> list[str]:
 
 
 @functools.lru_cache(PDFS_KEPT)
-def _text_of(pdf: bytes) -> str:
+def text_in_pdf(pdf: bytes) -> str:
     return "\n".join(page.extract_text() for page in pypdf.PdfReader(io.BytesIO(pdf)).pages)

@@ -12,6 +12,7 @@ from typing import Literal
 
 MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86_400
 REDUCTION = "Child"
+TAX_RATES = {"front": Decimal(19), "back": Decimal(7), "floor": Decimal("5.5")}
 DESK_METHODS = ("cash", "terminal", "free")
 WITHOUT_SALE = ("expired", "cancelled", "declined", "voided", "refunding", "refunded")
 """The API's states of an order that is over."""
@@ -57,6 +58,8 @@ class Place:
     price: Fraction
     reduction: str = ""
     is_used: bool = False
+    tax_rate: Decimal = Decimal(0)
+    """Only a party's places have one."""
 
     @property
     def key(self) -> tuple[int, int]:
@@ -93,6 +96,7 @@ class Performance:
     """Names of seats. One that the desk sells stays here."""
     wants_kept_back: bool = False
     """The clerk of this step chooses kept-back seats."""
+    tax_rates: dict[str, Decimal] = field(default_factory=TAX_RATES.copy)
     is_cancelled: bool = False
     orders: list["Order"] = field(default_factory=list)
     unknown_seats: set[int] = field(default_factory=set)
@@ -130,6 +134,8 @@ class Order:
     total: int
     status: Status
     pay_by: float = 0
+    is_on_account: bool = False
+    """A reservation that has its tickets before it is paid."""
     is_given_up: bool = False
     """The buyer or the office has ended it before it was paid."""
     is_abandoned: bool = False
@@ -171,6 +177,10 @@ class Order:
     @property
     def is_online(self) -> bool:
         return self.method not in DESK_METHODS
+
+    @property
+    def has_tickets(self) -> bool:
+        return self.status == "sold" or (self.status == "open" and self.is_on_account)
 
     def sell(self) -> None:
         self.status = "sold"

@@ -16,7 +16,7 @@ def check_tickets(theatre: Theatre, order: Order) -> Iterator[Fault]:
     """An order has one ticket per place. The judge keeps every code, to bring it to the door later."""
     tickets = theatre.browser.get(f"{API}/orders/{order.id}/tickets").json()["tickets"]
     shown = {(each["place_id"], each["nth"]): each.get("reduction", "") for each in tickets}
-    expected = {each.key: each.reduction for each in order.places if order.status == "sold"}
+    expected = {each.key: each.reduction for each in order.places if order.has_tickets}
     if shown != expected:
         yield Fault("an order has other tickets than places", f"{shown}, not {expected}", order, True)
     for each in tickets:
@@ -62,7 +62,7 @@ def check_places(theatre: Theatre, performance: Performance) -> Iterator[Fault]:
     listed = {row[0] for row in theatre.browser.get(f"{DOOR}/events/{performance.id}/tickets").json()["tickets"]}
     orders = [each for each in performance.orders if not each.is_abandoned]
     for order in orders:
-        valid = {each.key for each in order.places if order.status == "sold"}
+        valid = {each.key for each in order.places if order.has_tickets}
         if (known := {key for code, key in order.tickets.items() if code in listed}) != valid:
             yield Fault("the door's list differs from the valid tickets", f"{known}, not {valid}", order)
     is_all_known = len(orders) == len(performance.orders) and not performance.unknown_seats

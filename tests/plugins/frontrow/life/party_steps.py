@@ -1,23 +1,29 @@
 """A party buys or reserves, and then keeps coming back to the desk. In a run with kills, many requests meet one."""
 
+import random
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from datetime import datetime
+from decimal import Decimal
 from urllib.parse import urlencode
 
 from hypothesis import strategies as st
 
 from tests.plugins.frontrow.life import programme_steps
-from tests.plugins.frontrow.life.browser import OFFICE
+from tests.plugins.frontrow.life.account_checks import check_account, check_sentences, to_hand_back
+from tests.plugins.frontrow.life.browser import API, OFFICE
 from tests.plugins.frontrow.life.buyer_steps import choose_places, place_order
+from tests.plugins.frontrow.life.faults import Fault
 from tests.plugins.frontrow.life.model import MINUTE_S, Order, Performance, Place
-from tests.plugins.frontrow.life.party import Party, check_party_mails, check_party_money, check_party_views
+from tests.plugins.frontrow.life.party import Party, check_party_mails, check_party_money, check_party_views, take_rates
 from tests.plugins.frontrow.life.provider import intents_of
-from tests.plugins.frontrow.life.steps import PICK, REFUNDING, step
+from tests.plugins.frontrow.life.steps import REFUNDING, step
 from tests.plugins.frontrow.life.theatre import StepEnded, Theatre, pick_from
 
 CLASS_SIZE = 26
+REQUESTS_DRAWN = 12
+METHODS = {"transfer": "Bank transfer", "cash": "Cash", "terminal": "Card terminal"}
+SECRET = "her husband is ill"
 KILL_MS_MAX = 120
 """About as long as the host works on a form."""
 
@@ -37,15 +43,40 @@ def reserve(theatre: Theatre, party: Party, pick: int) -> None:
 
 
 def invoice(theatre: Theatre, party: Party, pick: int) -> None:
-    _change(theatre, pick_from(party.orders_that_are("open"), pick), "[name=terms]", bill_to="A school", terms="IBAN 1")
+    order = pick_from(party.orders_that_are("open"), pick)
+    _change(theatre, order, "[name=terms]", bill_to="A school", terms="IBAN 1")
+    party.invoiced.add(order)
+    take_rates(order)
     party.mails["Your reservation"] += 1
 
 
 def pay(theatre: Theatre, party: Party, pick: int) -> None:
-    order = pick_from(party.orders_that_are("open"), pick)
-    _change(theatre, order, "[name=amount]")
+    _take_money(theatre, party, pick_from(party.orders_that_are("open"), pick), pick)
+
+
+def pay_late(theatre: Theatre, party: Party, pick: int) -> None:
+    """A transfer revives an expired reservation, unless somebody else has one of its seats."""
+    order = pick_from([each for each in party.expired if not each.performance.is_cancelled], pick)
+    party.expired.remove(order)
+    if order.performance.seats_of("sold", "open").isdisjoint(order.seats):
+        _take_money(theatre, party, order, 0)
+    else:
+        theatre.browser.submit(theatre.form(f"{OFFICE}/orders/{order.id}", "[name=amount]", "serve a party"))
+
+
+def get_tickets_first(theatre: Theatre, party: Party, pick: int) -> None:
+    order = pick_from([each for each in party.orders_that_are("open") if not each.is_on_account], pick)
+    _change(theatre, order, "[name=on_account]", on_account="yes")
+    order.is_on_account = True
+
+
+def _take_money(theatre: Theatre, party: Party, order: Order, pick: int) -> None:
+    method = list(METHODS)[pick % 3]
+    _change(theatre, order, "[name=amount]", method=method)
+    if order not in party.invoiced:
+        take_rates(order)
     order.sell()
-    party.at_desk += order.price
+    party.paid[METHODS[method]] += order.price
     party.mails["Your tickets"] += 1
 
 
@@ -53,13 +84,16 @@ def miss_the_deadline(theatre: Theatre, party: Party, pick: int) -> None:
     order = pick_from(party.orders_that_are("open"), pick)
     _change(theatre, order, "[name=until]", until=_in_minutes(theatre, 5))
     theatre.clock.advance(7 * MINUTE_S)
-    order.end()
-    party.mails["Your reservation has ended"] += 1
+    if not order.is_on_account:
+        order.end()
+        party.expired.append(order)
+        party.invoiced.discard(order)
+        party.mails["Your reservation has ended"] += 1
 
 
 def another_date(theatre: Theatre, party: Party, pick: int) -> None:
     """Odd picks move all tickets. From 4 on they get cheaper places, and with 2 and 7 the difference is waived."""
-    order = pick_from(party.orders_that_are("sold"), 0)
+    order = pick_from(party.orders_that_are("sold"), int(pick == 4))
     date = pick_from([each for each in party.dates if each is not order.performance and not each.is_cancelled], 0)
     old, unit = order.places[: None if pick % 2 else 2], date.currency.unit
     new = choose_places(date, 3 * (pick >= 4), len(old), pick == 6 or len(date.free_seats()) < len(old))
@@ -70,10 +104,12 @@ def another_date(theatre: Theatre, party: Party, pick: int) -> None:
     if abs(price - paid - difference) > slack:
         raise theatre.fail("an exchange asks for a wrong difference", f"{difference}, not {price - paid}")
     is_waived = pick in (2, 7)
-    new_id = _make_order(theatre, party, path, "[name=difference]", {"method": "waived"} if is_waived else {})
+    method = "waived" if is_waived else "refunded" if difference < 0 else ("cash", "terminal")[len(party.orders) % 2]
+    new_id = _make_order(theatre, party, path, "[name=difference]", {"method": method})
     party.add(made := Order(new_id, date, party.email, "cash", new, round(paid if is_waived else price), "sold"))
     made.slack = slack
-    party.at_desk += 0 if is_waived else max(difference, 0)
+    if method in METHODS:
+        party.paid[METHODS[method]] += difference
     party.mails.update(["Your tickets", "Your order has changed"])
     keys = {each.key for each in old}
     party.exchanged += [(order.performance.id, code) for code, key in order.tickets.items() if key in keys]
@@ -106,8 +142,10 @@ def give_one_back(theatre: Theatre, party: Party, pick: int) -> None:
 
 def end(theatre: Theatre, party: Party, pick: int) -> None:
     order = pick_from(party.orders_that_are("sold", "open"), pick)
-    _change(theatre, order, "form[action$='/refund']")
+    _change(theatre, order, "form[action$='/refund']", why=SECRET)
     order.end()
+    if SECRET in theatre.browser.get(f"{API}/orders/{order.id}").text:
+        theatre.record(Fault("a clerk's reason leaves the office", order.id))
 
 
 def cancel(theatre: Theatre, party: Party, pick: int) -> None:
@@ -117,27 +155,91 @@ def cancel(theatre: Theatre, party: Party, pick: int) -> None:
 
 def lose_a_dispute(theatre: Theatre, party: Party, pick: int) -> None:
     """All tickets end, if the online payment alone has paid for them."""
-    first = pick_from([each for each in party.orders if each.sessions and not party.at_desk], pick)
-    if (money := theatre.money(first)).charged_back or money.pending or not money.left:
+    first = pick_from([each for each in party.orders if each.sessions and not party.paid.total()], pick)
+    if (money := theatre.money(first)).charged_back or money.pending or party.won_back or not money.left:
         raise StepEnded
     (intent,) = (each for each in intents_of(theatre.stripe, first) if each["amount_received"])
     theatre.stripe.dispute(intent["id"], intent["amount_received"])
     theatre.stripe.close_dispute("lost", intent["id"])
+    party.can_win = party.kept == money.captured
     for order in party.orders_that_are("sold"):
         order.end()
 
 
-_RARE = (reserve, invoice, pay, miss_the_deadline, shift, give_one_back, end, cancel, lose_a_dispute)
-REQUESTS = {each.__name__: each for each in (another_date, *_RARE)}
-_NAMES = st.sampled_from([*REQUESTS, *["another_date"] * 4, "pay"])
+def win_late(theatre: Theatre, party: Party, pick: int) -> None:
+    """The bank returns all or a part of a lost dispute. The tickets stay ended, and the theatre keeps the money."""
+    first = pick_from(party.online_orders if party.can_win else [], pick)
+    (intent,) = (each for each in intents_of(theatre.stripe, first) if each["amount_received"])
+    theatre.stripe.reinstate(
+        intent["id"], intent["amount_received"] // 3000 * 1000 if pick % 2 else intent["amount_received"]
+    )
+    party.won_back, party.can_win = party.online(theatre), False
+
+
+def hand_back(theatre: Theatre, party: Party, pick: int) -> None:
+    """The clerk pays each refund by the method that the office names."""
+    pick_from(waiting := list(to_hand_back(theatre, party)), pick)
+    for path, action, method, amount in waiting:
+        _send(
+            theatre,
+            path,
+            f"form[action='{action}']",
+            {},
+            lambda path=path, action=action: action not in theatre.browser.get(path).text,
+        )
+        party.handed_back[method] += amount
+
+
+def correct_the_tax(theatre: Theatre, party: Party, pick: int) -> None:
+    """The invoices of reservations are corrected too."""
+    date = pick_from(party.orders_that_are("sold", "open"), pick).performance
+    path = f"{OFFICE}/performances/{date.id}/prices"
+    rates = {category: rate + Decimal(1 + pick) for category, rate in date.tax_rates.items()}
+    taxes = {f"tax-{category}": str(rate) for category, rate in rates.items()}
+    theatre.submit(theatre.form(path, "[name=tax-front]", "set taxes"), "set taxes", **taxes)
+    if form := theatre.browser.form(path, "form[action$='/invoices']"):
+        theatre.submit(form, "correct the invoices")
+    date.tax_rates = rates
+    for order in date.orders:
+        take_rates(order)
+
+
+def come_too_early(theatre: Theatre, party: Party, pick: int) -> None:
+    """The desk must not sell or reserve a draft whose tax rate nobody has entered."""
+    typed = {"venue": programme_steps.draw_hall(theatre, party.dates[0].currency), "name": "Draft", "time_zone": "UTC"}
+    form = theatre.form(f"{OFFICE}/performances/new", "[name=venue]", "create a performance")
+    desk = theatre.form(theatre.submit(form, "create a performance", **typed) + "/sell", "[name=until]", "sell")
+    typed = (
+        {"method": "reserved", "name": "Early", "until": _in_minutes(theatre, 60)} if pick % 2 else {"method": "cash"}
+    )
+    (answer,) = theatre.browser.submit(desk, **typed, **{name: 1 for name in desk.names if name.startswith("area-")})
+    if answer.status_code == 303:
+        theatre.record(Fault("the desk sells a draft without a tax rate", answer.headers["location"]))
+
+
+_WEIGHTS = {another_date: 8, pay: 3, hand_back: 3, reserve: 3, pay_late: 3, win_late: 3}
+_WEIGHTS |= dict.fromkeys((invoice, get_tickets_first, miss_the_deadline, lose_a_dispute), 2)
+_WEIGHTS |= dict.fromkeys((cancel, shift, give_one_back, end, correct_the_tax, come_too_early), 1)
+REQUESTS = {each.__name__: each for each in _WEIGHTS}
+
+
+def _draw_requests(seed: int) -> list[tuple[str, int]]:
+    """Hypothesis prefers short and uniform lists, which seldom reach a refund after an exchange."""
+    draw = random.Random(seed)
+    names = draw.choices([*REQUESTS], [*_WEIGHTS.values()], k=REQUESTS_DRAWN)
+    first = draw.choice(
+        ["pay", "invoice pay", "get_tickets_first give_one_back pay", "invoice miss_the_deadline pay_late"]
+    )
+    return [(name, draw.randrange(8)) for name in (*first.split(), *names, "cancel", "hand_back")]
 
 
 @step(
     REFUNDING,
     is_polled=False,
+    weight=6,
     currency=st.sampled_from([0, 3, 4, 5]),
     buys=st.booleans(),
-    requests=st.lists(st.tuples(_NAMES, PICK), min_size=3, max_size=8),
+    requests=st.integers(0, 2**32).map(_draw_requests),
 )
 def serve_a_party(theatre: Theatre, currency: int, buys: bool, requests: list[tuple[str, int]]) -> None:
     """The party's performances are hidden from the other steps, whose model has one payment per order."""
@@ -150,27 +252,49 @@ def serve_a_party(theatre: Theatre, currency: int, buys: bool, requests: list[tu
             party.orders.append(order := place_order(theatre, 3, 3, False, "card"))
             theatre.stripe.pay(order.sessions[-1])
             order.sell()
+            take_rates(order)
             party.email = order.email
-            _settle(theatre, party)
+            _settle(theatre, party, check_party_money, check_party_views, check_party_mails)
         for name, pick in requests if buys else [("reserve", len(requests)), *requests]:
-            theatre.tell(f"the party: {name} {pick}")
-            with suppress(StepEnded):
-                REQUESTS[name](theatre, party, pick)
-                theatre.counts[f"party {name}"] += 1
-            _settle(theatre, party)
+            _serve(theatre, party, name, pick)
     finally:
         theatre.performances = others
 
 
-def _settle(theatre: Theatre, party: Party) -> None:
-    began = time.monotonic()
-    for check in (check_party_money, check_party_views, check_party_mails):
+def _serve(theatre: Theatre, party: Party, name: str, pick: int) -> None:
+    prices = {each: each.price for each in party.orders_that_are("sold")}
+    kept, debt, cuts = party.kept, party.debt(theatre), theatre.browser.cuts
+    theatre.tell(f"the party: {name} {pick}")
+    try:
+        REQUESTS[name](theatre, party, pick)
+        theatre.counts[f"party {name}"] += 1
+    except StepEnded:
+        if cuts == theatre.browser.cuts:
+            theatre.story.pop()
+            return
+    _settle(theatre, party, check_party_money)
+    dates = {each.performance for each, price in prices.items() if each.status != "sold" or each.price < price}
+    if party.kept < kept:
+        party.refunded_dates |= dates
+    if party.debt(theatre) > debt:
+        party.owing_dates |= dates
+    elif party.debt(theatre) < debt:
+        party.owing_dates.clear()
+    _settle(theatre, party, check_party_views, check_account, check_sentences, check_party_mails)
+
+
+def _settle(theatre: Theatre, party: Party, *checks: Callable) -> None:
+    for check in checks:
+        began = time.monotonic()
         while True:
             theatre.webhooks.deliver(theatre.conditions.webhooks)
             if not (faults := [each for each in check(theatre, party) if theatre.findings.is_new(each)]):
                 break
             if (waited_s := time.monotonic() - began) > theatre.patience_s:
-                raise theatre.fail(faults[0].kind, faults[0].detail)
+                for fault in faults:
+                    theatre.record(fault)
+                if check is check_party_money:
+                    raise StepEnded
             # Retries and leases come due.
             theatre.clock.advance(2 if waited_s > 2 else 0)
             time.sleep(0.1)

@@ -18,6 +18,7 @@ from tests.plugins.frontrow.life.model import (
     HOUR_S,
     MINUTE_S,
     REDUCTION,
+    TAX_RATES,
     Currency,
     Hall,
     Performance,
@@ -234,7 +235,7 @@ def save_hall(theatre: Theatre, hall: Hall, currency: Currency) -> httpx.Respons
 
 def _set_prices(theatre: Theatre, path: str, currency: Currency, prices: dict) -> dict[tuple[str, str], int]:
     """Give the categories different tax rates, and a reduced price. Returns the reduced prices."""
-    taxes = {f"tax-{category}": rate for category, rate in zip(CATEGORIES, ("19", "7", "5.5"), strict=True)}
+    taxes = {f"tax-{category}": str(rate) for category, rate in TAX_RATES.items()}
     theatre.submit(theatre.form(path, "[name=tax-front]", "set prices"), "set prices", **taxes)
     reduced = {category: price * 2 // 3 for (category, _), price in prices.items()}
     typed = {f"reduced-{category}": str(currency.major(price)) for category, price in reduced.items()}

@@ -7,7 +7,7 @@ from tests.plugins.frontrow.life.browser import Browser
 from tests.plugins.frontrow.life.model import Order
 from tests.plugins.frontrow.life.servers import Servers
 from tests.plugins.frontrow.stripe_mock import StripeMock
-from tests.plugins.frontrow.stripe_mock.books import Document
+from tests.plugins.frontrow.stripe_mock.books import Document, withheld
 from tests.plugins.frontrow.stripe_mock.currencies import major
 
 Delivery = Literal["in order", "twice", "backwards", "lost"]
@@ -64,7 +64,7 @@ def money_of(stripe: StripeMock, order: Order) -> Money:
             reserved=minor(sum(each["amount_capturable"] for each in intents)),
             is_processing=any(each["status"] == "processing" for each in intents),
             refunds=tuple((minor(each["amount"]), each["status"]) for each in refunds),
-            charged_back=minor(sum(each["amount"] for each in disputes if each["status"] == "lost")),
+            charged_back=minor(sum(withheld(each) for each in disputes if each["status"] == "lost")),
             is_disputed=any(each["status"] == "needs_response" for each in disputes),
             handed_back=sum(order.handed_back),
         )

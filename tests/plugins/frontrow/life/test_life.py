@@ -14,10 +14,12 @@ from tests.plugins.frontrow.life.provider import intents_of
 from tests.plugins.frontrow.life.run import PATIENCE_S, open_theatre
 from tests.plugins.frontrow.life.theatre import Conditions
 from tests.plugins.frontrow.life.tours import (
+    ACCOUNTS,
     CHANGES,
     EDITS,
     EVERY_CALL,
     LATE_MONEY,
+    LATE_PAYERS,
     OPENING_NIGHT,
     PARTY,
     RACES,
@@ -51,6 +53,8 @@ def theatre(shared_theatre, request):
         pytest.param(EDITS, id="edits", marks=pytest.mark.slow),
         pytest.param(LATE_MONEY, id="late money", marks=pytest.mark.slow),
         pytest.param(PARTY, id="party", marks=pytest.mark.slow),
+        pytest.param(ACCOUNTS, id="accounts", marks=pytest.mark.slow),
+        pytest.param(LATE_PAYERS, id="late payers", marks=pytest.mark.slow),
         pytest.param(RACES, id="races", marks=pytest.mark.slow),
     ],
 )

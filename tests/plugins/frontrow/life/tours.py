@@ -104,8 +104,26 @@ EDITS: Tour = (
     ("change_a_detail", {"field": "name"}, CALM),
     ("move", {"hours": 2}, CALM),
 )
-_REQUESTS = {"another_date": 2, "reserve": 1, "invoice": 0, "miss_the_deadline": 0, "lose_a_dispute": 0}
+_REQUESTS = {"another_date": 2, "reserve": 1, "invoice": 0, "miss_the_deadline": 0, "lose_a_dispute": 0, "win_late": 1}
 PARTY: Tour = (("serve_a_party", {"currency": 4, "buys": True, "requests": list(_REQUESTS.items())}, AT_ONCE),)
+_SCHOOL = {
+    "come_too_early": 1,
+    "invoice": 0,
+    "correct_the_tax": 0,
+    "pay": 0,
+    "another_date": 0,
+    "cancel": 0,
+    "hand_back": 0,
+}
+_GUEST = {"another_date": 2, "cancel": 0, "end": 0}
+ACCOUNTS: Tour = (
+    ("serve_a_party", {"currency": 0, "buys": False, "requests": list(_SCHOOL.items())}, CALM),
+    ("serve_a_party", {"currency": 0, "buys": True, "requests": list(_GUEST.items())}, Conditions(refunds="failed")),
+)
+_LATE = ("invoice", "miss_the_deadline", "pay_late", "reserve", "get_tickets_first", "miss_the_deadline", "pay")
+LATE_PAYERS: Tour = (
+    ("serve_a_party", {"currency": 0, "buys": False, "requests": [(each, 0) for each in _LATE]}, TWICE),
+)
 EVERY_CALL: Tour = (
     ("publish", {"currency": 4}, CALM),
     ("buy", {"count": 3}, AT_ONCE),
@@ -117,7 +135,7 @@ EVERY_CALL: Tour = (
     ("pay_unnoticed", {"then": "cancel"}, CALM),
 )
 """A short way through the methods of a payment plugin."""
-TOURS = (OPENING_NIGHT, CHANGES, EDITS, LATE_MONEY, RACES, PARTY)
+TOURS = (OPENING_NIGHT, CHANGES, EDITS, LATE_MONEY, RACES, PARTY, ACCOUNTS, LATE_PAYERS)
 
 
 def take_tour(theatre: Theatre, tour: Tour) -> None:

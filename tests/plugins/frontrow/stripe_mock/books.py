@@ -172,6 +172,7 @@ class Books:
         for refund in self.refunds_of(payment_id):
             if refund["status"] == "pending":
                 self.fail_refund(refund["id"], "charge_for_pending_refund_disputed")
+        dispute["balance_transactions"] = [{"amount": -dispute["amount"], "currency": intent["currency"]}]
         self.disputes.append(dispute)
         self.tell("charge.dispute.created", dispute)
         return dispute
@@ -182,6 +183,14 @@ class Books:
         dispute = (self.disputes_of(payment_id) if payment_id else self.disputes)[-1]
         dispute["status"] = status
         self.tell("charge.dispute.closed", dispute)
+
+    def reinstate(self, payment_id: str, amount: int) -> None:
+        """The bank returns money of the newest dispute. It counts as lost unless all of it comes back."""
+        with self.lock:
+            dispute = self.disputes_of(payment_id)[-1]
+            dispute["balance_transactions"].append({"amount": amount, "currency": dispute["currency"]})
+            dispute["status"] = "lost" if withheld(dispute) else "won"
+            self.tell("charge.dispute.funds_reinstated", dispute)
 
     def catch_up(self) -> None:
         """Close the sessions and cancel the authorisations whose time is over."""
@@ -274,3 +283,7 @@ class Books:
         error = {"type": "card_error", "code": "card_declined", "message": "Your card was declined."}
         intent |= {"status": "requires_payment_method", "latest_charge": new_id("ch"), "last_payment_error": error}
         self.tell("payment_intent.payment_failed", intent)
+
+
+def withheld(dispute: Document) -> int:
+    return -sum(each["amount"] for each in dispute["balance_transactions"])

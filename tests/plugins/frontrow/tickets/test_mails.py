@@ -164,7 +164,11 @@ async def test_postponement_clears_the_calendar_and_a_late_mail_is_still_true(sh
 
 
 async def test_addresses_in_any_script_are_served_and_a_broken_one_stops_nothing(shop, mail_server):
-    for place, address in enumerate(("x@\N{SNOWMAN}_.example", "zoe@bühne.example", "山田@example.org")):
+    # Earlier releases accepted such an address.
+    old = await shop.order(2)
+    await shop.front_row.ctx.postgres.execute("UPDATE frontrow.orders SET buyer_email = 'x@\N{SNOWMAN}_.example'")
+    await shop.pay(old)
+    for place, address in enumerate(("zoe@bühne.example", "山田@example.org")):
         await buy(shop, place, name="Zoë\N{LINE SEPARATOR}Å", email=address)
     await received(mail_server, 2)
     assert set(mail_server.recipients) == {"zoe@xn--bhne-0ra.example", "山田@example.org"}

@@ -1,9 +1,12 @@
 """The office's forms for performances and for sales at the desk."""
 
+from collections import Counter
 from io import BytesIO
+from urllib.parse import urlencode
 
 from PIL import Image
 
+from plugins.frontrow.office.money import journal
 from tests.plugins.frontrow.office.app.visitor import ADMIN
 from tests.plugins.frontrow.small_venue import PLAN
 
@@ -47,3 +50,22 @@ async def make(organiser, **changes):
     form = {"name": "Gala", "venue": venue.json()["id"], "starts_at": "2031-01-15T20:00", "time_zone": "Europe/Paris"}
     await organiser.send("/performances/new", **form | changes)
     return int(organiser.page.url.path.rsplit("/", 1)[1])
+
+
+def address(order_id, tickets, to, *places, **more):
+    query = {"ticket": tickets, "to": to.event_id, "seat": [to.seats[each] for each in places], "quote": "yes"}
+    return f"/orders/{order_id}/exchange?{urlencode(query | more, doseq=True)}"
+
+
+async def exchange(organiser, path, **fields):
+    await organiser.see(path)
+    await organiser.send(path, **organiser.hidden | fields)
+    return organiser.page.url.path.rsplit("/", 1)[1]
+
+
+async def balances(shop):
+    sums = Counter()
+    async for rows in journal(shop.front_row.ctx.postgres):
+        for row in rows:
+            sums[row.method] += row.entry.gross
+    return dict(sums)

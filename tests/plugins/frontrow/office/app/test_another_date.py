@@ -1,18 +1,15 @@
 """Tickets move to another performance, and their money follows them."""
 
-from collections import Counter
 from contextlib import suppress
-from urllib.parse import urlencode
 
 import pytest
 import trio
 
 from host.api import HttpProblem, ServiceUnavailable
 from plugins.frontrow.office import date_changes
-from plugins.frontrow.office.money import journal
 from plugins.frontrow.office.payouts import Payouts
 from plugins.frontrow.sale.hold_service import SeatSelection
-from tests.plugins.frontrow.office.app.kit import holds_all, sell
+from tests.plugins.frontrow.office.app.kit import address, balances, exchange, holds_all, sell
 from tests.plugins.frontrow.office.app.reductions_kit import buy, lines, offer
 from tests.plugins.frontrow.sale import samples_kit
 from tests.plugins.frontrow.shop import Shop
@@ -28,28 +25,9 @@ async def other(shop):
     return Shop(shop.front_row, shop.client, *await open_house(shop.client, name="Sunday"))
 
 
-def address(order_id, tickets, to, *places, **more):
-    query = {"ticket": tickets, "to": to.event_id, "seat": [to.seats[each] for each in places], "quote": "yes"}
-    return f"/orders/{order_id}/exchange?{urlencode(query | more, doseq=True)}"
-
-
-async def exchange(organiser, path, **fields):
-    await organiser.see(path)
-    await organiser.send(path, **organiser.hidden | fields)
-    return organiser.page.url.path.rsplit("/", 1)[1]
-
-
 def desk_of(shop):
     sale, refunds = shop.front_row.sale, shop.front_row.orders.checkout.refunds
     return date_changes.DateChanges(shop.front_row.ctx.postgres, sale.venues, sale.hold_service, refunds)
-
-
-async def balances(shop):
-    sums = Counter()
-    async for rows in journal(shop.front_row.ctx.postgres):
-        for row in rows:
-            sums[row.method] += row.entry.gross
-    return dict(sums)
 
 
 async def test_money_of_exchanged_tickets_goes_back_the_way_it_came(organiser, shop, other):

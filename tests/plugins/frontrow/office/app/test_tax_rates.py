@@ -6,7 +6,7 @@ from io import BytesIO
 import openpyxl
 from pypdf import PdfReader
 
-from tests.plugins.frontrow.office.app.kit import holds_all, make, sell
+from tests.plugins.frontrow.office.app.kit import address, holds_all, make, sell
 
 
 async def set_rate(organiser, shop, code, rate, name=None):
@@ -72,3 +72,39 @@ async def test_new_address_can_keep_the_rate_of_its_day(organiser, shop):
     assert list(gross_by_rate(await exported(organiser, shop))) == [0]
     assert "Correct the invoice" not in await organiser.send(f"/orders/{order}/invoice")
     assert list(gross_by_rate(await exported(organiser, shop))) == [7]
+
+
+async def test_no_way_sells_a_draft_until_it_has_a_rate_which_may_be_zero(organiser, shop):
+    old = await sell(organiser, shop, 0)
+    await shop.front_row.office.operators.set_sale(shop.event_id, "draft", "ada")
+    for fields in ({}, {"method": "reserved", "name": "School", "until": "2031-01-01T12:00"}):
+        await sell(organiser, shop, 1, **fields)
+        assert "no tax rate yet" in organiser.text
+    await set_rate(organiser, shop, "gold", "")
+    assert "no tax rate yet" in await organiser.see(address(old, shop.seats[:1], shop, 1))
+    assert await sell(organiser, shop, 1, method="free") == await shop.owner(1)
+    for tier in await shop.front_row.office.prices.tiers(shop.event_id):
+        await set_rate(organiser, shop, tier.code, "0")
+    assert await sell(organiser, shop, 2) == await shop.owner(2)
+    assert "Enter 0" not in await organiser.see(f"/performances/{shop.event_id}")
+    assert await shop.front_row.orders.invoices.doubtful() == []
+
+
+async def test_reservations_get_the_corrected_rate_and_the_audit_names_wrong_invoices(organiser, shop):
+    fields, invoices = (
+        {"method": "reserved", "name": "School", "until": "2031-01-01T12:00"},
+        shop.front_row.orders.invoices,
+    )
+    billed, unbilled = [await sell(organiser, shop, place, **fields) for place in (0, 1)]
+    await organiser.send(f"/orders/{billed}/reservation/invoice", bill_to="School Lane", terms="IBAN 1")
+    doubts = [{"event": shop.event_id, "invoices": [(await invoices.of_order(billed))[0].number]}]
+    assert await invoices.doubtful() == doubts
+    assert "earlier tax rate: 1" in await set_rate(organiser, shop, "gold", "7")
+    assert await invoices.doubtful() == doubts
+    await organiser.send(f"/performances/{shop.event_id}/prices/invoices")
+    assert "IBAN 1" in (await printed(shop, billed))[-1]
+    for order in (billed, unbilled):
+        await organiser.send(f"/orders/{order}/reservation/payment", method="transfer", amount="5000")
+    assert [row[6] for row in await exported(organiser, shop)] == [0.07, 0.07]
+    assert await invoices.doubtful() == []
+    assert await holds_all(shop)
