@@ -267,14 +267,14 @@ class Dispatcher:
             if answer is not None:
                 del exchange.extra[before:]
                 return answer
+        if self.sign_in is not None:
+            self.sign_in.admit(scope, entry)
         if method not in security.SAFE_METHODS:
             if origin is not None:
                 security.check_origin(policy, origin, headers.get(b"host"), cross_origin=entry.cross_origin)
             if entry.content_types:
                 security.check_content_type(headers, entry.content_types)
             exchange.extra += self.rate_limiter.check(scope, headers, entry)
-        if self.sign_in is not None:
-            self.sign_in.admit(scope, entry)
         entry.owner.check_open()
         if entry.detached and len(entry.owner.background) >= BACKGROUND_MAX:
             raise HttpProblem(503, f"{entry.owner.name} has too much background work", headers={"Retry-After": "5"})
@@ -371,8 +371,8 @@ class Dispatcher:
             security.check_origin(
                 self._policy, headers.get(b"origin"), headers.get(b"host"), cross_origin=entry.cross_origin
             )
-            self.rate_limiter.check(scope, headers, entry)
             lasts_s = math.inf if self.sign_in is None else self.sign_in.admit(scope, entry)
+            self.rate_limiter.check(scope, headers, entry)
             owner.check_open()
         except HttpProblem as problem:
             owner.count(problem.status)
