@@ -49,6 +49,21 @@ export function svg(tag, attributes = {}, ...children) {
 }
 
 /**
+ * A button that runs an action. It is small unless `attributes` name another class.
+ * @param {Node | string} label
+ * @param {() => unknown} action
+ * @param {Record<string, string | number | boolean | undefined>} [attributes]
+ */
+export function button(label, action, attributes = {}) {
+  const element = html("button", { type: "button", class: "button button-small", ...attributes }, label);
+  element.addEventListener("click", action);
+  return element;
+}
+
+/** An icon that screen readers skip. @param {string} path drawn in a square of 24 units */
+export const icon = (path) => svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: path }));
+
+/**
  * Sets a text, but only when it is another: screen readers say again what is written again.
  * @param {Element} element
  * @param {string} text

@@ -1,7 +1,7 @@
 // <stampede-picture>: buyers pass Redis and then Postgres, replayed slowly from a run's timeline. It needs picture.css.
 
 import { unwatchTheme, watchTheme } from "/assets/canvas.js";
-import { html, write } from "/assets/dom.js";
+import { button, html, write } from "/assets/dom.js";
 import { count, counted, span } from "/assets/format.js";
 import { buyersPerDot, fatesOf } from "./crowd.js";
 import { Painter } from "./painter.js";
@@ -146,8 +146,7 @@ export class StampedePicture extends HTMLElement {
   }
 
   #build() {
-    const button = html("button", { type: "button", class: "button button-small" }, "Replay");
-    button.addEventListener("click", () => this.#play());
+    const replay = button("Replay", () => this.#play());
     this.#scrubber.addEventListener("input", () => {
       cancelAnimationFrame(this.#frame);
       this.#show(this.#begin_ms + (this.#scrubber.valueAsNumber / SCRUB_STEPS) * (this.#end_ms - this.#begin_ms));
@@ -156,7 +155,7 @@ export class StampedePicture extends HTMLElement {
     const parts = [
       html("dl", { class: "layers", "aria-hidden": "true" }, ...columns.map(({ element }) => element)),
       this.#canvas,
-      html("div", { class: "picture-controls" }, button, this.#scrubber, html("p", {}, this.#clock, this.#pace)),
+      html("div", { class: "picture-controls" }, replay, this.#scrubber, html("p", {}, this.#clock, this.#pace)),
     ];
     this.replaceChildren(html("div", {}, ...parts));
     this.gather(Number(this.dataset.buyers ?? 1000), Number(this.dataset.seats ?? 1));

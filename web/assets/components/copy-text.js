@@ -1,17 +1,15 @@
 // <copy-text><pre>…</pre></copy-text>: a text with a button that copies it. `data-origin` is this site's address in it,
 // as the host knows it; behind a proxy the browser knows better.
 
+import { button } from "../dom.js";
+
 const RESET_AFTER_MS = 2000;
 
 export class CopyText extends HTMLElement {
-  #button = document.createElement("button");
+  #button = button("Copy", () => this.#copy(), { class: "button button-small copy-button" });
 
   connectedCallback() {
     if (this.#button.isConnected) return;
-    this.#button.type = "button";
-    this.#button.className = "button button-small copy-button";
-    this.#button.textContent = "Copy";
-    this.#button.addEventListener("click", () => void this.#copy());
     this.append(this.#button);
     const pre = this.querySelector("pre");
     if (pre !== null) {

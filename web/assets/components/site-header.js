@@ -1,6 +1,6 @@
 // <site-header>: keeps the header's plugin states live and says when the host cannot be heard.
 
-import { html, writeIn } from "../dom.js";
+import { button, html, writeIn } from "../dom.js";
 import { follow, retryNow } from "../overview.js";
 
 /** Failures in a row after which the host counts as gone rather than as being reconnected. */
@@ -83,9 +83,7 @@ class SiteHeader extends HTMLElement {
     if (this.#banner === null) {
       const wait = html("span", { class: "figure", "aria-hidden": "true" });
       const words = html("p", {}, "The host does not answer. This page shows the last known state. ", wait);
-      const button = html("button", { type: "button", class: "button button-small" }, "Try now");
-      button.addEventListener("click", retryNow);
-      this.#banner = html("div", { class: "gone-banner", role: "alert" }, words, button);
+      this.#banner = html("div", { class: "gone-banner", role: "alert" }, words, button("Try now", retryNow));
       document.body.append(this.#banner);
     }
     const wait = /** @type {HTMLElement} */ (this.#banner.querySelector(".figure"));

@@ -1,5 +1,7 @@
 // <theme-switch>: light, dark, or as the system says. The choice is kept in this browser.
 
+import { button, icon } from "../dom.js";
+
 const ORDER = /** @type {const} */ (["system", "light", "dark"]);
 const GLYPHS = {
   system: "M12 4.5a7.5 7.5 0 1 0 0 15a7.5 7.5 0 1 0 0-15 M12 4.5v15 M12 8.5h5.6 M12 12h7.3 M12 15.5h5.6",
@@ -10,12 +12,9 @@ const GLYPHS = {
 /** @typedef {typeof ORDER[number]} Theme */
 
 class ThemeSwitch extends HTMLElement {
-  #button = document.createElement("button");
+  #button = button("", () => this.#choose(next(current())), { class: "theme-button" });
 
   connectedCallback() {
-    this.#button.type = "button";
-    this.#button.className = "theme-button";
-    this.#button.addEventListener("click", () => this.#choose(next(current())));
     this.replaceChildren(this.#button);
     this.#draw();
   }
@@ -39,14 +38,9 @@ class ThemeSwitch extends HTMLElement {
     const label = `Theme: ${theme}. Switch to ${next(theme)}.`;
     this.#button.setAttribute("aria-label", label);
     this.#button.title = label;
-    const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
-    svg.setAttribute("viewBox", "0 0 24 24");
-    svg.setAttribute("aria-hidden", "true");
-    const path = document.createElementNS("http://www.w3.org/2000/svg", "path");
-    path.setAttribute("d", GLYPHS[theme]);
-    svg.append(path);
-    svg.dataset.theme = theme;
-    this.#button.replaceChildren(svg);
+    const glyph = icon(GLYPHS[theme]);
+    glyph.dataset.theme = theme;
+    this.#button.replaceChildren(glyph);
   }
 }
 

@@ -1,6 +1,6 @@
 // <verdict-mark verdict="holds|broke|unknown|refused|running|none">: a verdict as shape, word and colour together.
 
-import { html, svg } from "../dom.js";
+import { html, icon } from "../dom.js";
 
 export const WORDS = /** @type {Record<string, string>} */ ({
   holds: "Passed",
@@ -41,9 +41,8 @@ export class VerdictMark extends HTMLElement {
   }
 
   #draw() {
-    const shape = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: SHAPES[this.verdict] ?? "" }));
     this.dataset.verdict = this.verdict;
-    this.replaceChildren(shape, html("span", {}, WORDS[this.verdict] ?? ""));
+    this.replaceChildren(icon(SHAPES[this.verdict] ?? ""), html("span", {}, WORDS[this.verdict] ?? ""));
   }
 }
 

@@ -1,7 +1,7 @@
 // <seat-map>: a venue to look around in and choose seats from, by hand, wheel, fingers and keys.
 
 import { unwatchTheme, watchTheme } from "/assets/canvas.js";
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { listen } from "./gestures.js";
 import { HousePainter } from "./painter.js";
 import { between, centred, fitted, kept, limitsOf, NUMBERS_PX, ROWS_PX, SEATS_PX, toPlan, zoomed } from "./view.js";
@@ -159,18 +159,15 @@ export class SeatMap extends HTMLElement {
   }
 
   #controls() {
-    const button = (/** @type {string} */ name, /** @type {string} */ sign, /** @type {() => void} */ act) => {
-      const made = html("button", { type: "button", class: "map-button", "aria-label": name, title: name }, sign);
-      made.addEventListener("click", act);
-      return made;
-    };
+    const control = (/** @type {string} */ name, /** @type {string} */ sign, /** @type {() => void} */ act) =>
+      button(sign, act, { class: "map-button", "aria-label": name, title: name });
     const middle = () => ({ x: this.#size.width / 2, y: this.#size.height / 2 });
     return html(
       "div",
       { class: "map-controls" },
-      button(say("Zoom in"), "+", () => this.#glideTo(zoomed(this.#view, STEP, middle(), this.#limits))),
-      button(say("Zoom out"), "−", () => this.#glideTo(zoomed(this.#view, 1 / STEP, middle(), this.#limits))),
-      button(say("Zoom to fit"), "⤢", () => this.#goHome()),
+      control(say("Zoom in"), "+", () => this.#glideTo(zoomed(this.#view, STEP, middle(), this.#limits))),
+      control(say("Zoom out"), "−", () => this.#glideTo(zoomed(this.#view, 1 / STEP, middle(), this.#limits))),
+      control(say("Zoom to fit"), "⤢", () => this.#goHome()),
     );
   }
 

@@ -1,7 +1,7 @@
 // The waiting room: a place that moves, kept over a reload, and a lottery that this browser checks by itself.
 
 import "/assets/components/verdict-mark.js";
-import { html, setDisabled, write } from "/assets/dom.js";
+import { button, html, setDisabled, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { moment, toDate } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
@@ -21,8 +21,7 @@ export class WaitingRoom {
   #onTurn;
   #place = html("p", { class: "room-place figure", role: "status" });
   #words = html("p", { class: "room-words" });
-  #button = html("button", { type: "button", class: "button button-primary" }, say("Join the queue"));
-  #check = html("button", { type: "button", class: "button button-small" }, say("Check the lottery"));
+  #button = button(say("Join the queue"), () => this.#enter(), { class: "button button-primary" });
   #findings = html("ul", { class: "room-findings" });
   /** @type {{ticket: string, seed_sha256: string}} */
   #kept;
@@ -57,12 +56,10 @@ export class WaitingRoom {
       html("summary", {}, say("How the lottery is kept honest")),
       html("p", {}, say("Before the opening the organiser publishes the hash of a secret seed. At the opening it publishes the seed and the hash of all tickets. The order is that of HMAC-SHA256(seed, ticket), so nobody can choose who is first after seeing who came. Your browser can work it out again:")),
       html("p", { class: "figure room-hash" }, `${say("seed’s hash")} ${room.seed_sha256}`),
-      this.#check,
+      button(say("Check the lottery"), () => this.#verify()),
       this.#findings,
     );
     this.#words.textContent = how;
-    this.#button.addEventListener("click", () => void this.#enter());
-    this.#check.addEventListener("click", () => void this.#verify());
     this.#root.replaceChildren(html("h2", { class: "sale-title" }, say("Waiting room")), this.#place, this.#words, this.#button, about);
     this.#root.hidden = false;
     if (this.#kept.ticket !== "") this.#follow();

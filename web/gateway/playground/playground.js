@@ -1,7 +1,7 @@
 // <gateway-playground>: asks the real or the demo gateway and shows the answer as it arrives, with who gave it and how fast.
 
 import { ProblemNote } from "/assets/components/problem-note.js";
-import { html, setDisabled } from "/assets/dom.js";
+import { button, html, setDisabled } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { bypassWords } from "./cache-words.js";
@@ -23,7 +23,7 @@ export class GatewayPlayground extends HTMLElement {
   #key = html("input", { id: "playground-key", type: "password", autocomplete: "off", placeholder: "if required" });
   #temperature = html("input", { id: "playground-temperature", type: "number", min: 0, max: 2, step: "any", value: 0, placeholder: "default" });
   #send = html("button", { type: "submit", class: "button button-primary" }, "Ask");
-  #stop = html("button", { type: "button", class: "button", hidden: true }, "Stop");
+  #stop = button("Stop", () => this.#stopping.abort(), { class: "button", hidden: true });
   #answer = html("div", { class: "answer", "data-state": "empty" }, "The answer appears here.");
   #facts = html("dl", { class: "facts" });
   #status = html("p", { class: "small soft", role: "status" });
@@ -64,7 +64,6 @@ export class GatewayPlayground extends HTMLElement {
     this.#question.addEventListener("keydown", (event) => {
       if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) this.#form.requestSubmit();
     });
-    this.#stop.addEventListener("click", () => this.#stopping.abort());
     const options = html("div", { class: "playground-options" });
     options.append(field("Model", this.#model), this.#models, field("Key", this.#key));
     const checks = html("div", {}, this.#stream.label, this.#fresh.label);

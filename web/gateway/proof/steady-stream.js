@@ -1,7 +1,7 @@
 // <steady-stream>: this browser as a client that asks its demo gateway at a steady rate, and counts.
 
 import "/assets/components/verdict-mark.js";
-import { setDisabled, writeIn } from "/assets/dom.js";
+import { html, setDisabled, writeIn } from "/assets/dom.js";
 import { count, counted } from "/assets/format.js";
 import { ask } from "../playground/chat.js";
 import { announce, DEMO_PROVIDERS } from "../source.js";
@@ -112,11 +112,8 @@ export class SteadyStream extends HTMLElement {
 
 /** @param {import("./steady.js").Asked} asked */
 function cellOf({ number, state, origin, reason }) {
-  const cell = document.createElement("li");
-  cell.dataset.state = state;
-  if (origin !== null) cell.dataset.from = origin.from === "cache" ? "cache" : origin.isFallback ? "fallback" : "first";
-  cell.title = `${number}: ${origin?.from ?? (reason || state)}`;
-  return cell;
+  const from = origin === null ? undefined : origin.from === "cache" ? "cache" : origin.isFallback ? "fallback" : "first";
+  return html("li", { "data-state": state, "data-from": from, title: `${number}: ${origin?.from ?? (reason || state)}` });
 }
 
 customElements.define("steady-stream", SteadyStream);

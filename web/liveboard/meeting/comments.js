@@ -1,9 +1,9 @@
 // The comments panel: one thread per mark.
 
-import { html, write } from "/assets/dom.js";
+import { button, html, write } from "/assets/dom.js";
 import { isComposing } from "../page/shortcuts.js";
 import { threadsOf } from "./state.js";
-import { button, captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
+import { captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
 import { VALUE_BYTES_MAX } from "../core/properties.js";
 
 /** @param {import("../page/commands.js").App} app */

@@ -1,6 +1,6 @@
 // Connects comments, votes, the timer and the board's name to the page. Loaded when a board first uses one of them.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { keyOf } from "../core/operations.js";
@@ -9,7 +9,7 @@ import { byId } from "../page/elements.js";
 import { createComments } from "./comments.js";
 import { createTimer } from "./timer.js";
 import { createVoting } from "./voting.js";
-import { button, currentMark, render } from "./widgets.js";
+import { currentMark, render } from "./widgets.js";
 
 /** A count at the corner of a mark. @typedef {{key: string, kind: "comment" | "vote", count: number}} Badge */
 /** @typedef {Record<"comments" | "voting" | "timer", {open: () => void}>} Meeting */

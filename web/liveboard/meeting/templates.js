@@ -1,10 +1,10 @@
 // Templates: ready-made frames and diagrams. They become ordinary marks, in one undo step.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { add, centred } from "../editor/clipboard.js";
 import { grown, middleOf } from "../geometry/boxes.js";
-import { button, panel } from "./widgets.js";
+import { panel } from "./widgets.js";
 
 /** @typedef {import("../core/types.d.ts").Mark & {kind: "shape"}} Shape */
 

@@ -1,8 +1,8 @@
 // A countdown that everybody on the board sees. It follows the server's clock, because visitors' clocks differ.
 
-import { html, write } from "/assets/dom.js";
+import { button, html, write } from "/assets/dom.js";
 import { TIMER_MS_MAX, timerOf } from "./state.js";
-import { button, form, panel } from "./widgets.js";
+import { form, panel } from "./widgets.js";
 
 const MINUTE_MS = 60_000;
 const TICK_MS = 250;

@@ -1,9 +1,9 @@
 // Dot voting. Everybody has the same number of votes, and the page shows totals only after the vote has ended.
 
-import { html, write } from "/assets/dom.js";
+import { button, html, write } from "/assets/dom.js";
 import { confirmed } from "../panels/confirm.js";
 import { pollOf, pollsOf, stateOf, sum, VOTES_MAX, votesInWords } from "./state.js";
-import { button, captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
+import { captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
 
 /** @param {import("../page/commands.js").App} app @param {HTMLElement} bar shows that a vote is running */
 export function createVoting(app, bar) {

@@ -1,6 +1,6 @@
 // The parts that comments, votes, the timer and templates share: panels, buttons, and the mark that they are about.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { toHex } from "../core/bytes.js";
 import { middleOf } from "../geometry/boxes.js";
 import { recall, remember } from "../page/address.js";
@@ -17,13 +17,6 @@ export const me = recall("liveboard-person") || randomId();
 remember("liveboard-person", me);
 
 await Promise.all([panelStyles(), loadStyle(new URL("../styles/meeting.css", import.meta.url))]);
-
-/** @param {string} label @param {() => void} action @param {Parameters<typeof html>[1]} [attributes] */
-export function button(label, action, attributes = {}) {
-  const element = html("button", { type: "button", class: "button button-small", ...attributes }, label);
-  element.onclick = action;
-  return element;
-}
 
 /** A form with one field. @param {string} label @param {HTMLElement} field @param {string} verb @param {() => void} submit */
 export function form(label, field, verb, submit) {

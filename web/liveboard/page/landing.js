@@ -1,6 +1,6 @@
 // Chooses the demo board behind /liveboard: the one that visitors share, or a private one.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { BYE } from "../client/connection.js";
 import { landingRoom, recall, remember } from "./address.js";
@@ -42,17 +42,15 @@ async function sharedRoom(previous) {
  * @param {import("../client/board.js").Board} board
  */
 export function watchShared(board) {
-  const join = html("button", { class: "button button-small" }, "Open the new board");
-  const stay = html("button", { class: "button button-small" }, "Stay here");
-  const words = html("p", {}, "The demo board has started afresh. New visitors do not see this drawing.");
-  const notice = html("div", { id: "afresh", class: "board-trouble", role: "status" }, words, join, stay);
   let isStaying = false;
-  join.onclick = rejoin;
-  stay.onclick = () => {
+  const join = button("Open the new board", rejoin);
+  const stay = button("Stay here", () => {
     isStaying = true;
     notice.remove();
     byId("above").focus();
-  };
+  });
+  const words = html("p", {}, "The demo board has started afresh. New visitors do not see this drawing.");
+  const notice = html("div", { id: "afresh", class: "board-trouble", role: "status" }, words, join, stay);
   const check = async () => {
     if (isStaying || board.link.state !== "live") return notice.remove();
     const answer = await requestJson(`/api/liveboard/rooms/${board.room}`).catch(() => null);

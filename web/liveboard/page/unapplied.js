@@ -1,6 +1,6 @@
 // The notice that offers work back when an edit cannot apply. It stays, also after a reload, until its author answers.
 
-import { html, write } from "/assets/dom.js";
+import { button, html, write } from "/assets/dom.js";
 import { fieldsOf } from "../client/attachments.js";
 import { withSettings } from "../client/settings.js";
 import { LostWrites } from "../editor/lost_writes.js";
@@ -183,13 +183,6 @@ export class Unapplied extends EventTarget {
     this.#set([]);
     byId("above").focus();
   }
-}
-
-/** @param {string} label @param {() => void} action */
-function button(label, action) {
-  const element = html("button", { type: "button", class: "button button-small" }, label);
-  element.onclick = action;
-  return element;
 }
 
 /** Whether a text has all letters of another, in their order. @param {string} text @param {string} part */

@@ -1,6 +1,6 @@
 // Keeps the scripts of two versions apart.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { byId } from "./elements.js";
 
 const workers = navigator.serviceWorker;
@@ -12,11 +12,10 @@ if (workers?.controller?.scriptURL.endsWith("/liveboard/page/service-worker.js")
 
 /** A browser does not ask twice for a module that failed to load. */
 export function offerReload() {
-  const button = html("button", { class: "button button-small" }, "Reload");
-  button.onclick = () => location.reload();
+  const reload = button("Reload", () => location.reload());
   const words = html("p", {}, "Some tools could not be loaded.");
   document.getElementById("reload")?.remove();
-  byId("trouble").after(html("div", { id: "reload", class: "board-trouble", role: "alert" }, words, button));
+  byId("trouble").after(html("div", { id: "reload", class: "board-trouble", role: "alert" }, words, reload));
 }
 
 addEventListener("unhandledrejection", ({ reason }) => /module|import/i.test(reason?.message) && offerReload());

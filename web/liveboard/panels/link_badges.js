@@ -1,6 +1,6 @@
 // Shows a badge for each link of the marks in view. Badges are real links, so viewers and keyboards can use them.
 
-import { html, svg } from "/assets/dom.js";
+import { html, icon } from "/assets/dom.js";
 import { destinationOf, linksOf } from "../client/addresses.js";
 import { keyOf } from "../core/operations.js";
 import { boxOf } from "../geometry/boxes.js";
@@ -81,6 +81,5 @@ export function showLinkBadges(editor) {
 
 /** @param {string} url */
 function badgeOf(url) {
-  const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: ICON }));
-  return html("a", { ...opening(url), title: url, "aria-label": `Open ${destinationOf(url)}` }, icon);
+  return html("a", { ...opening(url), title: url, "aria-label": `Open ${destinationOf(url)}` }, icon(ICON));
 }

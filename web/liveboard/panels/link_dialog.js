@@ -1,6 +1,6 @@
 // Adds, changes and removes the link of the selected marks.
 
-import { html, write } from "/assets/dom.js";
+import { button, html, write } from "/assets/dom.js";
 import { urlFrom } from "../client/addresses.js";
 import { linkOf, URL_LENGTH_MAX } from "../client/links.js";
 import { byId, showSheet } from "../page/elements.js";
@@ -43,7 +43,7 @@ export function showLinkDialog(editor) {
     "aria-describedby": "link-note",
   });
   const note = html("p", { id: "link-note", class: "small", role: "alert" });
-  const remove = html("button", { type: "button", class: "button button-small", hidden: !url }, "Remove link");
+  const remove = button("Remove link", () => save(""), { hidden: !url });
   const form = html(
     "form",
     {},
@@ -75,7 +75,6 @@ export function showLinkDialog(editor) {
     field.setAttribute("aria-invalid", "true");
     write(note, `Enter an http, https or mailto address of at most ${URL_LENGTH_MAX} characters.`);
   };
-  remove.onclick = () => save("");
   sheet.onclose = () => sheet.remove();
   document.getElementById("link")?.remove();
   byId("say").after(sheet);

@@ -1,6 +1,6 @@
 // The list "My boards": each board's title, my role, the last visit and the expiry.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { forgetBoard, LINKS, myBoards, rememberBoard, removeContent } from "../client/my_boards.js";
 import { keyIn, signedIn } from "../page/address.js";
@@ -98,18 +98,10 @@ function itemOf(board, standings, here) {
     ? standings.find(({ link, state }) => link === board.edit && state === "ok")?.link
     : board.edit;
   const href = edit ?? working?.link ?? linksOf(board)[0];
-  const forget = html(
-    "button",
-    { type: "button", class: "button button-small", "aria-label": `Forget ${title}` },
-    "Forget",
-  );
   const entry = isLost
     ? html("div", {}, ...words)
     : html("a", { href, "aria-current": board.room === here && "page" }, ...words);
-  const item = html("li", { "data-room": board.room }, entry, forget);
-  // The host would list the board again.
-  forget.hidden = Boolean(signedIn) && role === "owner" && !isLost;
-  forget.onclick = async () => {
+  const forget = async () => {
     const warning = `This browser forgets the owner link of “${title}”. The board stays, but you cannot manage it without that link.`;
     if (role === "owner" && !isLost && !(await confirmed("Forget this board?", warning, "Forget board"))) return;
     await forgetBoard(board.room);
@@ -118,5 +110,9 @@ function itemOf(board, standings, here) {
     byId("my-boards-empty").hidden = next !== null;
     (next?.querySelector("button") ?? byId("room-title")).focus();
   };
+  // The host would list the board again.
+  const hidden = Boolean(signedIn) && role === "owner" && !isLost;
+  const forgetButton = button("Forget", forget, { "aria-label": `Forget ${title}`, hidden });
+  const item = html("li", { "data-room": board.room }, entry, forgetButton);
   return item;
 }

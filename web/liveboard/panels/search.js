@@ -1,6 +1,6 @@
 // The search bar: counts the marks that match, goes from one to the next, and highlights the matches.
 
-import { html, svg, write } from "/assets/dom.js";
+import { button, html, icon, write } from "/assets/dom.js";
 import { extraStyle } from "../client/attachments.js";
 import { wordsOf } from "../client/links.js";
 import { rangesIn, SearchIndex } from "../client/search.js";
@@ -56,9 +56,9 @@ export class Search {
       { class: "search", id: "search", role: "search", hidden: true },
       this.#field,
       html("p", { role: "status", class: "small soft" }, this.#count, this.#spoken),
-      button("Previous match", "M6 15l6-6 6 6", () => this.#go(-1)),
-      button("Next match", "M6 9l6 6 6-6", () => this.#go(1)),
-      button("Close search", "M6 6l12 12M18 6L6 18", () => this.#close()),
+      tool("Previous match", "M6 15l6-6 6 6", () => this.#go(-1)),
+      tool("Next match", "M6 9l6 6 6-6", () => this.#go(1)),
+      tool("Close search", "M6 6l12 12M18 6L6 18", () => this.#close()),
     );
     byId("say").before(this.#bar);
     this.#field.addEventListener("input", () => this.#find());
@@ -252,9 +252,6 @@ function patchesOf(shown, phrase, measure) {
 }
 
 /** @param {string} title @param {string} path @param {() => void} action */
-function button(title, path, action) {
-  const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: path }));
-  const element = html("button", { type: "button", class: "tool", title, "aria-label": title }, icon);
-  element.onclick = action;
-  return element;
+function tool(title, path, action) {
+  return button(icon(path), action, { class: "tool", title, "aria-label": title });
 }

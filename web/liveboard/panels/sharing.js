@@ -1,6 +1,6 @@
 // The Share dialog: a board's links and expiry. Its owner also renews links, keeps the board and deletes it here.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { explain, Problem, requestJson } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { rememberBoard } from "../client/my_boards.js";
@@ -112,12 +112,7 @@ function showLinks(board, about) {
 /** A link that its owner can renew. @param {Board} board @param {any} about @param {Link} link */
 function ownedRow(board, about, link) {
   const id = `renew-${link}`;
-  const button = html(
-    "button",
-    { type: "button", class: "text-button", id, "aria-describedby": `label-${link}-link` },
-    "Revoke and renew",
-  );
-  button.onclick = async () => {
+  const revoke = async () => {
     const who = link === "owner" ? "Your other devices lose the owner's rights" : "Everybody who uses it loses access";
     const words = `The current ${link} link stops working at once. ${who} until you send them the new link.`;
     if (!(await confirmed(`Revoke the ${link} link?`, words, "Revoke and renew"))) return;
@@ -131,7 +126,7 @@ function ownedRow(board, about, link) {
   return linkRow(
     LABELS[link],
     location.origin + (link === "owner" ? about.owner_url : toShare(about[`${link}_url`])),
-    button,
+    button("Revoke and renew", revoke, { class: "text-button", id, "aria-describedby": `label-${link}-link` }),
   );
 }
 
@@ -186,15 +181,14 @@ function complain(error) {
 function linkRow(label, text, action) {
   const name = label.toLowerCase().replaceAll(" ", "-");
   const field = html("input", { type: "text", readonly: true, id: `link-${name}`, value: text });
-  const copy = html("button", { type: "button", class: "button button-small" }, "Copy");
-  copy.onclick = async () => {
+  const copy = button("Copy", async () => {
     field.select();
     // Without a secure context there is no clipboard to write to: the link is selected, to be copied by hand.
     await navigator.clipboard?.writeText(field.value).then(
       () => copy.replaceChildren("Copied"),
       () => {},
     );
-  };
+  });
   const head = html(
     "div",
     { class: "link-head" },

@@ -1,6 +1,6 @@
 // The style panel: shows the controls that apply, marks their current values, and restyles the selection.
 
-import { html, one, svg, write } from "/assets/dom.js";
+import { html, icon, one, write } from "/assets/dom.js";
 import { TARGETS_MAX } from "../core/operations.js";
 import { LOCKED } from "../editor/editor_state.js";
 import { fitted } from "../editor/fit_text.js";
@@ -101,14 +101,13 @@ export class StylePanel {
     this.#toolbar = toolbar;
     for (const [name, { id, label, choices }] of Object.entries(CONTROLS)) {
       if (!choices) continue;
-      const buttons = choices.map(([value, title, path]) => {
-        const icon = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: path }));
-        return html(
+      const buttons = choices.map(([value, title, path]) =>
+        html(
           "button",
           { type: "button", class: "tool", [`data-${name}`]: value, title, "aria-label": title },
-          icon,
-        );
-      });
+          icon(path),
+        ),
+      );
       byId("rub").before(
         html("div", { id, class: "swatches options", role: "group", "aria-label": label }, ...buttons),
       );

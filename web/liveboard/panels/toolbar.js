@@ -1,6 +1,6 @@
 // The toolbar, and the choices of the style panel. The rest of that panel loads on first use.
 
-import { html, svg } from "../../assets/dom.js";
+import { html, icon } from "../../assets/dom.js";
 import { TOOLS } from "../editor/tools/table.js";
 import { lazy } from "../page/screen.js";
 import { fillOf, inkOf } from "../render/colours.js";
@@ -19,9 +19,9 @@ export class Toolbar {
   constructor(frame, editor) {
     this.#frame = frame;
     this.#editor = editor;
-    for (const [name, { label, key, kind, icon, styles, isRare, isForViewers }] of Object.entries(TOOLS)) {
+    for (const [name, { label, key, kind, icon: path, styles, isRare, isForViewers }] of Object.entries(TOOLS)) {
       const about = { type: "button", class: "tool", "data-tool": name, "aria-pressed": String(name === editor.tool), "aria-keyshortcuts": key, title: `${label} (${key})` };
-      const button = html("button", about, svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: icon })), html("span", { class: "visually-hidden" }, label));
+      const button = html("button", about, icon(path), html("span", { class: "visually-hidden" }, label));
       if (isRare) button.classList.add("tool-more");
       if (isForViewers) button.classList.add("tool-view");
       if (kind === "select" || styles?.includes("fill")) button.classList.add("tool-filled");
@@ -97,7 +97,7 @@ export class Toolbar {
   show() {
     const { tool, style, selected } = this.#editor;
     this.#frame.dataset.tool = tool;
-    toggle(this.#frame, "selected", selected.size > 0);
+    this.#frame.toggleAttribute("data-selected", selected.size > 0);
     this.#press("[data-tool].tool", ({ dataset }) => dataset.tool === tool);
     this.#press("[data-part]", ({ dataset }) => (dataset.part === "part") === style.isPart);
     this.retheme();
@@ -106,8 +106,8 @@ export class Toolbar {
 
   /** On a phone: the other tools, or the style. @param {"tools" | "style"} what @param {boolean} isOpen */
   #open(what, isOpen) {
-    toggle(this.#tools, "more", what === "tools" && isOpen);
-    toggle(this.#frame, "style", what === "style" && isOpen);
+    this.#tools.toggleAttribute("data-more", what === "tools" && isOpen);
+    this.#frame.toggleAttribute("data-style", what === "style" && isOpen);
     this.#one("#more-tools").setAttribute("aria-expanded", String("more" in this.#tools.dataset));
     this.#one("#open-style").setAttribute("aria-expanded", String("style" in this.#frame.dataset));
   }
@@ -150,10 +150,4 @@ export class Toolbar {
   #onClick(selector, action) {
     for (const button of this.#all(`${selector}:is(button)`)) button.addEventListener("click", () => action(button));
   }
-}
-
-/** @param {HTMLElement} element @param {string} name of `data-` @param {boolean} isOn */
-function toggle(element, name, isOn) {
-  if (isOn) element.dataset[name] = "";
-  else delete element.dataset[name];
 }

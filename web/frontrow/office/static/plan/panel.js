@@ -1,6 +1,6 @@
 // The fields beside the plan: they show what is selected, and change it.
 
-import { html } from "/assets/dom.js";
+import { button, html } from "/assets/dom.js";
 import { codeFor } from "./draft.js";
 import { bendOf } from "./layout.js";
 
@@ -126,10 +126,8 @@ export class Panel {
       if (sum >= 0) tier.price = sum;
     });
     price.inputMode = "decimal";
-    const remove = document.createElement("button");
-    Object.assign(remove, { type: "button", className: "button button-small", textContent: "×", disabled: isUsed || this.#desk.draft.tiers.length === 1 });
-    remove.setAttribute("aria-label", `${this.#words["remove"]}: ${tier.name}`);
-    remove.addEventListener("click", () => this.#desk.change(() => (this.#desk.draft.tiers = this.#desk.draft.tiers.filter((each) => each !== tier))));
-    return html("li", {}, name, price, remove);
+    const remove = () => this.#desk.change(() => (this.#desk.draft.tiers = this.#desk.draft.tiers.filter((each) => each !== tier)));
+    const disabled = isUsed || this.#desk.draft.tiers.length === 1;
+    return html("li", {}, name, price, button("×", remove, { disabled, "aria-label": `${this.#words["remove"]}: ${tier.name}` }));
   }
 }
