@@ -208,6 +208,12 @@ export function explain(error) {
   return { headline: "The host had an error", detail: said, next: `Try again.${id}` };
 }
 
+/** The whole explanation as one text. @param {unknown} error */
+export function inWords(error) {
+  const { headline, detail, next } = explain(error);
+  return `${headline}. ${detail} ${next}`;
+}
+
 /**
  * What the host says is put between sentences.
  * @param {string} words

@@ -181,3 +181,22 @@ export function notify(listener, news) {
     reportError(error);
   }
 }
+
+/**
+ * A stream's state as a sentence.
+ * @param {StreamState} state
+ * @param {string} source who sends the stream, such as "The lab"
+ * @param {(heardAt: number) => string} ago
+ */
+export function stateWords({ name, heardAt, problem }, source, ago) {
+  const silence = heardAt === null ? "" : ` Last heard ${ago(heardAt)}.`;
+  const again = "this page tries again by itself.";
+  return {
+    connecting: heardAt === null ? "Connecting …" : `Reconnecting …${silence}`,
+    live: "Live.",
+    stale: `${source} is silent.${silence}`,
+    waiting: problem?.status === 503 ? `${source} is not running; ${again}` : `The connection was lost; ${again}${silence}`,
+    paused: "Paused while this tab is hidden.",
+    closed: "",
+  }[name];
+}

@@ -9,7 +9,6 @@ import { WORDS } from "/assets/components/verdict-mark.js";
 import { html, setDisabled } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { count, counted, shortMoment, span } from "/assets/format.js";
-import { followPlugin, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { RunResult, stamp } from "./run-result.js";
 import { runStampede } from "./runner.js";
@@ -29,14 +28,13 @@ const form = new StampedeForm(/** @type {HTMLFormElement} */ (document.getElemen
 });
 
 let isRunning = false;
-let pluginState = "ready";
 
 const lab = /** @type {HTMLElement} */ (document.getElementById("lab"));
 void wanted([lab]).then(() => retryImport(() => import("./lab/lab.js")));
 for (const time of document.querySelectorAll(".runs time")) stamp(time, when);
 enable();
 prepare(fromAddress() ?? form.read() ?? { buyers: 1000, seats: 1, seed: null });
-followPlugin("frontrow", showPlugin);
+problems.watchPlugin("frontrow", "FrontRow", enable);
 
 /** @param {import("./stampede-form.js").Wish} wish */
 function prepare(wish) {
@@ -135,22 +133,8 @@ function when(date) {
   return shortMoment(date, new Date());
 }
 
-/**
- * @param {string} state
- * @param {string} reason
- */
-function showPlugin(state, reason) {
-  const wasDown = !RUNNING.has(pluginState);
-  pluginState = state;
-  const isDown = !RUNNING.has(state);
-  enable();
-  if (isDown) {
-    problems.reportOutage("FrontRow", state, reason);
-  } else if (wasDown && problems.showsOutage) problems.report(null);
-}
-
 function enable() {
-  for (const button of form.form.querySelectorAll("button")) setDisabled(button, isRunning || !RUNNING.has(pluginState));
+  for (const button of form.form.querySelectorAll("button")) setDisabled(button, isRunning || !problems.isPluginUp);
   form.button.textContent = isRunning ? "Running …" : "Start the stampede";
 }
 

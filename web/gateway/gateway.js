@@ -8,7 +8,6 @@ import { ProblemNote } from "/assets/components/problem-note.js";
 import { one as element, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
-import { followPlugin, RUNNING } from "/assets/overview.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import "./groups.js";
@@ -46,7 +45,6 @@ let source = "real";
 let proofSeen_ms = -Infinity;
 /** @type {number | null} */
 let proofRequests = null;
-let pluginState = "ready";
 /** @type {import("./status.js").Status | null} of the real gateway */
 let lastStatus = null;
 /** @type {typeof import("./below.js") | null} null until somebody gets near to it */
@@ -76,11 +74,15 @@ setInterval(() => showLink(stream.state), 1000);
 
 void wanted([...document.querySelectorAll(".break, budget-proof, gateway-playground, #client-code")].filter((part) => part instanceof HTMLElement)).then(async () => {
   below = await retryImport(() => import("./below.js"));
-  below.enable(RUNNING.has(pluginState));
+  below.enable(problems.isPluginUp);
   if (lastStatus !== null) below.show(lastStatus);
 });
 
-followPlugin("gateway", showPlugin);
+problems.watchPlugin("gateway", "The gateway", (isBack) => {
+  if (proof !== null) proof.enabled = problems.isPluginUp;
+  below?.enable(problems.isPluginUp);
+  if (isBack) stream.retryNow();
+});
 
 /** @param {import("./source.js").Source} chosen the gateway that lanes, figures and lists show from now on */
 function watch(chosen) {
@@ -186,22 +188,4 @@ function showLink(state) {
   const words = linkWords(state, Date.now());
   const phase = element("#phase", HTMLElement);
   write(phase, words);
-}
-
-/**
- * @param {string} state
- * @param {string} reason
- */
-function showPlugin(state, reason) {
-  const wasDown = !RUNNING.has(pluginState);
-  pluginState = state;
-  const isUp = RUNNING.has(state);
-  if (proof !== null) proof.enabled = isUp;
-  below?.enable(isUp);
-  if (!isUp) {
-    problems.reportOutage("The gateway", state, reason);
-  } else if (wasDown && problems.showsOutage) {
-    problems.report(null);
-    stream.retryNow();
-  }
 }

@@ -1,6 +1,7 @@
 // How the gateway's states, figures and outcomes are said. Pure.
 
 import { count, figure, MISSING, span } from "../assets/format.js";
+import { stateWords } from "../assets/stream.js";
 
 const NARROW_SPACE = "\u202f";
 
@@ -96,23 +97,10 @@ export function seconds(ms) {
  * @param {number} now_ms
  * @returns {string}
  */
-export function linkWords({ name, heardAt, problem }, now_ms) {
-  const silence = heardAt === null ? "" : ` Last heard ${seconds(now_ms - heardAt)} ago.`;
-  switch (name) {
-    case "connecting":
-      return heardAt === null ? "Connecting …" : `Reconnecting …${silence}`;
-    case "live":
-      return "Live. Each dot is a request.";
-    case "stale":
-      return `The gateway is silent.${silence}`;
-    case "waiting":
-      if (problem?.status === 429) return "The host is busy with other visitors; this page tries again by itself.";
-      return problem?.status === 503 ? "The gateway is not running; this page tries again by itself." : `The connection was lost; this page tries again by itself.${silence}`;
-    case "paused":
-      return "Paused while this tab is hidden.";
-    case "closed":
-      return "";
-  }
+export function linkWords(state, now_ms) {
+  if (state.name === "live") return "Live. Each dot is a request.";
+  if (state.name === "waiting" && state.problem?.status === 429) return "The host is busy with other visitors; this page tries again by itself.";
+  return stateWords(state, "The gateway", (heardAt) => `${seconds(now_ms - heardAt)} ago`);
 }
 
 /**

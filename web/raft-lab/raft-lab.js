@@ -4,7 +4,6 @@ import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
-import { followPlugin, RUNNING } from "/assets/overview.js";
 import { Checks } from "./checks/checks.js";
 import { followFragment } from "./panels/expert.js";
 import { Frames } from "./frames.js";
@@ -46,7 +45,6 @@ let isDirty = false;
 let shown_ms = 0;
 let isNewRound = false;
 let timelineDrawn_ms = 0;
-let pluginState = "ready";
 
 const rewind = new Rewind((messages, isJump) => {
   if (isJump) ring.clear();
@@ -62,7 +60,10 @@ one("#show-progress", HTMLInputElement).addEventListener("change", changed);
 // The timeline gets its size when the expert panels open.
 new ResizeObserver(changed).observe(timeline);
 
-followPlugin("raft", showPlugin);
+problems.watchPlugin("raft", "The lab", (isBack) => {
+  if (isBack) lab?.retryNow();
+  enable();
+});
 
 /** @param {any} state */
 function began(state) {
@@ -216,24 +217,8 @@ function linked(name) {
   enable();
 }
 
-/**
- * @param {string} state
- * @param {string} reason
- */
-function showPlugin(state, reason) {
-  const wasDown = !RUNNING.has(pluginState);
-  pluginState = state;
-  if (!RUNNING.has(state)) {
-    problems.reportOutage("The lab", state, reason);
-  } else if (wasDown) {
-    if (problems.showsOutage) showProblem(null);
-    lab?.retryNow();
-  }
-  enable();
-}
-
 function enable() {
-  lab?.enable(RUNNING.has(pluginState) && ["live", "stale"].includes(stage.dataset.link ?? ""));
+  lab?.enable(problems.isPluginUp && ["live", "stale"].includes(stage.dataset.link ?? ""));
 }
 
 lab?.connect(ring);

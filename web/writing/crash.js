@@ -3,13 +3,12 @@
 import { html, one } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { counted, span } from "/assets/format.js";
-import { follow } from "/assets/overview.js";
+import { follow, RUNNING } from "/assets/overview.js";
 import { offer } from "./demo-button.js";
 
 const PLUGIN = "liveboard";
 const URL_PATH = "/api/liveboard/faults/crash";
 const PATIENCE_MS = 60_000;
-const UP = new Set(["ready", "degraded"]);
 
 /** @typedef {import("/assets/overview.js").PluginState} PluginState */
 
@@ -77,7 +76,7 @@ function restarted(restarts) {
     const unfollow = follow({
       onOverview: ({ host }) => {
         const state = host.plugins.find(({ name }) => name === PLUGIN);
-        if (state === undefined || (state.restarts ?? 0) <= restarts || !UP.has(state.state)) return;
+        if (state === undefined || (state.restarts ?? 0) <= restarts || !RUNNING.has(state.state)) return;
         clearTimeout(timer);
         // What follows is told at once to who begins to follow, before there is a way to stop.
         queueMicrotask(() => unfollow());

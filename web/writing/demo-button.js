@@ -1,7 +1,7 @@
 // The button of a demonstration.
 
 import { setDisabled } from "/assets/dom.js";
-import { inWords } from "./failures.js";
+import { inWords } from "/assets/fetch.js";
 
 /**
  * Enables the button. It rests while its work runs, and a failure is told.

@@ -3,9 +3,9 @@
 import "/assets/components/proof-card.js";
 import { one, write } from "/assets/dom.js";
 import "/assets/host-figures.js";
+import { inWords } from "/assets/fetch.js";
 import { follow, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
-import { inWords } from "./failures.js";
 
 /**
  * A part of a page, set up once its plugin runs and somebody is about to look.

@@ -1,7 +1,7 @@
 // <cache-proof>: asks the visitor's demo gateway a new question twice, and draws both times on one scale.
 
 import { one, setDisabled, writeIn } from "../dom.js";
-import { explain, requestJson } from "../fetch.js";
+import { inWords, requestJson } from "../fetch.js";
 import { span } from "../format.js";
 
 const TIMEOUT_MS = 120_000;
@@ -40,8 +40,7 @@ export class CacheProof extends HTMLElement {
     try {
       this.show((await requestJson("/api/gateway/proof/cache", { method: "POST", timeout_ms: TIMEOUT_MS })).data);
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      this.show({}, `${headline}. ${detail} ${next}`);
+      this.show({}, inWords(error));
     } finally {
       setDisabled(this.#button, false);
     }

@@ -1,7 +1,7 @@
 // <fault-bar>: the buttons that break things, what each does and for how long, and the one that heals them all.
 
 import { html, setDisabled } from "../dom.js";
-import { explain, requestJson } from "../fetch.js";
+import { inWords, requestJson } from "../fetch.js";
 
 /**
  * @typedef {object} Fault
@@ -50,8 +50,7 @@ export class FaultBar extends HTMLElement {
       this.#note.textContent = typeof data?.text === "string" ? `${fault.label}: ${data.text}.` : `${fault.label}: done.`;
       this.dispatchEvent(new CustomEvent("fault", { bubbles: true, detail: { fault, data } }));
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      this.#note.textContent = `${headline}. ${detail} ${next}`;
+      this.#note.textContent = inWords(error);
     } finally {
       setDisabled(button, false);
     }

@@ -2,10 +2,13 @@
 
 import { html } from "../dom.js";
 import { explain, Problem } from "../fetch.js";
+import { followPlugin, RUNNING } from "../overview.js";
 
 export class ProblemNote extends HTMLElement {
   /** @type {unknown} what `report` showed last */
   #reported = null;
+  /** Whether the plugin of `watchPlugin` runs. */
+  isPluginUp = true;
 
   connectedCallback() {
     this.setAttribute("role", "alert");
@@ -33,6 +36,22 @@ export class ProblemNote extends HTMLElement {
     if (error instanceof Problem && this.#reported instanceof Problem && error.detail === this.#reported.detail) return;
     this.#reported = error;
     this.show(error);
+  }
+
+  /**
+   * Reports a plugin's outages, and takes the note away when the plugin is back.
+   * @param {string} plugin
+   * @param {string} name what the note calls it
+   * @param {(isBack: boolean) => void} onState
+   */
+  watchPlugin(plugin, name, onState) {
+    followPlugin(plugin, (state, reason) => {
+      const isBack = !this.isPluginUp && RUNNING.has(state);
+      this.isPluginUp = RUNNING.has(state);
+      if (!this.isPluginUp) this.reportOutage(name, state, reason);
+      else if (isBack && this.showsOutage) this.report(null);
+      onState(isBack);
+    });
   }
 
   /** Reports that a plugin does not run. @param {string} name @param {string} state @param {string} reason */

@@ -2,7 +2,7 @@
 
 import { VerdictMark } from "/assets/components/verdict-mark.js";
 import { html, one, setDisabled } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { inWords, requestJson } from "/assets/fetch.js";
 import { ago, span, timeOfDay, toDate } from "/assets/format.js";
 
 const URL = "/api/frontrow/invariants";
@@ -67,8 +67,7 @@ export class Audits {
       this.#keepWordsUntil_ms = 0;
       this.show(data);
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      this.#words.textContent = `${headline}. ${detail} ${next}`;
+      this.#words.textContent = inWords(error);
       this.#keepWordsUntil_ms = performance.now() + ASK_EVERY_MS;
     } finally {
       setDisabled(this.#button, false);

@@ -1,7 +1,7 @@
 // Strategies side by side: starts a comparison and fills the table as each strategy ends.
 
 import { html, one, setDisabled, write } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { inWords, requestJson } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
 import { strategyRow } from "./rows.js";
@@ -41,8 +41,7 @@ export class Comparison {
       this.#onLive();
       await this.#follow(data.comparison_id);
     } catch (error) {
-      const { headline, detail, next } = explain(error);
-      write(this.#words, `${headline}. ${detail} ${next} The table still shows an earlier run.`);
+      write(this.#words, `${inWords(error)} The table still shows an earlier run.`);
     } finally {
       setDisabled(this.#button, false);
     }

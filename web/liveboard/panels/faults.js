@@ -1,6 +1,6 @@
 // The controls that break things: what arrives, the connection, the server; and drawing on both sides of the break.
 
-import { explain, requestJson } from "/assets/fetch.js";
+import { inWords, requestJson } from "/assets/fetch.js";
 import { Board } from "../client/board.js";
 import { byId, fieldById } from "../page/elements.js";
 import { headersOf, seeded } from "../page/address.js";
@@ -61,8 +61,7 @@ async function kill(board, note) {
     await requestJson(`/api/liveboard/rooms/${board.room}/crash`, { method: "POST", body: {}, headers: headersOf(board.person) });
     note("Killed. The server dropped this board’s memory, sockets and unsaved changes. Screens reconnect and send those changes again.");
   } catch (error) {
-    const { headline, detail, next } = explain(error);
-    note(`${headline}. ${detail} ${next}`);
+    note(inWords(error));
   }
   byId("break-note").scrollIntoView({ block: "nearest" });
 }

@@ -2,7 +2,7 @@
 
 import { one, write } from "/assets/dom.js";
 import { ago, counted } from "/assets/format.js";
-import { Stream } from "/assets/stream.js";
+import { stateWords, Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 import { loadAccess, may, signIn } from "./access.js";
 import { Deck } from "../ring/deck.js";
@@ -127,28 +127,9 @@ export class Lab {
   /** @param {import("/assets/stream.js").StreamState} state */
   #link(state) {
     if (state.name !== "live") this.#meter.clear();
-    write(one("#phase", HTMLElement), linkWords(state));
+    write(one("#phase", HTMLElement), stateWords(state, "The lab", (heardAt) => ago(new Date(heardAt), new Date())));
     const { frames_per_s, bytes_per_s } = this.#meter.read(performance.now());
     write(one("#meter", HTMLElement), state.name === "live" ? `${frames_per_s.toFixed(0)} frames/s, ${(bytes_per_s / 1000).toFixed(1)} kB/s` : "");
     this.#heard.onLink(state.name);
-  }
-}
-
-/** @param {import("/assets/stream.js").StreamState} state */
-function linkWords({ name, heardAt, problem }) {
-  const silence = heardAt === null ? "" : ` Last heard ${ago(new Date(heardAt), new Date())}.`;
-  switch (name) {
-    case "connecting":
-      return heardAt === null ? "Connecting …" : `Reconnecting …${silence}`;
-    case "live":
-      return "Live.";
-    case "stale":
-      return `The lab is silent.${silence}`;
-    case "waiting":
-      return problem?.status === 503 ? "The lab is not running; this page tries again by itself." : `The connection was lost; this page tries again by itself.${silence}`;
-    case "paused":
-      return "Paused while this tab is hidden.";
-    default:
-      return "";
   }
 }

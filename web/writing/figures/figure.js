@@ -1,8 +1,7 @@
 // What the script of an interactive figure gets: its element, its recording, and a way to run the real code.
 
 import { one, write } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
-import { inWords } from "../failures.js";
+import { inWords, requestJson } from "/assets/fetch.js";
 
 /** A figure says that it waits after this time. */
 const PATIENCE_MS = 1000;
