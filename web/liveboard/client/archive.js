@@ -1,9 +1,8 @@
 // Fetches the operations that compaction has pruned, for History and for undo.
 
-import { requestJson } from "/assets/fetch.js";
 import { fromHex, toHex } from "../core/bytes.js";
 import { entryOf } from "../core/opset.js";
-import { headersOf } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 import { entriesOf } from "./certificate.js";
 
 /** @typedef {import("../core/types.d.ts").Entry} Entry */
@@ -17,8 +16,7 @@ const CERTIFICATE_TIMEOUT_MS = 120_000;
  */
 export async function revisionsOf({ room, person, replica }) {
   if (replica.history) return [...replica.history];
-  const options = { headers: headersOf(person), timeout_ms: CERTIFICATE_TIMEOUT_MS };
-  return entriesOf((await requestJson(`/api/liveboard/rooms/${room}/certificate`, options)).data);
+  return entriesOf((await askBoard({ room, person }, "/certificate", { timeout_ms: CERTIFICATE_TIMEOUT_MS })).data);
 }
 
 /**
@@ -30,7 +28,7 @@ export async function withArchived({ room, person }, entries) {
   /** By hash, which proves that it is the operation that stood there. @type {Map<string, Entry>} */
   const whole = new Map();
   for (let rev = 0; ; ) {
-    const { data } = await requestJson(`/api/liveboard/rooms/${room}/archive/${rev}`, { headers: headersOf(person) });
+    const { data } = await askBoard({ room, person }, `/archive/${rev}`);
     if (data.operations.length === 0) return entries.map((entry) => whole.get(toHex(entry.leaf)) ?? entry);
     for (const { bytes } of data.operations) {
       const entry = entryOf(fromHex(bytes));

@@ -1,6 +1,6 @@
 // One client of a board: its replica, connection and undo history.
 
-import { isServers, keyOf, TARGETS_MAX } from "../core/operations.js";
+import { idOf, isServers, keyOf, partsOf } from "../core/operations.js";
 import { Author } from "./authors.js";
 import { openOutbox } from "./outbox.js";
 import { offersOf, Replica } from "./replica.js";
@@ -158,10 +158,7 @@ export class Board extends EventTarget {
     const [[site, seqs] = ["", []], ...others] = Object.entries(turn.sites);
     if (site !== this.replica.identity.site || others.length) return turn;
     const { visible } = turn;
-    /** @type {Body[]} */
-    const bodies = [];
-    for (let at = 0; at < seqs.length; at += TARGETS_MAX) bodies.push({ kind: "visibility", visible, seqs: seqs.slice(at, at + TARGETS_MAX) });
-    this.#make(bodies);
+    this.#make(partsOf(seqs).map((part) => ({ kind: "visibility", visible, seqs: part })));
     this.#tell("change");
     return null;
   }
@@ -178,7 +175,7 @@ export class Board extends EventTarget {
     if (this.replica.isSynced) for (const frame of offersOf(made)) this.#send(frame);
     void this.outbox?.sync(this.replica);
     this.#tell("picture", keys);
-    return made.map(({ operation: { site, seq } }) => ({ site, seq }));
+    return made.map(idOf);
   }
 
   /** What pages that are gone left unsaved becomes this page's to save. @param {Outbox} outbox */

@@ -4,11 +4,11 @@ import { CodecError, toHex } from "../core/bytes.js";
 import { decodeOperation, encodeOperation } from "../core/codec.js";
 import { isMark, keyOf } from "../core/operations.js";
 import { sha256 } from "../core/sha256.js";
+import { runsOf } from "../geometry/outline.js";
 import { beginningOf, namesOf, operationsOf, settingsOf } from "./settings.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Mark} Mark */
-/** @typedef {import("../core/types.d.ts").Range} Range */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 export const FORMAT = "liveboard-board-1";
@@ -125,24 +125,12 @@ export function marksOf(shown) {
   // A bent line has its points in `set`.
   if (mark.kind === "shape") return [{ kind: "shape", form: mark.form, fill: mark.fill, ...style, x0: mark.x0 + dx, y0: mark.y0 + dy, x1: mark.x1 + dx, y1: mark.y1 + dy }];
   const { points, pressures } = mark;
-  return keptRanges(removed, points.length / 2).map(([start, length]) => ({
+  return runsOf(points.length / 2, removed).map(([start, end]) => ({
     ...mark,
     ...style,
-    points: Array.from({ length: 2 * length }, (_, at) => Number(points[2 * start + at]) + (at % 2 ? dy : dx)),
-    pressures: pressures && Array.from({ length }, (_, at) => Number(pressures[start + at])),
+    points: Array.from({ length: 2 * (end - start) }, (_, at) => Number(points[2 * start + at]) + (at % 2 ? dy : dx)),
+    pressures: pressures && Array.from({ length: end - start }, (_, at) => Number(pressures[start + at])),
   }));
-}
-
-/** @param {Range[]} removed @param {number} count @returns {Range[]} what is between them */
-function keptRanges(removed, count) {
-  /** @type {Range[]} */
-  const kept = [];
-  let start = 0;
-  for (const [gone, length] of [...removed, /** @type {Range} */ ([count, 0])]) {
-    if (gone > start) kept.push([start, gone - start]);
-    start = gone + length;
-  }
-  return kept;
 }
 
 /** @param {any} images @param {(what: string) => void} skip @returns {ImageFile[]} */

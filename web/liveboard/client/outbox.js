@@ -1,6 +1,7 @@
 // Stores unsaved operations in the browser, so that they survive a reload.
 
 import { CodecError, fromHex, toHex } from "../core/bytes.js";
+import { keyOf } from "../core/operations.js";
 import { openKept } from "./storage.js";
 
 /** @typedef {import("./replica.js").Replica} Replica */
@@ -183,9 +184,6 @@ function resume(replica, site, rows) {
     return [];
   }
 }
-
-/** @param {Row} row */
-const keyOf = ({ site, seq }) => `${site}:${seq}`;
 
 /** @param {string} room @param {Replica} replica @returns {Map<string, Row>} by key */
 function rowsOf(room, replica) {

@@ -52,7 +52,7 @@ function renamedBody(operation, names) {
     return { ...operation, seen: [...seen].sort(([one], [other]) => (one < other ? -1 : 1)) };
   }
   if (!("targets" in operation)) return operation;
-  const renamed = (/** @type {any} */ each) => ({ ...each, ...(names.get(keyOf(each)) ?? idOf(each)) });
+  const renamed = (/** @type {any} */ each) => ({ ...each, ...names.get(keyOf(each)) });
   const targets = operation.targets.map(renamed);
   targets.sort(byName);
   return /** @type {import("../core/types.d.ts").Operation} */ ({
@@ -62,6 +62,3 @@ function renamedBody(operation, names) {
     ...(operation.kind === "bind" && operation.anchor && { anchor: renamed(operation.anchor) }),
   });
 }
-
-/** @param {OpId} id without the clock of a stamp */
-const idOf = ({ site, seq }) => ({ site, seq });

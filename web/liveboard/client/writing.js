@@ -1,6 +1,6 @@
 // Makes the `write` operations for one change of a text.
 
-import { TEXT_BYTES_MAX } from "../core/operations.js";
+import { partsOf, TEXT_BYTES_MAX } from "../core/operations.js";
 
 /** @typedef {import("../core/types.d.ts").Write} Write */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
@@ -22,11 +22,7 @@ export function writing(mark, cuts, place, text) {
 
 /** @param {OpId & {at: number}} place @param {string} text @returns {Write["inserts"]} */
 export function insertsOf(place, text) {
-  const letters = [...text];
-  const inserts = [];
-  for (let at = 0; at < letters.length; at += LETTERS_MAX) {
-    inserts.push({ ...place, text: letters.slice(at, at + LETTERS_MAX).join("") });
-  }
+  const inserts = partsOf([...text], LETTERS_MAX).map((letters) => ({ ...place, text: letters.join("") }));
   // Of several inserts at one place, the latest comes first.
   return inserts.reverse();
 }

@@ -69,3 +69,10 @@ export const bounded = (value) => Math.min(Math.max(Math.round(value), -COORDINA
 
 /** Sorts targets by site, then by sequence number. @param {{site: string, seq: number}} one @param {{site: string, seq: number}} other */
 export const byName = (one, other) => (one.site === other.site ? one.seq - other.seq : one.site < other.site ? -1 : 1);
+
+/** Splits a list into parts that each fit into one operation. @template T @param {T[]} items */
+export const partsOf = (items, most = TARGETS_MAX) =>
+  Array.from({ length: Math.ceil(items.length / most) }, (_, at) => items.slice(at * most, (at + 1) * most));
+
+/** The id of a mark, as operations name their targets. @param {{operation: import("./types.d.ts").OpId}} mark */
+export const idOf = ({ operation: { site, seq } }) => ({ site, seq });

@@ -1,6 +1,6 @@
 // The state that tools share: board, view, selection, style and draft.
 
-import { bounded, byName, keyOf, PLACED_MAX, TARGETS_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
+import { bounded, byName, idOf, keyOf, partsOf, PLACED_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 import { withContents } from "../geometry/groups.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -137,7 +137,7 @@ export class EditorState extends EventTarget {
 
   /** The ids of marks that show, in the order operations want them. @param {Iterable<string>} keys @returns {OpId[]} */
   idsOf(keys) {
-    return this.marksOf(keys).map(({ operation: { site, seq } }) => ({ site, seq }));
+    return this.marksOf(keys).map(idOf);
   }
 
   /** The marks themselves, in that order. @param {Iterable<string>} keys */
@@ -175,15 +175,13 @@ export class EditorState extends EventTarget {
     const own = all.filter(({ site }) => this.board.mayChangeOthers || this.board.isMine(site));
     const ids = isArranged ? own : own.filter((id) => !this.isLocked(id));
     if (ids.length < all.length) this.say(ids.length < own.length ? LOCKED : NOT_YOURS);
-    const bodies = [];
-    for (let at = 0; at < ids.length; at += TARGETS_MAX) bodies.push(bodyOf(ids.slice(at, at + TARGETS_MAX)));
-    return bodies;
+    return partsOf(ids).map(bodyOf);
   }
 
   /** Puts marks at a distance from where they were. Of two people's moves, the later wins. @param {{shown: Shown, dx: number, dy: number}[]} moves @returns {Body[]} */
   placing(moves) {
     const all = moves.map(({ shown, dx, dy }) => ({ site: shown.operation.site, seq: shown.operation.seq, dx: bounded(shown.dx + dx), dy: bounded(shown.dy + dy) })).sort(byName);
-    return Array.from({ length: Math.ceil(all.length / PLACED_MAX) }, (_, at) => ({ kind: "place", targets: all.slice(at * PLACED_MAX, (at + 1) * PLACED_MAX) }));
+    return partsOf(all, PLACED_MAX).map((targets) => ({ kind: "place", targets }));
   }
 
   /** Moves marks together, and unties the lines among them from marks that stay. @param {Shown[]} marks @param {number} dx @param {number} dy */

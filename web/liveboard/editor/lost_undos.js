@@ -1,8 +1,8 @@
 // Notices when this page's undo or redo does not bring marks back, as after the owner's Delete history.
 
 import { marksOf } from "../client/board_file.js";
+import { wordsOf } from "../client/links.js";
 import { needsDropped } from "../client/revival.js";
-import { textOf } from "./text_box.js";
 
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 
@@ -42,7 +42,7 @@ export class LostUndos {
     for (const [mark, shown] of this.#marks) {
       if (replica.picture.get(mark)) continue;
       const marks = marksOf(shown).map((each) => ({ ...each, id: mark }));
-      this.#report({ mark, reason: "undone", text: textOf(shown), marks });
+      this.#report({ mark, reason: "undone", text: wordsOf(shown), marks });
     }
     this.#marks.clear();
     // A clearing also covers marks that were deleted long before it.

@@ -1,10 +1,10 @@
 // Notices when text that this page wrote does not reach the board: the server refused it, or somebody deleted its mark.
 
 import { fieldsOf } from "../client/attachments.js";
+import { wordsOf } from "../client/links.js";
 import { keyOf } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
 import { LostUndos } from "./lost_undos.js";
-import { textOf } from "./text_box.js";
 import { placeAfter } from "./typing.js";
 
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
@@ -159,7 +159,7 @@ export class LostWrites {
   /** @param {string} mark */
   #keepText(mark) {
     const shown = this.#clocks.has(mark) && this.#board.replica.picture.get(mark);
-    if (shown) this.#texts.set(mark, textOf(shown));
+    if (shown) this.#texts.set(mark, wordsOf(shown));
   }
 
   /** @param {Operation} operation */

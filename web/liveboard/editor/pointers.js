@@ -74,11 +74,6 @@ export class Pointers {
     return { x, y };
   }
 
-  /** Whether a tool is at work: its stroke must not be cut by what happens elsewhere. */
-  get isBusy() {
-    return this.#tool !== null;
-  }
-
   /** What is in the hand is undone. */
   cancel() {
     this.#tool?.cancel();

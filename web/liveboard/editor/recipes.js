@@ -1,7 +1,7 @@
 // A recipe says in a few numbers what a gesture does to marks. It replaces a preview that would be too long.
 
 import { fieldsOf } from "../client/attachments.js";
-import { COORDINATE_MAX, keyOf } from "../core/operations.js";
+import { COORDINATE_MAX, idOf, keyOf } from "../core/operations.js";
 import { copiesOf, making, shifted } from "./clipboard.js";
 import { rotating, stretching } from "./transforms.js";
 
@@ -38,7 +38,7 @@ const RECIPES = new Map([
  * @returns {Body}
  */
 export function recipe(key, marks, numbers) {
-  const targets = marks.map(({ operation: { site, seq } }) => ({ site, seq }));
+  const targets = marks.map(idOf);
   return { kind: "attach", targets, key, value: JSON.stringify(numbers) };
 }
 

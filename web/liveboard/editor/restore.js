@@ -2,11 +2,12 @@
 
 import { fieldsOf } from "../client/attachments.js";
 import { checked, marksOf } from "../client/board_file.js";
+import { wordsOf } from "../client/links.js";
 import { needsDropped } from "../client/revival.js";
 import { OWN, operationsOf } from "../client/settings.js";
 import { LETTERS_MAX, writing } from "../client/writing.js";
 import { compareRanks } from "../core/features.js";
-import { byName, COORDINATE_MAX, isServers, keyOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
+import { byName, COORDINATE_MAX, idOf, isServers, keyOf, partsOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
 import { groupOf } from "../geometry/groups.js";
 import { resized } from "../geometry/scaling.js";
@@ -59,7 +60,7 @@ export function restoring(replica, wanted) {
     ...inParts(placed, (targets) => ({ kind: "place", targets }), PLACED_MAX),
     ...[...changes].flatMap(([body, ids]) => inParts(ids, (targets) => ({ ...JSON.parse(body), targets }))),
     ...kept.flatMap(({ there, mark }) => reshaped(there, mark)),
-    ...kept.flatMap(({ there, mark }) => (textOf(there) === textOf(mark) ? [] : textEdits(idOf(mark), picture.letters(keyOf(mark.operation)), textOf(mark)))),
+    ...kept.flatMap(({ there, mark }) => (wordsOf(there) === wordsOf(mark) ? [] : textEdits(idOf(mark), picture.letters(keyOf(mark.operation)), wordsOf(mark)))),
     ...[...groups].flatMap(([name, ids]) => (regrouped.has(name) ? inParts(ids, (targets) => ({ kind: "arrange", targets, group: 1 })) : [])),
   ];
 }
@@ -247,9 +248,6 @@ function reshaped(there, mark) {
 /** @param {Shown} shown @param {typeof VALUES[number]} name */
 const valueOf = ({ operation, features }, name) => features?.values[name] ?? (name === "heads" && "form" in operation && operation.form === "arrow" ? 2 : 0);
 
-/** @param {Shown} shown */
-const textOf = ({ operation, features }) => (operation.kind === "text" ? operation.text : (features?.words ?? ""));
-
 /** Whether the mark can be changed back in place. @param {Shown} there @param {Shown} mark */
 function canTurnInto(there, mark) {
   const isPlaceable = !isMoved(there, mark) || Math.max(Math.abs(mark.dx), Math.abs(mark.dy)) <= COORDINATE_MAX;
@@ -267,11 +265,5 @@ const isWithin = (inner, outer) => inner.every(([start, length]) => outer.some((
 
 /** @template {OpId} T @param {T[]} targets @param {(part: T[]) => Body} bodyOf @param {number} [most] in a part @returns {Body[]} */
 function inParts(targets, bodyOf, most = TARGETS_MAX) {
-  const sorted = targets.sort(byName);
-  const bodies = [];
-  for (let at = 0; at < sorted.length; at += most) bodies.push(bodyOf(sorted.slice(at, at + most)));
-  return bodies;
+  return partsOf(targets.sort(byName), most).map(bodyOf);
 }
-
-/** @param {Shown} shown @returns {OpId} */
-const idOf = ({ operation: { site, seq } }) => ({ site, seq });

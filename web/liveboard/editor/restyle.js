@@ -1,6 +1,6 @@
 // Applies a style to each kind of mark.
 
-import { UNITS_PER_PIXEL } from "../core/operations.js";
+import { idOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { isOpenLine } from "../geometry/shapes.js";
 import { HIGHLIGHTER_WIDTHS } from "./tools/ink.js";
 
@@ -35,10 +35,9 @@ export function sizeOf({ operation }, width) {
  * @returns {Body[]}
  */
 export function restyled(marks, { color, width, fill, letters, ...values }) {
-  const idsOf = (/** @type {Shown[]} */ some) => some.map(({ operation: { site, seq } }) => ({ site, seq }));
-  if (Object.keys(values).length) return [{ kind: "arrange", targets: idsOf(marks), ...values }];
+  if (Object.keys(values).length) return [{ kind: "arrange", targets: marks.map(idOf), ...values }];
   if (letters) {
-    const [texts, labels] = [true, false].map((isText) => idsOf(marks.filter(({ operation }) => (operation.kind === "text") === isText)));
+    const [texts, labels] = [true, false].map((isText) => marks.filter(({ operation }) => (operation.kind === "text") === isText).map(idOf));
     /** @type {Body[]} */
     const bodies = texts?.length ? [{ kind: "restyle", targets: texts, size: letters }] : [];
     return labels?.length ? [...bodies, { kind: "arrange", targets: labels, letters }] : bodies;
@@ -52,7 +51,7 @@ export function restyled(marks, { color, width, fill, letters, ...values }) {
   }
   return [...groups].map(([size, group]) => ({
     kind: "restyle",
-    targets: idsOf(group),
+    targets: group.map(idOf),
     ...(color !== undefined && { color }),
     ...(size && { size }),
     ...(fill !== undefined && { fill }),

@@ -1,6 +1,7 @@
 // Says where the text of a mark lies on the board and on the canvas, and lays a text field over it.
 
 import { extraStyle } from "../client/attachments.js";
+import { wordsOf } from "../client/links.js";
 import { rotationOf, turned } from "../geometry/boxes.js";
 import { labelOf } from "../geometry/labels.js";
 import { LINE_HEIGHT, layoutOf } from "../geometry/text_layout.js";
@@ -24,7 +25,7 @@ const BAR_PX = 64;
  * The layout of a mark's text or label. `corner` is its upper left corner on the board, after the rotation by `turn` radians.
  * @param {Shown} shown @param {import("../geometry/text_layout.js").Measure} measure @param {string} [text] instead of its own
  */
-export function textBoxOf(shown, measure, text = textOf(shown)) {
+export function textBoxOf(shown, measure, text = wordsOf(shown)) {
   const label = shown.operation.kind === "text" ? shown : labelOf(shown, measure, text || " ");
   if (!label) return null;
   const { size, dx, dy, color, fill } = label;
@@ -34,10 +35,6 @@ export function textBoxOf(shown, measure, text = textOf(shown)) {
   const corner = turned([x, y], [x + layout.width / 2, y + layout.height / 2], turn);
   return { ...layout, text, size, color, fill, corner, turn, align: body.align, isWrapped: body.width > 0 };
 }
-
-/** @param {Shown} shown */
-export const textOf = ({ operation, features }) =>
-  operation.kind === "text" ? operation.text : (features?.words ?? "");
 
 /**
  * Gives an element the font and the width of a text box, so that the browser sets its text in the same place.

@@ -1,7 +1,7 @@
 // Writes a board's notes as Markdown or CSV, by frame and with their votes. No browser needed.
 
+import { wordsOf } from "../client/links.js";
 import { keyOf } from "../core/operations.js";
-import { textOf } from "../editor/text_box.js";
 import { areaOf, framesOf, withContents } from "../geometry/groups.js";
 import { authorOf } from "../geometry/labels.js";
 import { isOpenLine } from "../geometry/shapes.js";
@@ -21,7 +21,7 @@ export function sectionsOf(marks, scene, totals) {
   const boxOf = (/** @type {Shown} */ { operation }) => /** @type {Box} */ (scene.boxOf(keyOf(operation)));
   const frames = framesOf(scene).map((shown, at) => ({
     shown,
-    section: /** @type {Section} */ ({ frame: textOf(shown).trim() || `Frame ${at + 1}`, notes: [] }),
+    section: /** @type {Section} */ ({ frame: wordsOf(shown).trim() || `Frame ${at + 1}`, notes: [] }),
   }));
   /** @type {Section} */
   const outside = { frame: "", notes: [] };
@@ -32,7 +32,7 @@ export function sectionsOf(marks, scene, totals) {
   }
   for (const shown of inReadingOrder(marks.filter(isListed), boxOf)) {
     const key = keyOf(shown.operation);
-    const text = textOf(shown).trim() || `(${describe(shown.operation)})`;
+    const text = wordsOf(shown).trim() || `(${describe(shown.operation)})`;
     (homes.get(key) ?? outside).notes.push({ text, author: authorOf(shown), votes: totals.get(key) ?? 0 });
   }
   const sections = [...frames.map(({ section }) => section), outside].filter(({ notes }) => notes.length);
@@ -42,7 +42,7 @@ export function sectionsOf(marks, scene, totals) {
   /** @param {Shown} shown */
   function isListed(shown) {
     const isCaption = shown.features?.values.frame || isOpenLine(shown);
-    return totals.has(keyOf(shown.operation)) || (!isCaption && textOf(shown).trim() !== "");
+    return totals.has(keyOf(shown.operation)) || (!isCaption && wordsOf(shown).trim() !== "");
   }
 }
 

@@ -1,6 +1,7 @@
 // Scales marks, as a preview and as operations.
 
-import { bounded, COORDINATE_MAX, SIZE_MAX } from "../core/operations.js";
+import { bounded, COORDINATE_MAX, idOf, partsOf, SIZE_MAX } from "../core/operations.js";
+import { boxOfPoints } from "./shapes.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -37,7 +38,7 @@ export function scaled(shown, { x, y, byX, byY, right = 0, down = 0 }) {
 
 /** The operations that give marks these boxes, and letters these heights. @param {Shown[]} marks sorted as targets are @returns {Body[]} */
 export function resized(marks) {
-  if (marks.length > RESIZED_MAX) return Array.from({ length: Math.ceil(marks.length / RESIZED_MAX) }, (_, at) => resized(marks.slice(at * RESIZED_MAX, (at + 1) * RESIZED_MAX))).flat();
+  if (marks.length > RESIZED_MAX) return partsOf(marks, RESIZED_MAX).flatMap(resized);
   const targets = marks.map((shown) => ({ ...idOf(shown), box: boxOf(shown) }));
   /** @type {Map<number, Shown[]>} */
   const sizes = new Map();
@@ -48,16 +49,9 @@ export function resized(marks) {
 /** @param {Shown} shown @returns {[x0: number, y0: number, x1: number, y1: number]} */
 function boxOf({ operation: mark, features }) {
   if (mark.kind === "stroke" || (mark.kind === "shape" && features?.points)) {
-    const points = Array.from(mark.kind === "stroke" ? mark.points : (features?.points ?? []));
-    const sides = [0, 1].map((axis) => points.filter((_, at) => at % 2 === axis));
-    const [xs = [], ys = []] = sides;
-    const least = (/** @type {number[]} */ values) => values.reduce((one, other) => Math.min(one, other));
-    const most = (/** @type {number[]} */ values) => values.reduce((one, other) => Math.max(one, other));
-    return [least(xs), least(ys), most(xs), most(ys)];
+    const { x0, y0, x1, y1 } = boxOfPoints(mark.kind === "stroke" ? mark.points : (features?.points ?? []));
+    return [x0, y0, x1, y1];
   }
   if (mark.kind === "shape") return [mark.x0, mark.y0, mark.x1, mark.y1];
   return [mark.x, mark.y, mark.x + mark.width, mark.y + ("height" in mark ? mark.height : 0)];
 }
-
-/** @param {Shown} shown */
-const idOf = ({ operation: { site, seq } }) => ({ site, seq });

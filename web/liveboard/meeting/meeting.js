@@ -1,10 +1,9 @@
 // Connects comments, votes, the timer and the board's name to the page. Loaded when a board first uses one of them.
 
 import { button, html } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { keyOf } from "../core/operations.js";
-import { headersOf } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 import { byId } from "../page/elements.js";
 import { createComments } from "./comments.js";
 import { createTimer } from "./timer.js";
@@ -79,8 +78,8 @@ export async function startMeeting(app) {
 }
 
 /** @param {import("../page/commands.js").App} app */
-async function fetchTitle({ editor: { board }, place }) {
-  const { data } = await requestJson(`/api/liveboard/rooms/${place.room}`, { headers: headersOf(board.person) });
+async function fetchTitle({ editor: { board } }) {
+  const { data } = await askBoard(board);
   byId("title").textContent = board.title = data.title;
   document.title = `${board.title} · Liveboard`;
 }

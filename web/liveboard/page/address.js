@@ -1,5 +1,6 @@
 // Reads the room, key and seed from the address, and wraps browser storage.
 
+import { requestJson } from "../../assets/fetch.js";
 import { local, session } from "../../assets/storage.js";
 import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
@@ -67,6 +68,14 @@ export function credentialsOf({ room, key }) {
 export function headersOf({ key, password }) {
   return { ...(key && { "x-liveboard-key": key }), ...(password && { "x-liveboard-password": password }) };
 }
+
+/**
+ * Sends a request about a board, with this person's key and password.
+ * @param {{room: string, person: Parameters<typeof headersOf>[0]}} board
+ * @param {import("../../assets/fetch.js").RequestOptions} [options]
+ */
+export const askBoard = ({ room, person }, path = "", options = {}) =>
+  requestJson(`/api/liveboard/rooms/${room}${path}`, { ...options, headers: { ...headersOf(person), ...options.headers } });
 
 /** Chance that is the same for the same seed (mulberry32). @param {number} seed @returns {() => number} from 0 to 1 */
 export function seeded(seed) {

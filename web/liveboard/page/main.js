@@ -61,7 +61,7 @@ const screen = createScreen(frame, board, place.room, isDemo);
 const { editor, editor: { stage, view }, tools, pointers, look } = screen;
 const editing = lazy(async () => (await import("./editing_tools.js")).editingOf(app, /** @type {HTMLTextAreaElement} */ (byId("words"))));
 const meeting = lazy(async () => (await import("../meeting/meeting.js")).startMeeting(app));
-const minimap = lazy(async () => new (await import("../panels/minimap.js")).Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map")), () => look(true)));
+const minimap = lazy(async () => new (await import("../panels/minimap.js")).Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map"))));
 const unapplied = lazy(async () => (await import("./unapplied.js")).unappliedOf(app));
 const linkBadges = lazy(async () => (await popup(import("../panels/link_badges.js"))).showLinkBadges(editor));
 Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor) });

@@ -2,11 +2,11 @@
 
 import { button, html, write } from "/assets/dom.js";
 import { fieldsOf } from "../client/attachments.js";
+import { wordsOf } from "../client/links.js";
 import { withSettings } from "../client/settings.js";
 import { LostWrites } from "../editor/lost_writes.js";
 import { addTexts, emptyText, NOTE_UNITS } from "../editor/notes.js";
 import { revealSelection } from "../editor/sight.js";
-import { textOf } from "../editor/text_box.js";
 import { recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
@@ -112,7 +112,7 @@ export class Unapplied extends EventTarget {
       const shown = replica.picture.get(mark);
       if (shown && reason === "commented")
         return !shown.features?.said.some((each) => fieldsOf(each.value).text === text);
-      return !shown || textOf(shown) !== text || (reason === "refused" && replica.unsaved.length > 0);
+      return !shown || wordsOf(shown) !== text || (reason === "refused" && replica.unsaved.length > 0);
     });
     if (left.length < this.#losses.length) this.#set(left);
   }

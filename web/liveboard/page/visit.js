@@ -3,7 +3,7 @@
 import { requestJson } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
-import { headersOf, keyIn, recallBoard, signedIn, toShare } from "./address.js";
+import { askBoard, keyIn, recallBoard, signedIn, toShare } from "./address.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 
@@ -18,7 +18,7 @@ export const NOT_KEPT = isStorageBlocked
  */
 export async function recordVisit({ room, person }) {
   const { key } = person;
-  const { data } = await requestJson(`/api/liveboard/rooms/${room}`, { headers: headersOf(person) });
+  const { data } = await askBoard({ room, person });
   rememberBoard(room, { title: data.title, openedAt: Date.now() });
   if (data.role === "owner") adoptLinks(room, data);
   else if (key) rememberBoard(room, { [data.role]: `/liveboard/${room}#key=${key}` });

@@ -4,7 +4,7 @@ import { html, one } from "/assets/dom.js";
 import { explain, requestJson } from "/assets/fetch.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
-import { headersOf } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 import { listMyBoards } from "./my_boards.js";
 import { openSharing } from "./sharing.js";
 
@@ -44,7 +44,7 @@ export async function makeRoom(editor, wish) {
 /** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} title */
 export async function renameRoom(editor, room, title) {
   try {
-    await requestJson(`/api/liveboard/rooms/${room}`, { method: "PATCH", body: { title }, headers: headersOf(editor.board.person) });
+    await askBoard(editor.board, "", { method: "PATCH", body: { title } });
     byId("title").textContent = editor.board.title = title;
     rememberBoard(room, { title });
     editor.board.attach([], "renamed", {});

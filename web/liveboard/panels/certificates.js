@@ -1,14 +1,14 @@
 // Downloads and verifies certificates.
 
-import { explain, requestJson } from "/assets/fetch.js";
+import { explain } from "/assets/fetch.js";
 import { byId, fieldById } from "../page/elements.js";
-import { headersOf } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 
-/** @param {EditorState} editor @param {string} room */
-export function certificates(editor, room) {
-  const fetched = async () => (await requestJson(`/api/liveboard/rooms/${room}/certificate`, { headers: headersOf(editor.board.person), timeout_ms: 60_000 })).data;
+/** @param {EditorState} editor */
+export function certificates(editor) {
+  const fetched = async () => (await askBoard(editor.board, "/certificate", { timeout_ms: 60_000 })).data;
   const note = (/** @type {string} */ words) => (byId("certificate-note").textContent = words);
   /** @param {() => Promise<string>} work what it comes to, in words */
   const run = async (work) => {

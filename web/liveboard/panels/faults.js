@@ -1,9 +1,9 @@
 // The controls that break things: what arrives, the connection, the server; and drawing on both sides of the break.
 
-import { inWords, requestJson } from "/assets/fetch.js";
+import { inWords } from "/assets/fetch.js";
 import { Board } from "../client/board.js";
 import { byId, fieldById } from "../page/elements.js";
-import { headersOf, seeded } from "../page/address.js";
+import { askBoard, seeded } from "../page/address.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Stroke} Stroke */
@@ -58,7 +58,7 @@ export function setUpFaults(editor, place) {
 /** @param {Board} board @param {(words: string) => void} note */
 async function kill(board, note) {
   try {
-    await requestJson(`/api/liveboard/rooms/${board.room}/crash`, { method: "POST", body: {}, headers: headersOf(board.person) });
+    await askBoard(board, "/crash", { method: "POST", body: {} });
     note("Killed. The server dropped this board’s memory, sockets and unsaved changes. Screens reconnect and send those changes again.");
   } catch (error) {
     note(inWords(error));

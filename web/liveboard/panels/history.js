@@ -2,12 +2,11 @@
 
 import "/assets/components/verdict-mark.js";
 import { one } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
 import { revisionsOf, withArchived } from "../client/archive.js";
 import { History } from "../client/history.js";
 import { describe } from "../page/describe.js";
 import { byId, fieldById } from "../page/elements.js";
-import { headersOf } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 import { restoringAllowed } from "../editor/restore.js";
 import { restoringVote } from "../meeting/results.js";
 
@@ -83,9 +82,9 @@ class HistoryBar {
   }
 
   async #loadTimes() {
-    const { editor, place } = this.#app;
+    const { editor } = this.#app;
     try {
-      const { data } = await requestJson(`/api/liveboard/rooms/${place.room}/times`, { headers: headersOf(editor.board.person) });
+      const { data } = await askBoard(editor.board, "/times");
       this.#times = [...data.times, ...this.#times];
       if (!this.#end.signal.aborted) this.#showTime();
     } catch {
@@ -135,9 +134,9 @@ class HistoryBar {
 
   /** The server has its own word on the digest at that revision. @param {number} rev @param {string} digest */
   async #compare(rev, digest) {
-    const { editor, place } = this.#app;
+    const { editor } = this.#app;
     try {
-      const { data } = await requestJson(`/api/liveboard/rooms/${place.room}/digests/${rev}`, { headers: headersOf(editor.board.person) });
+      const { data } = await askBoard(editor.board, `/digests/${rev}`);
       if (this.#rev === rev) byId("travel-verdict").setAttribute("verdict", data.digest === digest ? "holds" : "broke");
     } catch {
       if (this.#rev === rev) byId("travel-verdict").setAttribute("verdict", "unknown");

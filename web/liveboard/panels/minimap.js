@@ -11,17 +11,15 @@ const AGAIN_MS = 700;
 export class Minimap {
   #editor;
   #canvas;
-  #viewChanged;
   /** @type {{bitmap: ImageBitmap, box: Box} | null} */
   #picture = null;
   #timer = 0;
   #isAsked = false;
 
-  /** @param {EditorState} editor @param {HTMLCanvasElement} canvas @param {() => void} viewChanged */
-  constructor(editor, canvas, viewChanged) {
+  /** @param {EditorState} editor @param {HTMLCanvasElement} canvas */
+  constructor(editor, canvas) {
     this.#editor = editor;
     this.#canvas = canvas;
-    this.#viewChanged = viewChanged;
     editor.addEventListener("looked", () => this.draw());
     for (const name of ["theme", "image"]) editor.addEventListener(name, () => this.changed());
     for (const name of ["picture", "state"]) editor.board.addEventListener(name, () => this.changed());
@@ -126,6 +124,6 @@ export class Minimap {
     const ratio = devicePixelRatio || 1;
     const { scale, left, top } = this.#fit(this.#box);
     this.#editor.view.goTo((event.offsetX * ratio - left) / scale, (event.offsetY * ratio - top) / scale);
-    this.#viewChanged();
+    this.#editor.dispatchEvent(new Event("view"));
   }
 }

@@ -2,9 +2,8 @@
 
 import "/assets/components/verdict-mark.js";
 import { html } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
 import { byId } from "../page/elements.js";
-import { headersOf } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -24,7 +23,6 @@ export function toggleProof(editor, place) {
 
 class Proof {
   #board;
-  #room;
   /** The server's digest at the revision that this page had when it asked. @type {Row | null} */
   #server = null;
   /** Makes the drawer's buttons work, once. @type {(() => Promise<void>) | null} */
@@ -35,7 +33,6 @@ class Proof {
   /** @param {EditorState} editor @param {Place} place */
   constructor(editor, place) {
     this.#board = editor.board;
-    this.#room = place.room;
     byId("close-proof").addEventListener("click", () => void this.#open(false));
     this.#drawer.addEventListener("keydown", (event) => {
       if (event.key === "Escape") void this.#open(false);
@@ -43,7 +40,7 @@ class Proof {
     this.#load = async () => {
       const [{ setUpFaults }, { certificates }] = await Promise.all([import("./faults.js"), import("./certificates.js")]);
       if (document.getElementById("faults")) setUpFaults(editor, place);
-      certificates(editor, place.room);
+      certificates(editor);
     };
     for (const type of ["change", "people"]) this.#board.addEventListener(type, () => this.draw());
     setInterval(() => void this.#ask(), ASK_EVERY_MS);
@@ -90,12 +87,11 @@ class Proof {
       return;
     }
     try {
-      const headers = headersOf(this.#board.person);
-      const { data } = await requestJson(`/api/liveboard/rooms/${this.#room}`, { headers });
+      const { data } = await askBoard(this.#board);
       document.getElementById("kill")?.toggleAttribute("hidden", !data.may_crash);
       let server = { rev: data.rev, digest: data.digest };
       if (data.rev > replica.rev && Object.values(link.faults).every((on) => !on)) {
-        server = (await requestJson(`/api/liveboard/rooms/${this.#room}/digests/${replica.rev}`, { headers })).data;
+        server = (await askBoard(this.#board, `/digests/${replica.rev}`)).data;
       }
       this.#server = { who: "Server", ...server };
     } catch {

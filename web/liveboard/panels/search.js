@@ -5,7 +5,7 @@ import { extraStyle } from "../client/attachments.js";
 import { wordsOf } from "../client/links.js";
 import { rangesIn, SearchIndex } from "../client/search.js";
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
-import { middleOf, rotationOf, turned } from "../geometry/boxes.js";
+import { cornersOf, middleOf, rotationOf, turned } from "../geometry/boxes.js";
 import { labelOf } from "../geometry/labels.js";
 import { LINE_HEIGHT, layoutOf } from "../geometry/text_layout.js";
 import { short } from "../page/describe.js";
@@ -238,13 +238,7 @@ function patchesOf(shown, phrase, measure) {
       });
       const top = y + margin + at * size * LINE_HEIGHT;
       const bottom = top + size * LINE_HEIGHT;
-      /** @type {Patch} */
-      const corners = [
-        [left, top],
-        [right, top],
-        [right, bottom],
-        [left, bottom],
-      ];
+      const corners = cornersOf({ x0: left, y0: top, x1: right, y1: bottom }, 0);
       patches.push(corners.map((corner) => turned(corner, middle, rotationOf(words))));
     }
   }

@@ -1,10 +1,10 @@
 // The Share dialog: a board's links and expiry. Its owner also renews links, keeps the board and deletes it here.
 
 import { button, html } from "/assets/dom.js";
-import { explain, Problem, requestJson } from "/assets/fetch.js";
+import { explain, Problem } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { rememberBoard } from "../client/my_boards.js";
-import { headersOf, keyIn, randomKey, recallBoard, toShare } from "../page/address.js";
+import { askBoard, keyIn, randomKey, recallBoard, toShare } from "../page/address.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { adoptLinks, recordVisit } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
@@ -44,13 +44,13 @@ async function refresh(board) {
   byId("owning-link").replaceChildren(about.owned_by === "edit" ? "" : ownedRow(board, about, "owner"));
   const kept = fieldById("keep-board");
   kept.checked = about.kept;
-  kept.onchange = () => act(board, () => ask(board, kept.checked ? "PUT" : "DELETE", "/kept"));
+  kept.onchange = () => act(board, () => askBoard(board, "/kept", { method: kept.checked ? "PUT" : "DELETE" }));
   byId("delete-history").onclick = async () => {
     const words =
       "This makes space. The board stays as it is, but Undo and History can no longer bring back deleted objects and images.";
     if (!(await confirmed("Delete this board’s history?", words, "Delete history"))) return;
     await act(board, async () => {
-      await ask(board, "DELETE", "/history");
+      await askBoard(board, "/history", { method: "DELETE" });
       byId("sharing-note").textContent = "The history is deleted.";
     });
   };
@@ -58,7 +58,7 @@ async function refresh(board) {
     const words = `This deletes “${about.title}” with its history and images, for everybody. You cannot undo it.`;
     // The server's goodbye then tells this page, as it tells the others.
     if (await confirmed("Delete this board?", words, "Delete for everybody"))
-      await ask(board, "DELETE", "").catch(complain);
+      await askBoard(board, "", { method: "DELETE" }).catch(complain);
   };
 }
 
@@ -139,7 +139,9 @@ async function renew(board, link, isOwnKey) {
     board.link.pause();
   }
   try {
-    const { data } = await ask(board, "POST", `/links/${link}`, isOwnKey ? { "x-liveboard-next-key": next } : {});
+    /** @type {Record<string, string>} */
+    const headers = isOwnKey ? { "x-liveboard-next-key": next } : {};
+    const { data } = await askBoard(board, `/links/${link}`, { method: "POST", headers });
     adoptLinks(board.room, data);
     board.person.key = keyIn(data.owner_url);
   } catch (error) {
@@ -165,10 +167,6 @@ async function act(board, step) {
   await step().catch(complain);
   await refresh(board);
 }
-
-/** @param {Board} board @param {string} method @param {string} path below the room's @param {object} [headers] */
-const ask = ({ room, person }, method, path, headers) =>
-  requestJson(`/api/liveboard/rooms/${room}${path}`, { method, headers: { ...headersOf(person), ...headers } });
 
 /** @param {unknown} error */
 function complain(error) {

@@ -1,7 +1,7 @@
 // The style panel: shows the controls that apply, marks their current values, and restyles the selection.
 
 import { html, icon, one, write } from "/assets/dom.js";
-import { TARGETS_MAX } from "../core/operations.js";
+import { partsOf } from "../core/operations.js";
 import { LOCKED } from "../editor/editor_state.js";
 import { fitted } from "../editor/fit_text.js";
 import { fontSizeOf, isFillable, NOTE_FILL, restyled, sizeOf } from "../editor/restyle.js";
@@ -13,7 +13,6 @@ import { byId } from "../page/elements.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
-/** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("./toolbar.js").StyleName} StyleName */
 /**
  * One field of `editor.style`, and the buttons with that `data-` attribute.
@@ -149,7 +148,7 @@ export class StylePanel {
     if (marks.length < wanted.length && editor.canEdit) editor.say(LOCKED);
     if (marks.length && name === "route") reroute(editor, value);
     else if (marks.length) {
-      editor.board.doAll(bodiesOf(marks, name, value));
+      editor.board.doAll(partsOf(marks).flatMap((part) => restyled(part, { [name]: value })));
       const grown = name === "letters" ? fitted(editor, keys) : [];
       if (grown.length) {
         editor.board.doAll(grown);
@@ -207,12 +206,3 @@ export class StylePanel {
 /** @param {Shown} shown */
 const lettersOf = ({ operation, size, features }) =>
   operation.kind === "text" ? size : features?.values.letters || LABEL_SIZE;
-
-/** @param {Shown[]} marks sorted as targets are @param {StyleName} name @param {number} value @returns {Body[]} */
-function bodiesOf(marks, name, value) {
-  const bodies = [];
-  for (let at = 0; at < marks.length; at += TARGETS_MAX) {
-    bodies.push(...restyled(marks.slice(at, at + TARGETS_MAX), { [name]: value }));
-  }
-  return bodies;
-}

@@ -77,15 +77,10 @@ export class Toolbar {
     void this.panel().then((panel) => panel.apply(selected, name, value));
   }
 
-  /** @param {number} color */
-  colour(color) {
-    this.choose("color", color);
-  }
-
   /** @param {number} at from 0 @returns {void} */
   colourAt(at) {
     const value = this.#all("[data-color]")[at]?.dataset.color;
-    if (value) this.colour(parseInt(value, 16));
+    if (value) this.choose("color", parseInt(value, 16));
   }
 
   /** @param {1 | -1} step to the next of the widths */

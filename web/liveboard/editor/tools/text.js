@@ -1,5 +1,6 @@
 // The text and note tools, and the field that edits text in place.
 
+import { wordsOf } from "../../client/links.js";
 import { keyOf } from "../../core/operations.js";
 import { piecesOf } from "../../geometry/long_text.js";
 import { isComposing } from "../../page/shortcuts.js";
@@ -9,7 +10,7 @@ import { draftOf, LOCKED } from "../editor_state.js";
 import { boxFor, fitted } from "../fit_text.js";
 import { addTexts, emptyText } from "../notes.js";
 import { SharedText } from "../shared_text.js";
-import { panToField, placeField, textBoxOf, textOf, zoomToText } from "../text_box.js";
+import { panToField, placeField, textBoxOf, zoomToText } from "../text_box.js";
 import { commonEnds } from "../text_diff.js";
 import { wellFormed } from "../typing.js";
 
@@ -161,7 +162,7 @@ export class TextEditor {
       const width = operation.width || box.width;
       this.#paper = editor.draft = [{ ...mark, operation: { ...operation, width, text: "\n".repeat(Math.max(lines - 1, 0)) } }];
     }
-    const offsetOf = (/** @type {number} */ offset) => offsetIn(text, textOf(mark), offset);
+    const offsetOf = (/** @type {number} */ offset) => offsetIn(text, wordsOf(mark), offset);
     caretsOf(editor).open = shared ? { key: keyOf(shared.mark), box, offsetOf } : null;
     editor.draw();
   }

@@ -5,7 +5,7 @@ import { linkOf } from "../../client/links.js";
 import { boxOfPoints, pairsOf } from "../../geometry/shapes.js";
 import { bindingOf } from "./bindings.js";
 import { diamond, knotsOf, placed } from "./points.js";
-import { marksOf } from "../../client/board_file.js";
+import { marksOf, toBase64 } from "../../client/board_file.js";
 import { alphaOf, hexOf } from "../../render/colours.js";
 import { rotationOf, turned } from "../../geometry/boxes.js";
 import { withContents } from "../../geometry/groups.js";
@@ -140,8 +140,7 @@ function elbowOf(points) {
 /** @param {import("../../core/types.d.ts").Stroke} stroke */
 function freehand({ points, pressures, size }) {
   const [x, y] = [Number(points[0]), Number(points[1])];
-  const count = points.length / 2;
-  const places = Array.from({ length: count }, (_, at) => [pixels(Number(points[2 * at]) - x), pixels(Number(points[2 * at + 1]) - y)]);
+  const places = pairsOf(points).map(([atX, atY]) => [pixels(atX - x), pixels(atY - y)]);
   return {
     type: "freedraw",
     x: pixels(x),
@@ -150,7 +149,7 @@ function freehand({ points, pressures, size }) {
     height: extentOf(places, 1),
     strokeWidth: pixels(size) / FREEHAND_WIDTH,
     points: places,
-    pressures: Array.from({ length: count }, (_, at) => Number(pressures?.[at] ?? MOUSE_PRESSURE) / 255),
+    pressures: places.map((_, at) => Number(pressures?.[at] ?? MOUSE_PRESSURE) / 255),
     simulatePressure: false,
   };
 }
@@ -203,9 +202,7 @@ const elementWith = (element) => ({
 
 /** @param {import("../../core/types.d.ts").Image} image @param {Uint8Array} bytes */
 function fileOf({ type, sha256 }, bytes) {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return { id: sha256, mimeType: type, dataURL: `data:${type};base64,${btoa(text)}`, created: 1 };
+  return { id: sha256, mimeType: type, dataURL: `data:${type};base64,${toBase64(bytes)}`, created: 1 };
 }
 
 /** @param {number} x @param {number} y @param {number} width @param {number} height in units */
