@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { seeded } from "../../web/assets/random.js";
 import { linksOf, urlFrom } from "../../web/liveboard/client/addresses.js";
 import { attachmentsOf } from "../../web/liveboard/client/attachment_index.js";
 import { linkOf } from "../../web/liveboard/client/links.js";
 import { fold, rangesIn, SearchIndex } from "../../web/liveboard/client/search.js";
 import { MOVER_SITE } from "../../web/liveboard/core/operations.js";
 import { Picture } from "../../web/liveboard/core/picture.js";
-import { seeded } from "../../web/liveboard/page/address.js";
 import { describe, together } from "../../web/liveboard/page/describe.js";
 import { statusOf } from "../../web/liveboard/page/status.js";
 

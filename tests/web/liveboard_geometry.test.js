@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { seeded } from "../../web/assets/random.js";
 import { BoxIndex } from "../../web/liveboard/geometry/box_index.js";
 import { boxOf, united } from "../../web/liveboard/geometry/boxes.js";
 import { marksAt, distanceToSegment, pointsNear, touches } from "../../web/liveboard/geometry/hit_test.js";
@@ -12,7 +13,6 @@ import { dense, Smoother } from "../../web/liveboard/geometry/smoothing.js";
 import { texts } from "../../web/liveboard/geometry/long_text.js";
 import { svgOf } from "../../web/liveboard/formats/svg_export.js";
 import { View } from "../../web/liveboard/geometry/view.js";
-import { seeded } from "../../web/liveboard/page/address.js";
 
 /** Letters as wide as half their height. @param {string} text @param {number} size */
 const measure = (text, size) => [...text].length * size * 0.5;

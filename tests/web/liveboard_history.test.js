@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { seeded } from "../../web/assets/random.js";
 import { Author } from "../../web/liveboard/client/authors.js";
 import { History } from "../../web/liveboard/client/history.js";
 import { Replica } from "../../web/liveboard/client/replica.js";
 import { keyOf } from "../../web/liveboard/core/operations.js";
 import { Picture } from "../../web/liveboard/core/picture.js";
 import { restoring, restoringAllowed } from "../../web/liveboard/editor/restore.js";
-import { seeded } from "../../web/liveboard/page/address.js";
 
 const SEEDS = Number(process.env.SEEDS ?? 100);
 const STEPS = 70;

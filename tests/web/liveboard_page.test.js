@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
+import { seeded } from "../../web/assets/random.js";
 import { fillOf, inkOf } from "../../web/liveboard/render/colours.js";
 import { middleOf, shifted } from "../../web/liveboard/editor/clipboard.js";
 import { colourWord, counted, describe, together } from "../../web/liveboard/page/describe.js";
 import { initials } from "../../web/liveboard/panels/people.js";
-import { headersOf, placeOf, seeded } from "../../web/liveboard/page/address.js";
+import { headersOf, placeOf } from "../../web/liveboard/page/address.js";
 import { inkBytes, Others, readState, stateBytes } from "../../web/liveboard/client/presence.js";
 import { restyled } from "../../web/liveboard/editor/restyle.js";
 import { shortcutOf } from "../../web/liveboard/page/shortcuts.js";

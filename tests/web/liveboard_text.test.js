@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { seeded } from "../../web/assets/random.js";
 import { stateBytes } from "../../web/liveboard/client/presence.js";
 import { UndoHistory } from "../../web/liveboard/client/undo_history.js";
 import { decodeCaret, encodeCaret } from "../../web/liveboard/editor/caret_bytes.js";
@@ -9,7 +10,6 @@ import { boxFor } from "../../web/liveboard/editor/fit_text.js";
 import { LostWrites } from "../../web/liveboard/editor/lost_writes.js";
 import { textEdits } from "../../web/liveboard/editor/text_diff.js";
 import { undoCreation } from "../../web/liveboard/editor/undo_creation.js";
-import { seeded } from "../../web/liveboard/page/address.js";
 import { Desk } from "./text_judge/desk.js";
 
 /** @typedef {import("./text_judge/desk.js").Page} Page */

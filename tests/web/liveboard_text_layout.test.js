@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
+import { seeded } from "../../web/assets/random.js";
 import { layoutOf } from "../../web/liveboard/geometry/text_layout.js";
-import { seeded } from "../../web/liveboard/page/address.js";
 
 const graphemesOf = (text) => Array.from(new Intl.Segmenter().segment(text), ({ segment }) => segment);
 const layout = (text, width, measure = (line) => graphemesOf(line).length) =>

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { fatesOf, lottery, REDIS, START, seatPlaces, standingRoom } from "../../web/frontrow/crowd.js";
+import { seeded } from "../../web/assets/random.js";
+import { fatesOf, REDIS, START, seatPlaces, standingRoom } from "../../web/frontrow/crowd.js";
 import { cleaned, sampleAt, slowdown, slowdownWords, verdictTimes } from "../../web/frontrow/timeline.js";
 
 const RUN = [
@@ -59,7 +60,7 @@ test("a run is slowed down to be seen, and said to be", () => {
 test("every buyer has room at the start and between two walls, on any canvas", () => {
   for (const buyers of [1, 3, 40, 150, 500, 1000, 20_000]) {
     for (const [width, height] of [[1248, 380], [290, 140], [330, 260], [560, 140]]) {
-      const { start, heap } = standingRoom(buyers, width, height, lottery(1));
+      const { start, heap } = standingRoom(buyers, width, height, seeded(1));
       assert.deepEqual([start.length, heap.length], [buyers, buyers], `${buyers} on ${width}`);
       assert.ok(heap.every(({ x, y }) => x < 0 && x > (START - REDIS) * width - 5 && Math.abs(y) < height / 2));
     }

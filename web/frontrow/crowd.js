@@ -121,18 +121,3 @@ export function seatPlaces(seats, width, height) {
   }
   return { x, y, size: Math.min(pitch * 0.74, largest) };
 }
-
-/**
- * Numbers from 0 to 1 that follow from the seed (mulberry32).
- * @param {number} seed
- * @returns {() => number}
- */
-export function lottery(seed) {
-  let state = Math.trunc(seed) >>> 0;
-  return () => {
-    state = (state + 0x6d2b79f5) >>> 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296;
-  };
-}

@@ -1,7 +1,8 @@
 // Draws a moment of a stampede on a canvas: the crowd, the walls of Redis and Postgres, and the seats.
 
 import { resizeCanvas, themeColour } from "/assets/canvas.js";
-import { between, lottery, POSTGRES, REDIS, seatPlaces, standingRoom } from "./crowd.js";
+import { seeded } from "/assets/random.js";
+import { between, POSTGRES, REDIS, seatPlaces, standingRoom } from "./crowd.js";
 
 /** @typedef {import("./crowd.js").Spot} Spot */
 /**
@@ -52,7 +53,7 @@ export class Painter {
     resizeCanvas(this.#context, width, height);
     this.#context.translate(0, height / 2);
     [this.#width, this.#height] = [width, height];
-    this.#room = standingRoom(this.#scene.fates.length, width, height, lottery(1));
+    this.#room = standingRoom(this.#scene.fates.length, width, height, seeded(1));
     const left = (POSTGRES + 0.025) * width;
     const { x, y, size } = seatPlaces(this.#scene.seats, width - left, height * 0.9);
     this.#seats = Array.from(x, (across, seat) => ({ x: left + across, y: (y[seat] ?? 0) - height * 0.45 }));

@@ -77,17 +77,6 @@ export function headersOf({ key, password }) {
 export const askBoard = ({ room, person }, path = "", options = {}) =>
   requestJson(`/api/liveboard/rooms/${room}${path}`, { ...options, headers: { ...headersOf(person), ...options.headers } });
 
-/** Chance that is the same for the same seed (mulberry32). @param {number} seed @returns {() => number} from 0 to 1 */
-export function seeded(seed) {
-  let state = seed | 0;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed;
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
-
 /** @param {string} item */
 export const recall = (item, storage = local) => storage.getItem(OWN + item) ?? storage.getItem(item) ?? "";
 

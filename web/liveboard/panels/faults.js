@@ -1,9 +1,10 @@
 // The controls that break things: what arrives, the connection, the server; and drawing on both sides of the break.
 
 import { inWords } from "/assets/fetch.js";
+import { seeded } from "/assets/random.js";
 import { Board } from "../client/board.js";
 import { byId, fieldById } from "../page/elements.js";
-import { askBoard, seeded } from "../page/address.js";
+import { askBoard } from "../page/address.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Stroke} Stroke */
