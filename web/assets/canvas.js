@@ -4,6 +4,13 @@
 const PIXELS_MAX = 4_000_000;
 const SYSTEM_THEME = matchMedia("(prefers-color-scheme: dark)");
 
+/** @param {HTMLCanvasElement} canvas */
+export function contextOf(canvas) {
+  const context = canvas.getContext("2d");
+  if (context === null) throw new Error("this browser has no canvas");
+  return context;
+}
+
 /**
  * Clears a canvas and sizes it in device pixels. The context then draws in CSS pixels.
  * @param {CanvasRenderingContext2D} context

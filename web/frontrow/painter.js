@@ -1,6 +1,6 @@
 // Draws a moment of a stampede on a canvas: the crowd, the walls of Redis and Postgres, and the seats.
 
-import { resizeCanvas, themeColour } from "/assets/canvas.js";
+import { contextOf, resizeCanvas, themeColour } from "/assets/canvas.js";
 import { seeded } from "/assets/random.js";
 import { between, POSTGRES, REDIS, seatPlaces, standingRoom } from "./crowd.js";
 
@@ -33,9 +33,7 @@ export class Painter {
 
   /** @param {HTMLCanvasElement} canvas */
   constructor(canvas) {
-    const context = canvas.getContext("2d");
-    if (context === null) throw new Error("this browser has no canvas");
-    this.#context = context;
+    this.#context = contextOf(canvas);
   }
 
   /** @param {Scene} scene */

@@ -34,19 +34,10 @@ export function breakerWords({ breaker, retry_in_ms }) {
  */
 export function routeWords({ cache, provider, attempts }, failed = []) {
   if (cache === "hit") return "cache";
-  const before = failed.map(({ target, cause }) => `${providerOf(target)} (${cause.replaceAll("_", " ")})`);
+  const before = failed.map(({ target, cause }) => `${target.split("/")[0]} (${cause.replaceAll("_", " ")})`);
   const unheard = provider !== "" && before.length === 0 && attempts > 1 ? `, try ${attempts}` : "";
   const shared = cache === "coalesced" ? ", shared" : "";
   return [...before, provider === "" ? "nobody" : provider].join(" → ") + unheard + shared;
-}
-
-/**
- * @param {string} target
- * @returns {string} the provider's name
- */
-export function providerOf(target) {
-  const slash = target.indexOf("/");
-  return slash < 0 ? target : target.slice(0, slash);
 }
 
 /**

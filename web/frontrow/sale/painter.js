@@ -1,6 +1,6 @@
 // Draws a part of a venue on a canvas: sections from far away, seats from near, and only what is in sight.
 
-import { resizeCanvas } from "/assets/canvas.js";
+import { contextOf, resizeCanvas } from "/assets/canvas.js";
 import { inkOf, tierColour, word } from "./ink.js";
 import { SeatPainter } from "./seat-painter.js";
 import { ROWS_PX, seen, SEATS_PX } from "./view.js";
@@ -30,14 +30,12 @@ export class HousePainter {
    * @param {Seats} seats
    */
   constructor(canvas, plan, seats) {
-    const context = canvas.getContext("2d");
-    if (context === null) throw new Error("this browser has no canvas");
     this.#canvas = canvas;
-    this.#context = context;
+    this.#context = contextOf(canvas);
     this.#plan = plan;
     this.#seats = seats;
     this.#ink = inkOf(canvas);
-    this.#marks = new SeatPainter(context, plan, seats, this.#ink);
+    this.#marks = new SeatPainter(this.#context, plan, seats, this.#ink);
   }
 
   /** Takes on the canvas' size. */

@@ -1,30 +1,33 @@
 // <lane-picture>: the lanes from the client to the targets, and the requests under way on them, on a canvas.
 
-import { resizeCanvas, themeColour, unwatchTheme, watchTheme } from "/assets/canvas.js";
+import { contextOf, resizeCanvas, themeColour, unwatchTheme, watchTheme } from "/assets/canvas.js";
 import { layLanes, pointOn, RETURN_OFFSET, way } from "./lanes.js";
 import { Markers } from "./markers.js";
 
 const MARKER_RADIUS = 3.2;
 const SPREAD = 7;
+const LOOKS = /** @type {const} */ ({
+  asking: { shape: "dot", radius: MARKER_RADIUS, colour: "ink" },
+  answer: { shape: "dot", radius: MARKER_RADIUS + 0.6, colour: "voice" },
+  "failed-try": { shape: "cross", radius: MARKER_RADIUS, colour: "ink" },
+  failure: { shape: "cross", radius: MARKER_RADIUS + 2, colour: "broke" },
+  cancelled: { shape: "ring", radius: MARKER_RADIUS, colour: "soft" },
+});
 
 /** @typedef {import("./lanes.js").Lanes} Lanes */
 
 export class LanePicture extends HTMLElement {
   #canvas = document.createElement("canvas");
-  /** @type {CanvasRenderingContext2D | null} */
-  #context = null;
+  #context = contextOf(this.#canvas);
   #motion = matchMedia("(prefers-reduced-motion: reduce)");
   #markers = new Markers({ isStill: this.#motion.matches });
   /** @type {Lanes} */
   #lanes = layLanes(1, 1, [], 0);
-  /** @type {readonly string[]} */
-  #targets = [];
   /** @type {Map<string, number>} the row of each target */
   #rowOf = new Map();
   #frame = 0;
   #colours = { ink: "", soft: "", line: "", voice: "", broke: "", paper: "" };
-  /** @type {ResizeObserver | null} */
-  #resizes = null;
+  #resizes = new ResizeObserver(() => this.#measure());
   #recolour = () => {
     this.#readColours();
     this.#draw();
@@ -34,15 +37,13 @@ export class LanePicture extends HTMLElement {
     this.#canvas.setAttribute("role", "img");
     this.#canvas.setAttribute("aria-label", "The lanes: client, cache, and a gate before each provider of the list beside it");
     this.replaceChildren(this.#canvas);
-    this.#context = this.#canvas.getContext("2d");
     this.#readColours();
-    this.#resizes = new ResizeObserver(() => this.#measure());
     this.#resizes.observe(this);
     watchTheme(this.#recolour);
   }
 
   disconnectedCallback() {
-    this.#resizes?.disconnect();
+    this.#resizes.disconnect();
     cancelAnimationFrame(this.#frame);
     this.#frame = 0;
     unwatchTheme(this.#recolour);
@@ -53,11 +54,10 @@ export class LanePicture extends HTMLElement {
    * @param {readonly {id: string, element: HTMLElement}[]} rows
    */
   set rows(rows) {
-    this.#targets = rows.map(({ id }) => id);
-    this.#rowOf = new Map(this.#targets.map((id, row) => [id, row]));
-    this.#resizes?.disconnect();
-    this.#resizes?.observe(this);
-    for (const { element } of rows) this.#resizes?.observe(element);
+    this.#rowOf = new Map(rows.map(({ id }, row) => [id, row]));
+    this.#resizes.disconnect();
+    this.#resizes.observe(this);
+    for (const { element } of rows) this.#resizes.observe(element);
     this.#elements = rows.map(({ element }) => element);
     this.#measure();
   }
@@ -89,7 +89,7 @@ export class LanePicture extends HTMLElement {
   #measure() {
     const { width, height, top } = this.getBoundingClientRect();
     if (width === 0 || height === 0) return;
-    if (this.#context !== null) resizeCanvas(this.#context, width, height);
+    resizeCanvas(this.#context, width, height);
     const middles = this.#elements.map((element) => {
       const box = element.getBoundingClientRect();
       return box.top + box.height / 2 - top;
@@ -100,7 +100,6 @@ export class LanePicture extends HTMLElement {
 
   #draw() {
     const context = this.#context;
-    if (context === null) return;
     const { width, height } = this.getBoundingClientRect();
     context.clearRect(0, 0, width, height);
     const sights = this.#markers.sights(performance.now());
@@ -148,25 +147,19 @@ export class LanePicture extends HTMLElement {
     if (sight.target !== "" && row === undefined) return;
     const point = pointOn(way(this.#lanes, sight.leg, row ?? 0), sight.share);
     const y = point.y + (sight.lot - 0.5) * SPREAD;
-    const colours = this.#colours;
+    const { shape, radius, colour } = LOOKS[sight.kind];
     context.globalAlpha = sight.strength;
-    switch (sight.kind) {
-      case "asking":
-        dot(context, point.x, y, MARKER_RADIUS, colours.ink);
-        break;
-      case "answer":
-        dot(context, point.x, y, MARKER_RADIUS + 0.6, colours.voice);
-        break;
-      case "failed-try":
-        cross(context, point.x, y, MARKER_RADIUS, colours.ink);
-        break;
-      case "failure":
-        cross(context, point.x, y, MARKER_RADIUS + 2, colours.broke);
-        break;
-      case "cancelled":
-        ring(context, point.x, y, MARKER_RADIUS, colours.soft);
-        break;
-    }
+    context.fillStyle = context.strokeStyle = this.#colours[colour];
+    context.lineWidth = shape === "cross" ? 2 : 1.5;
+    context.beginPath();
+    if (shape === "cross") {
+      for (const side of [-radius, radius]) {
+        context.moveTo(point.x + side, y - radius);
+        context.lineTo(point.x - side, y + radius);
+      }
+    } else context.arc(point.x, y, radius, 0, Math.PI * 2);
+    if (shape === "dot") context.fill();
+    else context.stroke();
     context.globalAlpha = 1;
   }
 
@@ -198,53 +191,6 @@ export class LanePicture extends HTMLElement {
       paper: read("--paper"),
     };
   }
-}
-
-/**
- * @param {CanvasRenderingContext2D} context
- * @param {number} x
- * @param {number} y
- * @param {number} radius
- * @param {string} colour
- */
-function dot(context, x, y, radius, colour) {
-  context.fillStyle = colour;
-  context.beginPath();
-  context.arc(x, y, radius, 0, Math.PI * 2);
-  context.fill();
-}
-
-/**
- * @param {CanvasRenderingContext2D} context
- * @param {number} x
- * @param {number} y
- * @param {number} radius
- * @param {string} colour
- */
-function ring(context, x, y, radius, colour) {
-  context.strokeStyle = colour;
-  context.lineWidth = 1.5;
-  context.beginPath();
-  context.arc(x, y, radius, 0, Math.PI * 2);
-  context.stroke();
-}
-
-/**
- * @param {CanvasRenderingContext2D} context
- * @param {number} x
- * @param {number} y
- * @param {number} radius
- * @param {string} colour
- */
-function cross(context, x, y, radius, colour) {
-  context.strokeStyle = colour;
-  context.lineWidth = 2;
-  context.beginPath();
-  context.moveTo(x - radius, y - radius);
-  context.lineTo(x + radius, y + radius);
-  context.moveTo(x + radius, y - radius);
-  context.lineTo(x - radius, y + radius);
-  context.stroke();
 }
 
 customElements.define("lane-picture", LanePicture);

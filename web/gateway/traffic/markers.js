@@ -4,6 +4,8 @@
 // waits, its request waits.
 
 export const LEG_MS = Object.freeze({ in: 240, back: 240, out: 280, fail: 220, home: 460 });
+/** @type {Record<string, keyof typeof LEG_MS>} the leg that each step begins */
+const LEG_AFTER = { arrived: "in", hit: "back", tried: "out", failed: "fail", answered: "home" };
 /** A marker that has arrived stays for this long, and fades. */
 export const FADE_MS = 260;
 const MARKERS_MAX = 400;
@@ -117,31 +119,10 @@ export class Markers {
       this.#markers.set(step.id, marker);
     }
     marker.heard_ms = at_ms;
-    const target = step.target ?? "";
-    switch (step.step) {
-      case "arrived":
-        this.#leg(marker, "in", "", at_ms);
-        break;
-      case "hit":
-        this.#leg(marker, "back", "", at_ms);
-        marker.state = "answered";
-        break;
-      case "tried":
-        this.#leg(marker, "out", target, at_ms);
-        break;
-      case "failed":
-        this.#leg(marker, "fail", target, at_ms);
-        break;
-      case "answered":
-        this.#leg(marker, "home", target, at_ms);
-        marker.state = "answered";
-        break;
-      case "ended":
-        this.#end(marker, step.state ?? "ok", at_ms);
-        break;
-      default:
-        break;
-    }
+    const leg = LEG_AFTER[step.step];
+    if (leg !== undefined) this.#leg(marker, leg, leg === "in" || leg === "back" ? "" : (step.target ?? ""), at_ms);
+    if (leg === "back" || leg === "home") marker.state = "answered";
+    if (step.step === "ended") this.#end(marker, step.state ?? "ok", at_ms);
   }
 
   /**

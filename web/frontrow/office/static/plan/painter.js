@@ -1,6 +1,6 @@
 // Draws a seat plan while it is edited: seats by category, areas, the stage, and what is selected.
 
-import { resizeCanvas } from "/assets/canvas.js";
+import { contextOf, resizeCanvas } from "/assets/canvas.js";
 import { inkOf, tierColour, word } from "../../../sale/ink.js";
 import { rowsOf } from "./draft.js";
 import { leftToRight } from "./layout.js";
@@ -25,10 +25,8 @@ export class PlanPainter {
 
   /** @param {HTMLCanvasElement} canvas */
   constructor(canvas) {
-    const context = canvas.getContext("2d");
-    if (context === null) throw new Error("this browser has no canvas");
     this.#canvas = canvas;
-    this.#context = context;
+    this.#context = contextOf(canvas);
     this.#ink = inkOf(canvas);
   }
 
