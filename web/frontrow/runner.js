@@ -43,12 +43,12 @@ export function followRun({ run_id, events_url }, { onProgress, onState }) {
       pauseWhenHidden: false,
       onEvent: (event) => {
         if (event.type === "progress") onProgress(JSON.parse(event.data));
-        if (event.type === "result") finish(JSON.parse(event.data));
+        if (event.type === "result") finish(resolve, JSON.parse(event.data));
       },
       onState: (state) => {
         if (state.name === "waiting") {
           onState("The connection was lost; the run goes on. Reconnecting …");
-          if (state.problem?.status === 404) fail(state.problem);
+          if (state.problem?.status === 404) finish(reject, state.problem);
         }
       },
     });
@@ -57,26 +57,18 @@ export function followRun({ run_id, events_url }, { onProgress, onState }) {
       if (stream.state.name === "live") return;
       requestJson(url).then(
         ({ data }) => {
-          if (data.state !== "running") finish(data);
+          if (data.state !== "running") finish(resolve, data);
         },
         (error) => {
-          if (error instanceof Problem && error.status === 404) fail(error);
+          if (error instanceof Problem && error.status === 404) finish(reject, error);
         },
       );
     }, POLL_MS);
-    const stop = () => {
+    /** @param {(outcome: any) => void} settle @param {unknown} outcome */
+    function finish(settle, outcome) {
       clearInterval(poll);
       stream.close();
-    };
-    /** @param {any} result */
-    function finish(result) {
-      stop();
-      resolve(result);
-    }
-    /** @param {unknown} error */
-    function fail(error) {
-      stop();
-      reject(error);
+      settle(outcome);
     }
   });
 }

@@ -62,10 +62,7 @@ export class NodePanel {
 
   /** @param {number} id */
   choose(id) {
-    const row = this.#rows.get(id);
-    if (row === undefined) return;
-    row.radio.checked = true;
-    this.#chosen(id);
+    if (this.#rows.has(id)) this.#chosen(id);
   }
 
   /** @param {Model} model */

@@ -263,6 +263,7 @@ export class Replay {
 
   /** @param {boolean} isPlaying */
   #play(isPlaying) {
+    if (isPlaying && this.#recording !== null && this.#at >= this.#recording.frames.length) this.#jump(0);
     this.#isPlaying = isPlaying;
     this.#turn += 1;
     if (!isPlaying) this.#stop = Infinity;
@@ -271,12 +272,6 @@ export class Replay {
     model.pace = isPlaying ? speed : 0;
     write(this.#button, isPlaying ? "Pause" : "Play");
     if (!isPlaying || this.#recording === null) return;
-    if (this.#at >= this.#recording.frames.length) {
-      this.#jump(0);
-      this.#isPlaying = true;
-      model.pace = speed;
-      write(this.#button, "Pause");
-    }
     const [began, began_ms, turn] = [model.document.t, performance.now(), this.#turn];
     let skipped = 0;
     const next = () => {

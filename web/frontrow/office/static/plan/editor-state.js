@@ -30,7 +30,7 @@ export class EditorState extends EventTarget {
    * @param {boolean} [isSaved]
    */
   open(draft, isSaved = false) {
-    if (!isSaved) this.#remember();
+    if (!isSaved) this.begin();
     this.draft = draft;
     this.isSaved = isSaved;
     this.select([]);
@@ -41,7 +41,7 @@ export class EditorState extends EventTarget {
    * @param {() => void} work changes the draft
    */
   change(work) {
-    this.#remember();
+    this.begin();
     work();
     this.isSaved = false;
     this.#tell();
@@ -168,9 +168,11 @@ export class EditorState extends EventTarget {
     this.select([]);
   }
 
-  /** Remember the draft before a change that is made in many steps, such as a drag. */
+  /** Remember the draft for undo. Call it once before a change in many steps, such as a drag. */
   begin() {
-    this.#remember();
+    this.#before.push(JSON.stringify(this.draft));
+    if (this.#before.length > STEPS_MAX) this.#before.shift();
+    this.#after = [];
   }
 
   /**
@@ -182,12 +184,6 @@ export class EditorState extends EventTarget {
     const taken = rowsOf(this.draft.seats.filter((seat) => seat.section === section)).map((row) => row[0]?.row ?? "");
     const last = taken.at(-1);
     return last === undefined ? labels(count, "A") : labels(count + 1, last, taken.slice(0, -1).join(" ")).slice(1);
-  }
-
-  #remember() {
-    this.#before.push(JSON.stringify(this.draft));
-    if (this.#before.length > STEPS_MAX) this.#before.shift();
-    this.#after = [];
   }
 
   /** @param {string[]} from @param {string[]} to */
