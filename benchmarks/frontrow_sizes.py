@@ -96,6 +96,8 @@ def _groups(office: _Office) -> Requests:
     exchange = {"ticket": tickets, "to": office.event, "seat": office.seats[:size], "quote": "yes"}
     yield "desk", partial(get, f"{performance}/sell")
     yield "exchange", partial(get, f"{OFFICE}/orders/{order}/exchange", params=exchange)
+    names = {f"new-{seat}": f"{ROWS - 1}-{number}" for number, seat in enumerate(tickets)}  # There is no seat 0.
+    yield "other_seats", partial(office.send, f"/orders/{order}/places", exchange="yes", **names)
     yield "sale", partial(office.sell, size)
     while office.seats:
         office.sell(size)

@@ -15,6 +15,7 @@ from plugins.frontrow.core.ticket_code import CHARS, NUMBER_DIGITS, BadCode, Tic
 from plugins.frontrow.office.printed import without_labels
 from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER
+from plugins.frontrow.pacing import fetch_paced
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.performances import zone_of
 
@@ -81,10 +82,13 @@ SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = ANY(%s::uuid[]) ORDER BY known
 _FIND: Final = f"SELECT {_COLUMNS} FROM {_TABLES} WHERE known.id = %s"
 # A name that several sections have is none.
 _NAMED: Final = f"""
-SELECT (SELECT CASE WHEN count(*) = 1 THEN min(seat.id) END
-          FROM frontrow.seats AS seat JOIN frontrow.places AS place ON place.seat_id = seat.id
-         WHERE seat.event_id = %(event)s AND ARRAY[lower(asked.name), lower(asked.bare)] && ARRAY[{_SEAT_NAMES}])
-  FROM unnest(%(names)s::text[], %(bare)s::text[]) WITH ORDINALITY AS asked (name, bare, nth) ORDER BY nth
+WITH known AS MATERIALIZED (
+    SELECT seat.id, unnest(ARRAY[{_SEAT_NAMES}]) AS spelling
+      FROM frontrow.seats AS seat JOIN frontrow.places AS place ON place.seat_id = seat.id WHERE event_id = %(event)s)
+SELECT CASE WHEN min(id) = max(id) THEN min(id) END
+  FROM unnest(%(names)s::text[], %(bare)s::text[]) WITH ORDINALITY AS asked (name, bare, nth)
+ CROSS JOIN unnest(ARRAY[lower(name), lower(bare)]) AS spelling LEFT JOIN known USING (spelling)
+ GROUP BY nth ORDER BY nth
 """
 
 
@@ -134,7 +138,7 @@ async def find_orders(
         # The seat "B 1" is no search for Bob at bob1@example.org.
         search = Search("" if seats else words)
         number = "" if seats else Search(bare).number
-        candidates = await postgres.fetch_all(_CANDIDATES, values | {"seats": seats, "number": number})
+        candidates = await fetch_paced(postgres, _CANDIDATES, values | {"seats": seats, "number": number})
         ids = await trio.to_thread.run_sync(_matching, search, candidates, page * limit, limit + 1)
         rows = await postgres.fetch_all(_FIND_ALL, [ids])
     return await _with_lines(postgres, rows[:limit]), len(rows) > limit

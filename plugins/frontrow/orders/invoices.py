@@ -14,6 +14,7 @@ from host.api import Postgres
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
 from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.orders.purchases import ORDERS_OF
+from plugins.frontrow.pacing import fetch_paced
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.seats.batcher import records
@@ -177,11 +178,10 @@ class Invoices:
         """Like `of_period`, some at a time."""
         while await self.issue_due() == AT_ONCE_MAX:
             pass
-        rows = await self._postgres.fetch_all(_OF_PERIOD, {"event": event_id, "first": first, "last": last})
+        rows = await fetch_paced(self._postgres, _OF_PERIOD, {"event": event_id, "first": first, "last": last})
         for at in range(0, len(rows), _PAGE):
-            found = map(
-                _invoice, await self._postgres.fetch_all(_NUMBERED, [[row[0] for row in rows[at : at + _PAGE]]])
-            )
+            numbers = [row[0] for row in rows[at : at + _PAGE]]
+            found = map(_invoice, await self._postgres.fetch_all(_NUMBERED, [numbers]))
             yield [each for each in found if (first or date.min) <= each.issued_at.date() <= (last or date.max)]
 
     async def is_outdated(self, invoice: Invoice) -> bool:

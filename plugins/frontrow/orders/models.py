@@ -4,6 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import BaseModel, Field, StringConstraints
 
+from plugins.frontrow.core.tokens import GROUP_MAX
 from plugins.frontrow.mail_addresses import EmailAddress as EmailAddress
 from plugins.frontrow.models import Buyer, StrictBody
 from plugins.frontrow.sale.reductions import NAME_CHARS_MAX
@@ -14,7 +15,7 @@ PersonName = Annotated[
     str, StringConstraints(max_length=PERSON_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)
 ]
 """A name as its owner writes it, in any script."""
-HOLDERS_MAX = 100
+HOLDERS_MAX = GROUP_MAX
 VOUCHER_CHARS_MAX = 40
 VoucherCode = Annotated[
     str, StringConstraints(max_length=VOUCHER_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)

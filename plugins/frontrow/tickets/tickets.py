@@ -1,4 +1,4 @@
-"""Tickets: one per place in a confirmed booking, read from the currently valid sales.
+"""Tickets: one per place in a confirmed booking or a reservation on account, read from the currently valid sales.
 
 A ticket is no row of its own: a refunded or exchanged seat has no ticket any more the moment it is another's.
 """
@@ -84,7 +84,7 @@ class Tickets:
         self._secret = secret
 
     async def of_booking(self, event_id: int, booking_id: str, language: Language) -> TicketSet:
-        """The tickets of a booking; none when it is not confirmed."""
+        """The tickets of a booking, if it has any."""
         performance = await self.performances.find(event_id)
         assert performance is not None, "a booking has an event"
         rows = await self._postgres.fetch_all(_OF_BOOKING, {"id": booking_id})

@@ -4,6 +4,7 @@ from functools import partial
 from typing import Any
 from uuid import UUID
 
+import trio
 from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
@@ -60,7 +61,7 @@ class ExchangePages:
             method=(await request.form).get("method"),
             name_of=lambda place: area.name if area else seat_names(live.event, [place.seat_id]),
             performance=await office.sale.performances.find(live.event.event_id),
-            **shown_places(live),
+            **await trio.to_thread.run_sync(shown_places, live),
         )
         return page, 422 if form.errors else 200
 

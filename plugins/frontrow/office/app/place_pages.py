@@ -20,7 +20,7 @@ from plugins.frontrow.office.order_search import FoundOrder, seats_named
 from plugins.frontrow.sale.order_lines import Line, places_of
 
 PLACES_MAX: Final = 1000
-NEW_SEATS_CHARS_MAX: Final = 500
+NEW_SEATS_CHARS_MAX: Final = 10_000
 _DIGITS_MAX: Final = 19
 
 _TICKETS: Final = """

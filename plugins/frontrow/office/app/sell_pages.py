@@ -4,6 +4,7 @@ from dataclasses import dataclass, replace
 from itertools import zip_longest
 from typing import Any, Final
 
+import trio
 from quart import abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
@@ -101,7 +102,7 @@ class SellPages:
             performance=await self._office().sale.performances.find(event_id),
             reductions=live.event.reductions,
             ticket_languages=list(LANGUAGE_NAMES.items()),
-            **shown_places(live),
+            **await trio.to_thread.run_sync(shown_places, live),
         )
 
 

@@ -2,7 +2,7 @@
 
 import smtplib
 from dataclasses import replace
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from types import SimpleNamespace
 from typing import get_args
 
@@ -72,6 +72,26 @@ async def test_buyer_gets_the_tickets_and_hears_of_the_refund(shop, mail_server)
     assert [part.get_content_charset() for part in mail.iter_attachments()] == [None, "utf-8"]
     await shop.front_row.orders.checkout.refund(order["id"], "ill")
     assert (await received(mail_server, 2))["subject"] == "Ihre Erstattung: Gala"
+
+
+async def test_school_gets_its_tickets_on_account_and_a_choir_after_a_late_transfer(shop, mail_server):
+    desk, until = shop.front_row.office.desk, datetime.now(UTC) + timedelta(days=1)
+    sale = DeskSale(shop.event_id, "cash", (shop.seats[0],), email="roth@example.org")
+
+    async def files_of(nth):
+        return [part.get_filename() for part in (await received(mail_server, nth)).iter_attachments()]
+
+    school = await desk.reserve(sale, until, "", "Ada")
+    assert await files_of(1) == []
+    await desk.reservations.change(school, until, "", "Ada", on_account=True)
+    assert await files_of(2) == ["tickets.pdf"]
+    assert "Your tickets are valid. Please pay €50.00" in mail_server.taken[-1].get_body(("plain",)).get_content()
+    choir = await desk.reserve(replace(sale, seats=(shop.seats[1],)), until, "", "Ada")
+    await received(mail_server, 3)
+    await shop.expire({"id": choir, "url": f"/api/frontrow/orders/{choir}"})
+    await received(mail_server, 4)
+    await desk.pay_reservation(choir, "transfer", 5000, "Ada")
+    assert "tickets.pdf" in await files_of(5)
 
 
 @pytest.mark.parametrize("times_out", [False, True])
