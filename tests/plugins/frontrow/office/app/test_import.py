@@ -11,15 +11,14 @@ import pytest
 import trio
 import xlsxwriter
 
-from host.api import Secret
 from plugins.frontrow.core.ticket_code import digest_of
 from plugins.frontrow.office.imports import plan_import, run_import
 from plugins.frontrow.office.money import journal
 from plugins.frontrow.office.ticket_table import read_tickets, text_of
 from plugins.frontrow.sale.table_file import UnreadableTable
-from tests.plugins.frontrow.conftest import open_front_row
-from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.office.app.kit import holds_all, make, sell
+from tests.plugins.frontrow.office.app.mail_kit import front_row as front_row
+from tests.plugins.frontrow.office.app.mail_kit import mail_server as mail_server
 from tests.plugins.frontrow.outbox.kit import sent
 from tests.plugins.frontrow.small_venue import PLAN, open_house
 from tests.waiting import eventually
@@ -31,18 +30,6 @@ Main,B,6,Cy,cy@example.org,old-3,,
 Floor,,,Di,,old-4,,
 Main,A,3,Ed,,old-5,,canceled
 """
-
-
-@pytest.fixture
-def mail_server(monkeypatch, tmp_path):
-    yield from serve_mail(monkeypatch, tmp_path)
-
-
-@pytest.fixture
-async def front_row(mail_server, postgres_url, redis_url, tmp_path):
-    mail = {"mail_server": mail_server.address, "mail_from": "tickets@example.org", "mail_username": "box"}
-    async with open_front_row(postgres_url, redis_url, tmp_path, mail_password=Secret("office"), **mail) as opened:
-        yield opened
 
 
 async def preview(organiser, event_id, text):

@@ -6,14 +6,13 @@ import httpx
 import pytest
 import trio
 
-from host.api import Secret
 from plugins.frontrow.core.webhook_retries import TRIES_MAX
 from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.shared_service import SharedFrontRow
 from tests.closed_port import CLOSED
-from tests.plugins.frontrow.conftest import open_front_row
-from tests.plugins.frontrow.mail_server import serve_mail
 from tests.plugins.frontrow.office.app.kit import sell
+from tests.plugins.frontrow.office.app.mail_kit import front_row as front_row
+from tests.plugins.frontrow.office.app.mail_kit import mail_server as mail_server
 from tests.waiting import eventually
 
 JOBS = (
@@ -53,18 +52,6 @@ def broken(request, monkeypatch):
     for name in names:
         patch(name)
     return names
-
-
-@pytest.fixture
-def mail_server(monkeypatch, tmp_path):
-    yield from serve_mail(monkeypatch, tmp_path)
-
-
-@pytest.fixture
-async def front_row(broken, mail_server, postgres_url, redis_url, tmp_path):
-    mail = {"mail_server": mail_server.address, "mail_from": "tickets@example.org", "mail_username": "box"}
-    async with open_front_row(postgres_url, redis_url, tmp_path, mail_password=Secret("office"), **mail) as opened:
-        yield opened
 
 
 async def start_page(organiser, check):
