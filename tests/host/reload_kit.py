@@ -21,6 +21,6 @@ async def reload_host(application: Application, **sections: dict[str, Any]) -> A
     application.options = replace(application.options, reload=lambda: load_settings(path, {}))
     with capture_logs() as lines:
         application.reload()
-        await eventually(lambda: any("changed" in line or "problems" in line for line in lines))
+        await eventually(lambda: any("changed" in line or "problems" in line for line in lines))  # type: ignore[no-untyped-call]
     await application.supervisor.wait_settled()
     return next(line for line in lines if "changed" in line or "problems" in line)

@@ -3,8 +3,8 @@
 The plugin only reports money. The checkout claims the seats as for every provider, so no answer can sell one twice.
 """
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from datetime import UTC, datetime
 from typing import Final
 
@@ -42,16 +42,17 @@ class PluginProvider:
         self._name: str = ctx.config.payment_plugin
         self._extensions = ctx.extensions(extension.Hooks.quartet_frontrow_payment_provider)
         self._status = status
+        self._last_limits: dict[str, tuple[int, int]] = {}
 
     def is_down(self) -> bool:
         try:
             with self._extensions.use(self._name):
                 return False
         except ServiceError:
-            return True
+            return not self._extensions.is_coming(self._name)
 
     async def check(self) -> None:
-        with self._call() as provider:
+        async with self._call_when_up() as provider:
             await provider.check()
 
     def unit(self, currency: str) -> int:
@@ -71,7 +72,7 @@ class PluginProvider:
         urls = ways_back(self._ctx.config.public_url, return_url, order_id, event_id, language)
         order = extension.Order(order_id, amount, currency, how, name, email, language, pay_by, *urls)
         try:
-            with self._call() as provider:
+            async with self._call_when_up() as provider:
                 answer = _checked(await provider.start(order), "pending", "authorised", "captured")
             payment = await self._accept(answer, order_id)
         except OutcomeUnknown as error:
@@ -81,43 +82,54 @@ class PluginProvider:
         return payment
 
     async def find(self, order_id: str) -> Payment | None:
-        with self._call() as provider:
+        async with self._call_when_up() as provider:
             if (answer := await provider.find(order_id)) is None:
                 return None
             answer = _checked(answer)
         return await self._accept(answer, order_id)
 
     async def close(self, order_id: str) -> None:
-        with self._call() as provider:
+        async with self._call_when_up() as provider:
             await provider.close(order_id)
 
     async def capture(self, payment_id: str, amount: int) -> Payment:
-        with self._call() as provider:
+        async with self._call_when_up() as provider:
             answer = _checked(await provider.capture(payment_id), "captured", payment_id=payment_id)
         return await self._accept(answer)
 
     async def void(self, payment_id: str) -> Payment:
-        with self._call() as provider:
+        async with self._call_when_up() as provider:
             answer = _checked(await provider.void(payment_id), "ended", payment_id=payment_id)
         return await self._accept(answer)
 
     async def refund(self, payment_id: str, amount: int, refund_id: str = "", attempt: int = 0) -> Payment:
-        with self._call() as provider:
+        async with self._call_when_up() as provider:
             answer = await provider.refund(payment_id, amount, refund_id, attempt)
             answer = _checked(answer, "captured", payment_id=payment_id)
         return await self._accept(answer)
 
     def _limits(self, currency: str) -> tuple[int, int]:
         """The unit and the minimum. No price is rounded down to nothing."""
+        if currency in self._last_limits and self._extensions.is_coming(self._name):
+            return self._last_limits[currency]
         try:
             with self._call() as provider:
                 limits = provider.unit(currency), provider.minimum(currency)
                 if not all(type(each) is int and each > 0 for each in limits):
                     raise ValueError(f"unit and minimum must be positive integers, and are {limits}")
-                return limits[0], max(limits)
+                self._last_limits[currency] = limits[0], max(limits)
+                return self._last_limits[currency]
         except (Refused, OutcomeUnknown) as error:
             text = "online payment does not work now. Nothing was charged; try again in a moment"
             raise HttpProblem(503, text, type="payment-unavailable", title="Payment unavailable") from error
+
+    @asynccontextmanager
+    async def _call_when_up(self) -> AsyncIterator[extension.PaymentProvider]:
+        """`_call`, after a reload of the plugin that is under way."""
+        with trio.move_on_after(self._ctx.config.payment_timeout):
+            await self._extensions.wait(self._name)
+        with self._call() as provider:
+            yield provider
 
     @contextmanager
     def _call(self) -> Iterator[extension.PaymentProvider]:

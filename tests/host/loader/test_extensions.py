@@ -1,10 +1,13 @@
 """Plugins of one file, and hooks between plugins, with the files that the manual prints."""
 
 import re
+import signal
 import sys
 import tomllib
 from pathlib import Path
+from unittest.mock import Mock
 
+import httpx
 import pytest
 
 from host.api import ChildProcess
@@ -12,8 +15,11 @@ from host.commands.command_line import carry_out
 from host.commands.plugins import check_plugin
 from host.config.loading import load_settings
 from host.loader.inventory import take_inventory
-from host.testing import running_host
+from host.testing import host_process, running_host
+from host.workers import running_plugins
+from tests.host.fake_plugins import install
 from tests.host.reload_kit import reload_host
+from tests.host.workers.kit import logged
 
 PAGE = (Path(__file__).parents[3] / "docs/plugins/extending.md").read_text(encoding="utf-8")
 CONFIG = re.search(r"```toml\n(.*?)```", PAGE, re.S)[1]
@@ -162,3 +168,32 @@ async def test_a_child_process_runs_the_code_that_its_plugin_was_loaded_with(tmp
         for (child, work), result in ((old, 41), ((ChildProcess(), sys.modules["quartet_notes"].work), 42)):
             nursery.start_soon(child.run)
             assert await child.call(work, 40) == result
+
+
+async def test_a_reload_says_that_an_upgraded_plugin_keeps_its_code(tmp_path, monkeypatch):
+    install(tmp_path, "rates", (tmp_path / "quartet_rates.py").read_text())
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(running_plugins, "log", log := Mock())
+    async with running_host({"rates": {}}, data_dir=tmp_path) as host:
+        edit("rates_dist-1.2.3.dist-info/METADATA", "1.2.3", "2.0")
+        assert (await reload_host(host.application))["changed"] == []
+    assert log.warning.call_args.kwargs == {"plugin": "rates", "installed": "2.0"}
+
+
+@pytest.mark.slow
+async def test_all_workers_take_edited_code_or_none_does(tmp_path):
+    for name in ("notes.py", "shout.py"):
+        edit(name, "requires_api", 'workers="every", requires_api')
+    edit("shout.py", "editor():", "editor(ctx):\n    assert True")
+    with host_process(tomllib.loads(CONFIG)["plugins"], data_dir=tmp_path, sets=("server.workers=2",)) as host:
+        for edits, line in (
+            ({"upper": "title"}, "all workers use"),
+            ({"title": "lower", "True": "ctx.siblings.is_leader"}, "the old configuration stays"),
+        ):
+            for old, new in edits.items():
+                edit("shout.py", old, new)
+            since = len(host.output)
+            host.signal(signal.SIGHUP)
+            await logged(host, line, since)
+            async with httpx.AsyncClient(headers={"connection": "close"}, timeout=60, trust_env=False) as http:
+                assert {(await http.get(f"{host.url}/notes/hello")).text for _ in range(12)} == {"Hello"}

@@ -179,3 +179,16 @@ async def test_nobody_pays_at_the_simulated_provider_while_the_plugin_is_down(sh
 def test_payment_plugin_needs_an_address_and_no_second_provider(wrong):
     with pytest.raises(ValueError, match="payment_plugin: "):
         Settings(**ACME | wrong)
+
+
+async def test_a_payment_waits_while_a_reload_restarts_its_plugin(shop, acme, monkeypatch):
+    async def come_back(*_):
+        acme.is_up = True
+
+    await shop.order(0)
+    acme.is_up = False
+    monkeypatch.setattr(Extensions, "is_coming", lambda *_: not acme.is_up)
+    monkeypatch.setattr(Extensions, "wait", come_back)
+    order = await shop.order(1)
+    acme.set(order["id"], "authorised")
+    assert (await shop.pay(order)).is_success

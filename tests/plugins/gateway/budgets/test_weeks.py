@@ -64,9 +64,11 @@ def test_the_bills_of_a_release_without_weeks_count(tmp_path, postgres_url, redi
             assert 0 < spent_after_a_request(new) == pytest.approx(3 * cost)
             if book == "postgres":
                 http.post(f"{new.url}/api/gateway/keys", json={"name": "made", **WEEKLY})
-                http.put(f"{new.url}/api/gateway/teams/all", json=WEEKLY)
+                http.put(f"{new.url}/api/gateway/teams/all", json=WEEKLY | {"member_groups": ["staff"]})
                 assert (periods_at(old), periods_at(new)) == (["month", "month"], ["week", "week"])
                 http.patch(f"{old.url}/api/gateway/keys/made", json={"budget_usd": 20})
                 assert periods_at(new) == ["month", "week"]
                 with started("0.1.4", "day") as later:
                     assert periods_at(later) == ["month", "month"]
+                http.put(f"{old.url}/api/gateway/teams/all", json={}).raise_for_status()
+                assert http.get(f"{new.url}/api/gateway/teams").json()["teams"][0]["member_groups"] == ["staff"]
