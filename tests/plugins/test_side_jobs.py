@@ -35,8 +35,7 @@ async def test_plugin_serves_while_its_jobs_raise(plugin, postgres_url, redis_ur
         monkeypatch.setattr(name, fail)
     async with running_host(sections, postgres_url=postgres_url, redis_url=redis_url, data_dir=tmp_path) as host:
         await eventually(lambda: len(calls) == len(JOBS[plugin]) and max(calls.values()) > 1)
-        (status,) = (
-            each for each in (await host.http.get("/-/plugins.json")).json()["plugins"] if each["name"] == plugin
-        )
+        listed = (await host.http.get("/-/plugins.json")).json()["host"]["plugins"]
+        (status,) = (each for each in listed if each["name"] == plugin)
         assert (status["state"], status["restarts"]) == ("ready", 0)
         monkeypatch.undo()
