@@ -203,6 +203,7 @@ MOVED: Final = {
     "plugins.liveboard.board_log": "plugins.liveboard.storage.board_log",
     "plugins.liveboard.buckets": "plugins.liveboard.api.session",
     "plugins.liveboard.commits": "plugins.liveboard.storage.committer",
+    "plugins.liveboard.core.property_documents": "plugins.liveboard.core.documents",
     "plugins.liveboard.fanout": "plugins.liveboard.rooms.fanout",
     "plugins.liveboard.faults": "plugins.liveboard.api.fault_routes",
     "plugins.liveboard.images": "plugins.liveboard.api.images",
