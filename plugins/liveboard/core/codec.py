@@ -22,8 +22,8 @@ Sites and targets ascend, without repetition. Nothing may follow the body. `web/
 JavaScript.
 """
 
-from collections.abc import Callable, Mapping
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Final
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core import property_codec
@@ -33,24 +33,6 @@ from plugins.liveboard.core.points import read_points, skip_points, write_points
 from plugins.liveboard.core.targets import read_next_site, read_seqs, read_targets, write_seqs, write_targets
 
 C: Final = o.COORDINATE_MAX
-
-KINDS: Final[dict[type, int]] = {
-    o.Stroke: 1,
-    o.Shape: 2,
-    o.Text: 3,
-    o.Image: 4,
-    o.Visibility: 5,
-    o.Erase: 6,
-    o.Move: 7,
-    o.Restyle: 8,
-    o.Clear: 9,
-    o.Place: 17,
-    o.Pruned: 127,
-    **property_codec.KINDS,
-}
-FIRST_OF_VERSION_2: Final = min(property_codec.KINDS.values())
-"""Kinds from here on are not known to clients of version 1."""
-FIRST_OF_VERSION_3: Final = KINDS[o.Place]
 
 
 def encode_operation(operation: o.Operation) -> bytes:
@@ -329,31 +311,23 @@ def _read_pruned(reader: Reader, seq: int) -> o.Pruned:
     return o.Pruned(reader.raw(o.HASH_BYTES))
 
 
-_WRITE: Final[dict[type, Callable[[Writer, Any], None]]] = {
-    o.Stroke: _write_stroke,
-    o.Shape: _write_shape,
-    o.Text: _write_text,
-    o.Image: _write_image,
-    o.Visibility: _write_visibility,
-    o.Erase: _write_erase,
-    o.Move: _write_move,
-    o.Place: _write_offsets,
-    o.Restyle: _write_restyle,
-    o.Clear: _write_clear,
-    o.Pruned: _write_pruned,
-    **property_codec.WRITE,
-}
-_READ: Final[dict[int, Callable[[Reader, int], o.Body]]] = {
-    1: _read_stroke,
-    2: _read_shape,
-    3: _read_text,
-    4: _read_image,
-    5: _read_visibility,
-    6: _read_erase,
-    7: _read_move,
-    8: _read_restyle,
-    9: _read_clear,
-    17: _read_offsets,
-    127: _read_pruned,
-    **property_codec.READ,
-}
+_CODECS: Final[tuple[property_codec.Codec, ...]] = (
+    (1, o.Stroke, _write_stroke, _read_stroke),
+    (2, o.Shape, _write_shape, _read_shape),
+    (3, o.Text, _write_text, _read_text),
+    (4, o.Image, _write_image, _read_image),
+    (5, o.Visibility, _write_visibility, _read_visibility),
+    (6, o.Erase, _write_erase, _read_erase),
+    (7, o.Move, _write_move, _read_move),
+    (8, o.Restyle, _write_restyle, _read_restyle),
+    (9, o.Clear, _write_clear, _read_clear),
+    (17, o.Place, _write_offsets, _read_offsets),
+    (127, o.Pruned, _write_pruned, _read_pruned),
+    *property_codec.CODECS,
+)
+KINDS: Final = {body: kind for kind, body, _, _ in _CODECS}
+_WRITE: Final = {body: write for _, body, write, _ in _CODECS}
+_READ: Final = {kind: read for kind, _, _, read in _CODECS}
+FIRST_OF_VERSION_2: Final = min(property_codec.KINDS.values())
+"""Kinds from here on are not known to clients of version 1."""
+FIRST_OF_VERSION_3: Final = KINDS[o.Place]

@@ -166,30 +166,16 @@ def _read_stand_in(reader: Reader, seq: int) -> p.StandIn:
     return p.StandIn(tuple(marks))
 
 
-KINDS: Final[dict[type, int]] = {
-    p.Write: 10,
-    p.Resize: 11,
-    p.Reshape: 12,
-    p.Arrange: 13,
-    p.Bind: 14,
-    p.Attach: 15,
-    p.StandIn: 16,
-}
-WRITE: Final[dict[type, Callable[[Writer, Any], None]]] = {
-    p.Write: _write_write,
-    p.Resize: _write_resize,
-    p.Reshape: _write_reshape,
-    p.Arrange: _write_arrange,
-    p.Bind: _write_bind,
-    p.Attach: _write_attach,
-    p.StandIn: _write_stand_in,
-}
-READ: Final[dict[int, Callable[[Reader, int], o.Body]]] = {
-    10: _read_write,
-    11: _read_resize,
-    12: _read_reshape,
-    13: _read_arrange,
-    14: _read_bind,
-    15: _read_attach,
-    16: _read_stand_in,
-}
+Codec = tuple[int, type, Callable[[Writer, Any], None], Callable[[Reader, int], o.Body]]
+CODECS: Final[tuple[Codec, ...]] = (
+    (10, p.Write, _write_write, _read_write),
+    (11, p.Resize, _write_resize, _read_resize),
+    (12, p.Reshape, _write_reshape, _read_reshape),
+    (13, p.Arrange, _write_arrange, _read_arrange),
+    (14, p.Bind, _write_bind, _read_bind),
+    (15, p.Attach, _write_attach, _read_attach),
+    (16, p.StandIn, _write_stand_in, _read_stand_in),
+)
+KINDS: Final = {body: kind for kind, body, _, _ in CODECS}
+WRITE: Final = {body: write for _, body, write, _ in CODECS}
+READ: Final = {kind: read for kind, _, _, read in CODECS}

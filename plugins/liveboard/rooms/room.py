@@ -90,7 +90,6 @@ class Room:
         self.followers = trio.lowlevel.ParkingLot()
         self.counts = Counter(checks_passed=0, checks_failed=0, joined=0, resumed=0, resynced=0, presence_dropped=0)
         self.scope = trio.CancelScope()
-        self._store = store
         self._publish = publish
         self._logger = logger
         self._slices = slices

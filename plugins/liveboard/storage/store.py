@@ -73,7 +73,7 @@ class Store:
                 WHERE id = %s RETURNING {_ROOM_COLUMNS}""",
             (room,),
         )
-        return None if row is None else _room_of(row)
+        return None if row is None else RoomRow(*row)
 
     async def create_room(
         self,
@@ -100,12 +100,12 @@ class Store:
                 ON CONFLICT (id) DO UPDATE SET used_at = now() RETURNING {_ROOM_COLUMNS}""",
             (room, title, access, others, secret, password, owned_by, made_by, demo, *same_kind, rooms_max),
         )
-        return None if row is None else _room_of(row)
+        return None if row is None else RoomRow(*row)
 
     async def rows(self, rooms: Sequence[str]) -> dict[str, RoomRow]:
         """Those of these rooms that exist. This does not mark them as used."""
         query = f"SELECT {_ROOM_COLUMNS} FROM liveboard.rooms WHERE id = ANY(%s)"
-        return {row[0]: _room_of(row) for row in await self._postgres.fetch_all(query, (list(rooms),))}
+        return {row[0]: RoomRow(*row) for row in await self._postgres.fetch_all(query, (list(rooms),))}
 
     async def add_owner(self, row: RoomRow, person: Person | None) -> None:
         """Note that a signed-in person has the row's owner key. An edit key that owns a room is nobody's own."""
@@ -120,7 +120,7 @@ class Store:
         """The rooms whose present owner key the person has had."""
         query = f"""SELECT {_ROOM_COLUMNS} FROM liveboard.rooms JOIN liveboard.owners ON room = id
                     WHERE person = %s AND renewals = owner_renewals"""
-        return [_room_of(row) for row in await self._postgres.fetch_all(query, (person.id,))]
+        return [RoomRow(*row) for row in await self._postgres.fetch_all(query, (person.id,))]
 
     async def titles(self) -> dict[str, str]:
         """The title of each room that is no demo board, by name, the latest used first."""
@@ -179,7 +179,7 @@ class Store:
                 RETURNING {_ROOM_COLUMNS}""",
             {"room": row.id, "link": link, "owned_by": row.owned_by, "renewals": row.owner_renewals, "key": owner_key},
         )
-        return None if found is None else _room_of(found)
+        return None if found is None else RoomRow(*found)
 
     async def keep_room(
         self, room: str, is_kept: bool, kept_max: int, visitor: str = "", share: int = 0
@@ -200,7 +200,7 @@ class Store:
                 {"room": room, "kept": is_kept, "kept_max": kept_max, "visitor": visitor, "share": share},
             )
             row = await cursor.fetchone()
-        return None if row is None else _room_of(row)
+        return None if row is None else RoomRow(*row)
 
     async def title(self, room: str) -> str | None:
         """The room's current title; None when the room does not exist."""
@@ -433,7 +433,3 @@ class Store:
     async def ping(self) -> None:
         """Raise when the database does not answer."""
         await self._postgres.fetch_value("SELECT 1")
-
-
-def _room_of(row: Sequence[object]) -> RoomRow:
-    return RoomRow(*row)  # type: ignore[arg-type]
