@@ -212,97 +212,74 @@ def _claim_without_guard(sql: str) -> str:
     return blind
 
 
-async def _sold_twice(bench: Bench, check: str, sql: str, *, without_index: bool = False) -> int:
-
-    async def act(scratch: Scratch) -> None:
-        if without_index:
-            await scratch.execute("DROP INDEX frontrow.booking_seats_one_live_sale")
-        for _ in range(2):
-            await scratch.sell(sql, seats=(scratch.seats[0],))
-
-    return await bench.found(check, act)
+def _on_scratch(removed: str, check: str, act: Callable[[Scratch, bool], Awaitable[None]]) -> Control:
+    """A control that acts on scratch tables, and then counts what its check finds there."""
+    return Control(removed, check, lambda bench, is_out: bench.found(check, lambda scratch: act(scratch, is_out)))
 
 
-async def _guard(bench: Bench, is_out: bool) -> int:
-    sql = _claim_without_guard(CLAIM_MANY) if is_out else CLAIM_MANY
-    return await _sold_twice(bench, "last_line_unneeded", sql)
-
-
-async def _guard_and_index(bench: Bench, is_out: bool) -> int:
-    sql = _claim_without_guard(CLAIM_MANY) if is_out else CLAIM_MANY
-    return await _sold_twice(bench, "one_sale_per_seat", sql, without_index=is_out)
-
-
-async def _index(bench: Bench, is_out: bool) -> int:
-    return await _sold_twice(bench, "last_line_stands", CLAIM_MANY, without_index=is_out)
-
-
-async def _block_guard(bench: Bench, is_out: bool) -> int:
-    sql = _without(CLAIM_MANY, " AND NOT seat.is_blocked") if is_out else CLAIM_MANY
-
-    async def act(scratch: Scratch) -> None:
-        await scratch.execute("UPDATE frontrow.seats SET is_blocked = true WHERE id = %s", [scratch.seats[0]])
+async def _sold_twice(scratch: Scratch, sql: str, *, without_index: bool = False) -> None:
+    if without_index:
+        await scratch.execute("DROP INDEX frontrow.booking_seats_one_live_sale")
+    for _ in range(2):
         await scratch.sell(sql, seats=(scratch.seats[0],))
 
-    return await bench.found("blocked_is_unsold", act)
+
+async def _guard(scratch: Scratch, is_out: bool) -> None:
+    sql = _claim_without_guard(CLAIM_MANY) if is_out else CLAIM_MANY
+    await _sold_twice(scratch, sql)
 
 
-async def _area_guard(bench: Bench, is_out: bool) -> int:
+async def _guard_and_index(scratch: Scratch, is_out: bool) -> None:
+    sql = _claim_without_guard(CLAIM_MANY) if is_out else CLAIM_MANY
+    await _sold_twice(scratch, sql, without_index=is_out)
+
+
+async def _index(scratch: Scratch, is_out: bool) -> None:
+    await _sold_twice(scratch, CLAIM_MANY, without_index=is_out)
+
+
+async def _block_guard(scratch: Scratch, is_out: bool) -> None:
+    sql = _without(CLAIM_MANY, " AND NOT seat.is_blocked") if is_out else CLAIM_MANY
+    await scratch.execute("UPDATE frontrow.seats SET is_blocked = true WHERE id = %s", [scratch.seats[0]])
+    await scratch.sell(sql, seats=(scratch.seats[0],))
+
+
+async def _area_guard(scratch: Scratch, is_out: bool) -> None:
     sql = CLAIM_MANY
     if is_out:
         sql = sql.replace("coalesce(area_locked.room >= quantity, false)", "true")
         assert sql != CLAIM_MANY
-
-    async def act(scratch: Scratch) -> None:
-        for _ in range(2):
-            await scratch.sell(sql, quantity=2)
-
-    return await bench.found("areas_within_capacity", act)
+    for _ in range(2):
+        await scratch.sell(sql, quantity=2)
 
 
-async def _limit(bench: Bench, is_out: bool) -> int:
+async def _limit(scratch: Scratch, is_out: bool) -> None:
     sql = CLAIM_MANY
     if is_out:
         start = sql.index("     WHERE known.places + excluded.places")
         sql = sql[:start] + sql[sql.index("    RETURNING event_id, buyer") :]
-
-    async def act(scratch: Scratch) -> None:
-        await scratch.sell(sql, buyer="ann", seats=(scratch.seats[0],))
-        await scratch.sell(sql, buyer="ann", quantity=2)
-
-    return await bench.found("buyers_within_limits", act)
+    await scratch.sell(sql, buyer="ann", seats=(scratch.seats[0],))
+    await scratch.sell(sql, buyer="ann", quantity=2)
 
 
-async def _step_condition(bench: Bench, is_out: bool) -> int:
+async def _step_condition(scratch: Scratch, is_out: bool) -> None:
     blind = STEP_MANY.replace("known.state = ANY(string_to_array(given.of, ','))", "true")
     assert blind != STEP_MANY
-
-    async def act(scratch: Scratch) -> None:
-        order = await scratch.paid_order(STEP_MANY)
-        await scratch.step(blind if is_out else STEP_MANY, order, "expire")
-
-    return await bench.found("money_balances", act)
+    order = await scratch.paid_order(STEP_MANY)
+    await scratch.step(blind if is_out else STEP_MANY, order, "expire")
 
 
-async def _announcement(bench: Bench, is_out: bool) -> int:
+async def _announcement(scratch: Scratch, is_out: bool) -> None:
     silent = STEP_MANY.replace("WHERE moves AND state IN ('confirmed', ", "WHERE moves AND state IN (")
     assert silent != STEP_MANY
-
-    async def act(scratch: Scratch) -> None:
-        await scratch.paid_order(silent if is_out else STEP_MANY)
-
-    return await bench.found("confirmed_has_its_event", act)
+    await scratch.paid_order(silent if is_out else STEP_MANY)
 
 
-async def _freeing(bench: Bench, is_out: bool) -> int:
-
-    async def act(scratch: Scratch) -> None:
-        order = await scratch.paid_order(STEP_MANY)
-        await scratch.step(STEP_MANY, order, "refund")
-        if not is_out:
-            await scratch.execute(FREE, {"id": order})
-
-    return await bench.found("paid_has_its_seats", act)
+async def _freeing(scratch: Scratch, is_out: bool) -> None:
+    order = await scratch.paid_order(STEP_MANY)
+    await scratch.step(STEP_MANY, order, "refund")
+    if not is_out:
+        await scratch.execute(FREE, {"id": order})
 
 
 async def _release_token(bench: Bench, is_out: bool) -> int:
@@ -373,16 +350,16 @@ async def _claim_as_rows_lie(
 
 
 CONTROLS: Final = (
-    Control("the guard of a claim (booking_id IS NULL)", "last_line_unneeded", _guard),
-    Control("the guard and the unique index on live sales", "one_sale_per_seat", _guard_and_index),
-    Control("the unique index on live sales", "last_line_stands", _index),
+    _on_scratch("the guard of a claim (booking_id IS NULL)", "last_line_unneeded", _guard),
+    _on_scratch("the guard and the unique index on live sales", "one_sale_per_seat", _guard_and_index),
+    _on_scratch("the unique index on live sales", "last_line_stands", _index),
     Control("the lock order of a claim (ORDER BY id)", "locks_in_order", _lock_order),
     Control("the owner's token, where a hold is given back", "holds_are_their_owners", _release_token),
     Control("the owner's token, where a hold is kept", "holds_are_their_owners", _keep_token),
-    Control("the guard of blocked seats", "blocked_is_unsold", _block_guard),
-    Control("the guard of an area's capacity", "areas_within_capacity", _area_guard),
-    Control("the guard of a buyer's limit", "buyers_within_limits", _limit),
-    Control("the condition of an order's step", "money_balances", _step_condition),
-    Control("the event of a confirmation", "confirmed_has_its_event", _announcement),
-    Control("the seats' way back at a refund", "paid_has_its_seats", _freeing),
+    _on_scratch("the guard of blocked seats", "blocked_is_unsold", _block_guard),
+    _on_scratch("the guard of an area's capacity", "areas_within_capacity", _area_guard),
+    _on_scratch("the guard of a buyer's limit", "buyers_within_limits", _limit),
+    _on_scratch("the condition of an order's step", "money_balances", _step_condition),
+    _on_scratch("the event of a confirmation", "confirmed_has_its_event", _announcement),
+    _on_scratch("the seats' way back at a refund", "paid_has_its_seats", _freeing),
 )
