@@ -97,11 +97,8 @@ class RunStore:
             row = await (await connection.execute(_NEW_EVENT, [f"Stampede {run_id}", run_id])).fetchone()
             assert row is not None
             event_id = row[0]
-            rows = await (await connection.execute(_NEW_SEATS, [event_id, seats])).fetchall()
-        ids = dict.fromkeys(range(seats), 0)
-        for seat_id, position in rows:
-            ids[position] = seat_id
-        return NewRun(run_id, seed, buyers, event_id, tuple(ids.values()), started_at)
+            seat_ids = await add_seats(connection, event_id, seats)
+        return NewRun(run_id, seed, buyers, event_id, seat_ids, started_at)
 
     async def save(self, run_id: str, state: str, result: dict[str, Any], history: bytes | None) -> None:
         """Store the result. If `history` is None, the stored history is unchanged."""
@@ -144,6 +141,12 @@ class RunStore:
         await self._postgres.execute(_FORGET_KEYS, [keys_kept_s])
         pruned: int = await self._postgres.execute(_PRUNE, {"kept": runs_kept, "kept_each": VISITORS_RUNS_KEPT})
         return pruned
+
+
+async def add_seats(connection: Any, event_id: int, seats: int) -> tuple[int, ...]:
+    """Give a scratch event its seats. Returns their ids, by position."""
+    rows = await (await connection.execute(_NEW_SEATS, [event_id, seats])).fetchall()
+    return tuple(seat_id for seat_id, _ in sorted(rows, key=lambda row: row[1]))
 
 
 def _known(run_id: str) -> str:

@@ -65,7 +65,7 @@ class Chaos:
                 break
             await trio.lowlevel.checkpoint()
         began_s = trio.current_time()
-        record: dict[str, Any] = {"name": fault.name, "at_ms": live.progress()["t_ms"], "in_time": not _is_over(live)}
+        record: dict[str, Any] = {"name": fault.name, "at_ms": live.progress()["t_ms"], "in_time": not live.is_over}
         live.faults.append(record)
         await fault.strike(self._targets, live, pid, record)
         await live.finished.wait()
@@ -121,10 +121,6 @@ class Chaos:
             "audit": audit,
             "verdict": _verdict(run, audit),
         }
-
-
-def _is_over(live: LiveRun) -> bool:
-    return live.finished.is_set()
 
 
 def _verdict(run: dict[str, Any] | None, audit: dict[str, Any] | None) -> str:

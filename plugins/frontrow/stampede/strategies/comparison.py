@@ -26,6 +26,7 @@ from plugins.frontrow.seats.claims import BatchedClaims
 from plugins.frontrow.seats.holds import SeatHolds
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.stampede.retention import surplus
+from plugins.frontrow.stampede.run_store import add_seats
 from plugins.frontrow.stampede.strategies import sellers
 from plugins.frontrow.stampede.strategies.sellers import BOOKED, GAVE_UP, REJECTED, Counter, Seller
 
@@ -44,10 +45,6 @@ _SEATS: Final = """
 INSERT INTO frontrow.trial_seats (trial_id, strategy, position) SELECT %s, %s, generate_series(0, %s - 1)
 """
 _EVENT: Final = "INSERT INTO frontrow.events (name, trial_id) VALUES (%s, %s) RETURNING id"
-_EVENT_SEATS: Final = """
-INSERT INTO frontrow.seats (event_id, position, label)
-SELECT %s, place, 'S' || (place + 1) FROM generate_series(0, %s - 1) AS place RETURNING id, position
-"""
 _SOLD_SCRATCH: Final = "SELECT position FROM frontrow.trial_sales WHERE trial_id = %s AND strategy = %s"
 _SOLD_EVENT: Final = """
 SELECT seat.position FROM frontrow.booking_seats AS sale JOIN frontrow.seats AS seat ON seat.id = sale.seat_id
@@ -285,9 +282,9 @@ class _Trial:
                 row = await (await connection.execute(_EVENT, [f"Trial {self._id}: {name}", self._id])).fetchone()
                 assert row is not None
                 self._event_id = row[0]
-                rows = await (await connection.execute(_EVENT_SEATS, [self._event_id, seats])).fetchall()
+                seat_ids = await add_seats(connection, self._event_id, seats)
             await self._claims.warm_up(seats)
-            return tuple(seat_id for seat_id, _ in sorted(rows, key=lambda row: row[1]))
+            return seat_ids
         await self._postgres.execute(_SEATS, [self._id, name, seats])
         return tuple(range(seats))
 
