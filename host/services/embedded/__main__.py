@@ -13,7 +13,8 @@ import os
 import signal
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Iterator
+from functools import partial
 from pathlib import Path
 
 import trio
@@ -57,13 +58,18 @@ def _temporary_directory() -> Iterator[Path]:
 
 async def _run(data_dir: Path, with_postgres: bool, with_redis: bool, settings: dict[str, str]) -> None:
     endpoints: dict[str, Endpoint] = {}
+
+    async def start(run_server: Callable[..., Awaitable[None]]) -> None:
+        endpoint = await nursery.start(run_server, data_dir)
+        endpoints[endpoint.service] = endpoint
+
     async with trio.open_nursery() as nursery:
         nursery.start_soon(_until_asked_to_stop, nursery.cancel_scope)
         async with trio.open_nursery() as starting:
             if with_postgres:
-                starting.start_soon(_start_postgres, nursery, data_dir, settings, endpoints)
+                starting.start_soon(start, partial(run_embedded_postgres, settings=settings))
             if with_redis:
-                starting.start_soon(_start_redis, nursery, data_dir, endpoints)
+                starting.start_soon(start, run_embedded_redis)
         line: dict[str, object] = {"pid": os.getpid()}
         for service, endpoint in endpoints.items():
             line |= {
@@ -73,19 +79,6 @@ async def _run(data_dir: Path, with_postgres: bool, with_redis: bool, settings: 
                 f"{service}_log": str(endpoint.log),
             }
         print(json.dumps(line), flush=True)  # noqa: T201
-
-
-async def _start_postgres(
-    nursery: trio.Nursery, data_dir: Path, settings: dict[str, str], endpoints: dict[str, Endpoint]
-) -> None:
-    async def run(*, task_status: trio.TaskStatus[Endpoint]) -> None:
-        await run_embedded_postgres(data_dir, settings=settings, task_status=task_status)
-
-    endpoints["postgres"] = await nursery.start(run)
-
-
-async def _start_redis(nursery: trio.Nursery, data_dir: Path, endpoints: dict[str, Endpoint]) -> None:
-    endpoints["redis"] = await nursery.start(run_embedded_redis, data_dir)
 
 
 async def _until_asked_to_stop(scope: trio.CancelScope) -> None:

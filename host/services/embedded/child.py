@@ -96,9 +96,7 @@ class Child:
 
     def send(self, number: signal.Signals) -> None:
         """Signal it, if it still runs."""
-        if self._popen.poll() is None:
-            with contextlib.suppress(ProcessLookupError):
-                self._popen.send_signal(number)
+        self._popen.send_signal(number)
 
     async def stop(self, *steps: tuple[signal.Signals, float]) -> signal.Signals | None:
         """Go through `steps` of (signal, seconds to wait after it), then SIGKILL, until it has ended.

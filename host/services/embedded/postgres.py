@@ -60,15 +60,7 @@ async def run_embedded_postgres(
         server = PostgresServer(directories, binaries, all_settings)
         supervisor = Supervisor(server, on_restart)
         url = f"postgresql://{USER}@/{DATABASE}?host={quote(str(directories.run_dir), safe='/')}"
-        endpoint = Endpoint(
-            service="postgres",
-            url=url,
-            version=binaries.version,
-            program=binaries.folder / "postgres",
-            log=directories.log,
-            pid=lambda: supervisor.pid,
-            restarts=lambda: supervisor.restarts,
-        )
+        endpoint = supervisor.endpoint(url, binaries.version, binaries.folder / "postgres")
 
         def announce() -> None:
             log.info("postgres %s is up (pid %s), data in %s", binaries.version, supervisor.pid, server.data)

@@ -59,15 +59,8 @@ async def run_embedded_redis(
         binary = await trio.to_thread.run_sync(find_redis, directories.owner)
         server = RedisServer(directories, binary, {**SETTINGS, **(settings or {})})
         supervisor = Supervisor(server, on_restart)
-        endpoint = Endpoint(
-            service="redis",
-            url=f"unix://{quote(str(server.socket), safe='/')}?db=0",
-            version=binary.version,
-            program=binary.program,
-            log=directories.log,
-            pid=lambda: supervisor.pid,
-            restarts=lambda: supervisor.restarts,
-        )
+        url = f"unix://{quote(str(server.socket), safe='/')}?db=0"
+        endpoint = supervisor.endpoint(url, binary.version, binary.program)
 
         def announce() -> None:
             log.info("redis %s is up (pid %s)", binary.version, supervisor.pid)

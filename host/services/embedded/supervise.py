@@ -103,6 +103,11 @@ class Supervisor:
         """The pid of the server that answers, None while it is down."""
         return self.child.pid if self.child is not None else None
 
+    def endpoint(self, url: str, version: str, program: Path) -> Endpoint:
+        """The endpoint of the supervised server."""
+        own = self._server.directories
+        return Endpoint(own.service, url, version, program, own.log, lambda: self.pid, lambda: self.restarts)
+
     async def run(self, announce: Callable[[], None]) -> None:
         """Keep it up until cancelled, then stop it. `announce` is called once it answers for the first time.
 

@@ -8,12 +8,12 @@ data as they were.
 import contextlib
 import os
 import shutil
-from collections.abc import Awaitable, Callable, Mapping
-from functools import partial
+from collections.abc import Mapping
 from pathlib import Path
 
 import trio
 
+from host.base.crashes import unwrap_single_error
 from host.base.errors import HostError
 from host.services.embedded import cluster, wire
 from host.services.embedded.binaries import PostgresBinaries
@@ -53,7 +53,11 @@ async def upgrade(
     cluster.discard_replaced(directories.home)
     try:
         unfinished = cluster.unfinished_folder(directories.home)
-        await _with_progress(partial(_copy, directories, settings, old, new, size), unfinished, size)
+        with unwrap_single_error():
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(_tell_progress, unfinished, size)
+                await _copy(directories, settings, old, new, size)
+                nursery.cancel_scope.cancel("the copy has ended")
         await _open_once(PostgresServer(directories, new, settings, unfinished), "ANALYZE")
         cluster.replace(directories.home, unfinished)
     except OSError as error:
@@ -90,20 +94,6 @@ async def _copy(
         except HostError as second:
             raise HostError(f"{first}; the copy as SQL failed too: {second}") from second
     shutil.rmtree(directories.home / _REPORTS, ignore_errors=True)
-
-
-async def _with_progress(copy: Callable[[], Awaitable[None]], unfinished: Path, size: int) -> None:
-    """Run `copy`, and log how far it is. Its errors are raised as they are, outside any exception group."""
-    failure = None
-    async with trio.open_nursery() as nursery:
-        nursery.start_soon(_tell_progress, unfinished, size)
-        try:
-            await copy()
-        except (HostError, OSError) as error:
-            failure = error
-        nursery.cancel_scope.cancel("the copy has ended")
-    if failure is not None:
-        raise failure
 
 
 async def _open_once(server: PostgresServer, *statements: str) -> None:

@@ -33,12 +33,11 @@ async def postgres_session(socket_path: Path, user: str, database: str, statemen
     async with stream:
         parameters = f"user\0{user}\0database\0{database}\0application_name\0quartet supervisor\0\0".encode()
         await stream.send_all(struct.pack("!ii", len(parameters) + 8, _PROTOCOL_3_0) + parameters)
-        reader = _Reader(stream)
-        version = await _until_ready(reader)
+        version = await _until_ready(stream)
         for statement in statements:
             query = statement.encode() + b"\0"
             await stream.send_all(b"Q" + struct.pack("!i", len(query) + 4) + query)
-            await _until_ready(reader)
+            await _until_ready(stream)
         await stream.send_all(b"X" + struct.pack("!i", 4))
     return version
 
@@ -53,17 +52,22 @@ async def redis_ping(socket_path: Path) -> None:
     stream = await trio.open_unix_socket(str(socket_path))
     async with stream:
         await stream.send_all(b"PING\r\n")
-        answer = await _Reader(stream).line()
-    if answer != b"+PONG":
-        text = answer[1:].decode(errors="replace")
+        answer = b""
+        while not answer.endswith(b"\r\n") and len(answer) < _MESSAGE_BYTES_MAX:
+            answer += await _receive(stream, 1)
+    if answer != b"+PONG\r\n":
+        text = answer[1:-2].decode(errors="replace")
         raise Refused(text.partition(" ")[0], text)
 
 
-async def _until_ready(reader: "_Reader") -> str:
+async def _until_ready(stream: trio.SocketStream) -> str:
     """Read up to ReadyForQuery; the server_version if it was among the messages."""
     version = ""
     while True:
-        kind, body = await reader.message()
+        kind, length = struct.unpack("!cI", await _receive(stream, 5))
+        if not 0 <= length - 4 <= _MESSAGE_BYTES_MAX:
+            raise trio.BrokenResourceError("not the protocol of Postgres")
+        body = await _receive(stream, length - 4)
         if kind == b"Z":
             return version
         if kind == b"S":
@@ -76,34 +80,11 @@ async def _until_ready(reader: "_Reader") -> str:
             raise Refused("28000", "the server asks for a password")
 
 
-class _Reader:
-    """Reads exact amounts from a stream."""
-
-    def __init__(self, stream: trio.SocketStream) -> None:
-        self._stream = stream
-        self._buffer = bytearray()
-
-    async def message(self) -> tuple[bytes, bytes]:
-        head = await self._exactly(5)
-        length = int.from_bytes(head[1:], "big") - 4
-        if not 0 <= length <= _MESSAGE_BYTES_MAX:
-            raise trio.BrokenResourceError("not the protocol of Postgres")
-        return head[:1], await self._exactly(length)
-
-    async def line(self) -> bytes:
-        while b"\r\n" not in self._buffer:
-            await self._more()
-        return bytes(self._buffer.partition(b"\r\n")[0])
-
-    async def _exactly(self, count: int) -> bytes:
-        while len(self._buffer) < count:
-            await self._more()
-        data = bytes(self._buffer[:count])
-        del self._buffer[:count]
-        return data
-
-    async def _more(self) -> None:
-        chunk = await self._stream.receive_some(65536)
-        if not chunk or len(self._buffer) > _MESSAGE_BYTES_MAX:
+async def _receive(stream: trio.SocketStream, size: int) -> bytes:
+    """Read an exact amount from a stream."""
+    data = b""
+    while len(data) < size:
+        if not (part := await stream.receive_some(size - len(data))):
             raise trio.BrokenResourceError("the server closed the connection")
-        self._buffer += chunk
+        data += part
+    return data
