@@ -1,7 +1,6 @@
 """`quartet check-config`: lists the mistakes in the configuration, or prints its effective values."""
 
 from argparse import ArgumentParser, Namespace
-from collections.abc import Mapping
 from typing import Any
 
 from host.base.crashes import crash_in
@@ -9,7 +8,7 @@ from host.base.errors import ConfigError, HostError
 from host.commands import Exit
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Terminal
-from host.config.errors import invisible_in_values
+from host.config.errors import invisible_in_values, value_at
 from host.config.loading import effective
 from host.config.settings import ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
@@ -96,14 +95,6 @@ def _show(arguments: Namespace, terminal: Terminal, settings: Settings, inventor
         terminal.json(document)
         return
     for keys, value in toml_lines(document):
-        source = settings.raw.source(keys) if _is_given(settings.raw.data, keys) else "default"
+        source = settings.raw.source(keys) if value_at(settings.raw.data, keys) is not None else "default"
         line = f"{dotted(keys)} = {value}" if value else f"# {dotted(keys)} is not set"
         terminal.line(f"{line}  {terminal.style(f'# {source}', 'dim')}" if value else terminal.style(line, "dim"))
-
-
-def _is_given(data: Any, keys: tuple[str, ...]) -> bool:
-    for key in keys:
-        if not isinstance(data, Mapping) or key not in data:
-            return False
-        data = data[key]
-    return True

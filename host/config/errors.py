@@ -9,7 +9,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import UnionType
-from typing import Annotated, Any, Final, Union, get_args, get_origin
+from typing import Annotated, Any, Final, TypeGuard, Union, get_args, get_origin
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 from pydantic_core import ErrorDetails
@@ -32,7 +32,7 @@ def problems_of(
 
     `also_known` are keys that may stand beside those of `model`; they count for the suggestions.
     """
-    section = _value_at(raw.data, prefix)
+    section = value_at(raw.data, prefix)
     expected: dict[tuple[Keys, str], list[str]] = {}
     lines: dict[tuple[Keys, str], str] = {}
     for details in error.errors(include_url=False):
@@ -109,7 +109,7 @@ def known_keys(model: type[BaseModel], keys: Sequence[str | int]) -> list[str]:
     return [
         info.alias or name
         for kind in types_at(model, keys)
-        if isinstance(kind, type) and issubclass(kind, BaseModel)
+        if is_model(kind)
         for name, info in kind.model_fields.items()
     ]
 
@@ -121,30 +121,35 @@ def types_at(model: type[BaseModel], keys: Sequence[str | int]) -> list[Any]:
         following: list[Any] = []
         for kind in current:
             arguments = get_args(kind)
-            if isinstance(kind, type) and issubclass(kind, BaseModel):
+            if is_model(kind):
                 fields = [info for name, info in kind.model_fields.items() if key in (name, info.alias)]
-                following += [inner for info in fields for inner in _members(info.annotation)]
+                following += [inner for info in fields for inner in alternatives(info.annotation)]
             elif arguments:
-                following += _members(arguments[-1] if isinstance(key, str) else arguments[0])
+                following += alternatives(arguments[-1] if isinstance(key, str) else arguments[0])
         current = following
     return current
 
 
-def _members(annotation: Any) -> Iterator[Any]:
+def is_model(annotation: Any) -> TypeGuard[type[BaseModel]]:
+    """Whether a type stands for a table with fixed keys."""
+    return isinstance(annotation, type) and issubclass(annotation, BaseModel)
+
+
+def alternatives(annotation: Any) -> Iterator[Any]:
     """The alternatives of an annotation, without `Annotated` and `None`."""
     origin = get_origin(annotation)
     if origin is Annotated:
-        yield from _members(get_args(annotation)[0])
+        yield from alternatives(get_args(annotation)[0])
     elif origin in (Union, UnionType):
         for member in get_args(annotation):
-            yield from _members(member)
+            yield from alternatives(member)
     elif annotation is not type(None):
         yield annotation
 
 
 def _expectation_at(model: type[BaseModel], keys: Keys) -> str:
     """Describe a missing field's expected value, using its error for a value that matches no type."""
-    owners = [kind for kind in types_at(model, keys[:-1]) if isinstance(kind, type) and issubclass(kind, BaseModel)]
+    owners = [kind for kind in types_at(model, keys[:-1]) if is_model(kind)]
     for owner in owners:
         for name, info in owner.model_fields.items():
             if keys[-1] not in (name, info.alias):
@@ -192,7 +197,8 @@ def _found(path: Sequence[str | int], details: ErrorDetails, lead: str) -> str:
     return f"{lead}{show(value)}"
 
 
-def _value_at(data: object, keys: Keys) -> object:
+def value_at(data: object, keys: Keys) -> object:
+    """The value under these keys of nested tables, or None."""
     for key in keys:
         data = data.get(key) if isinstance(data, Mapping) else None
     return data

@@ -20,7 +20,7 @@ from host.base.crashes import crash_in
 from host.base.errors import ConfigError
 from host.base.redaction import redact_document
 from host.base.secret import SECRET_FILE_BYTES_MAX, Secret
-from host.config.errors import hint, place, problems_of, show, types_at
+from host.config.errors import hint, place, problems_of, show, types_at, value_at
 from host.config.settings import (
     PLUGIN_NAME,
     RESERVED_KEYS,
@@ -240,9 +240,7 @@ def _secrets_by_reference(
         inside = path[len(keys) :]
         if path[: len(keys)] != keys or not inside or not source.startswith(ENV_SOURCE):
             continue
-        table: Any = given
-        for key in inside[:-1]:
-            table = table.get(key) if isinstance(table, dict) else None
+        table: Any = value_at(given, inside[:-1])
         is_literal = isinstance(table, dict) and inside[-1] in table and not isinstance(table[inside[-1]], dict)
         if is_literal and Secret in types_at(model, inside):
             table[inside[-1]] = {"env": source.removeprefix(ENV_SOURCE)}

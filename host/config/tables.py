@@ -2,14 +2,15 @@
 
 import re
 from collections.abc import Callable, Iterator
-from types import NoneType, UnionType
-from typing import Annotated, Any, Final, Literal, TypeGuard, Union, get_args, get_origin
+from types import UnionType
+from typing import Annotated, Any, Final, Literal, Union, get_args, get_origin
 
 from pydantic import BaseModel, TypeAdapter
 from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 
 from host.base.units import format_duration, format_size
+from host.config.errors import alternatives, is_model
 from host.config.loading import Models
 from host.config.settings import SECTIONS, PluginSettings
 from host.config.sources import Keys
@@ -66,7 +67,7 @@ def _section(keys: Keys, model: type[BaseModel]) -> Iterator[str]:
 
 def _rows(model: type[BaseModel]) -> Iterator[str]:
     for name, field in model.model_fields.items():
-        if _is_model(field.annotation):
+        if is_model(field.annotation):
             continue
         unit = next((f", {unit}" for end, unit in _UNITS.items() if name.endswith(end)), "")
         columns = (
@@ -83,30 +84,18 @@ def _inner_models(model: type[BaseModel]) -> Iterator[tuple[Keys, type[BaseModel
     """Yield the nested models with their key paths; NAME is a placeholder for a user-chosen key."""
     for name, field in model.model_fields.items():
         annotation = field.annotation
-        if _is_model(annotation):
+        if is_model(annotation):
             yield (name,), annotation
-        for inner in _plain(annotation):
+        for inner in alternatives(annotation):
             item = _bare(get_args(inner)[-1 if get_origin(inner) is dict else 0]) if get_args(inner) else None
-            if get_origin(inner) in (dict, tuple) and _is_model(item):
+            if get_origin(inner) in (dict, tuple) and is_model(item):
                 yield (name, "NAME") if get_origin(inner) is dict else (name,), item
-            elif inner is not annotation and _is_model(inner):
+            elif inner is not annotation and is_model(inner):
                 yield (name,), inner
-
-
-def _plain(annotation: Any) -> list[Any]:
-    """The members of a union but for None, without what annotates them."""
-    annotation = _bare(annotation)
-    if get_origin(annotation) in (Union, UnionType):
-        return [plain for each in get_args(annotation) for plain in _plain(each) if plain is not NoneType]
-    return [annotation]
 
 
 def _bare(annotation: Any) -> Any:
     return _bare(get_args(annotation)[0]) if get_origin(annotation) is Annotated else annotation
-
-
-def _is_model(annotation: Any) -> TypeGuard[type[BaseModel]]:
-    return isinstance(annotation, type) and issubclass(annotation, BaseModel)
 
 
 def _annotated(field: FieldInfo) -> Any:
@@ -122,7 +111,7 @@ def _type_of(annotation: Any) -> str:
     for mark, words in _MARKS.items():
         if mark in str(schema) and not {"items", "additionalProperties", "$defs"} & set(schema):
             return words
-    return " or ".join(dict.fromkeys(_kind_of(each) for each in _plain(annotation)))
+    return " or ".join(dict.fromkeys(_kind_of(each) for each in alternatives(annotation)))
 
 
 def _kind_of(plain: Any) -> str:
@@ -130,10 +119,10 @@ def _kind_of(plain: Any) -> str:
     if origin is Literal:
         return ", ".join(f'`"{value}"`' for value in arguments)
     if origin is dict:
-        return "table by NAME" if _is_model(_bare(arguments[1])) else f"table of {_type_of(arguments[1])}"
+        return "table by NAME" if is_model(_bare(arguments[1])) else f"table of {_type_of(arguments[1])}"
     if origin in (tuple, frozenset, list):
-        return "list of tables" if _is_model(_bare(arguments[0])) else f"list of {_type_of(arguments[0])}"
-    return "table" if _is_model(plain) else _SPELLED.get(plain.__name__, "value")
+        return "list of tables" if is_model(_bare(arguments[0])) else f"list of {_type_of(arguments[0])}"
+    return "table" if is_model(plain) else _SPELLED.get(plain.__name__, "value")
 
 
 def _default_of(field: FieldInfo) -> str:

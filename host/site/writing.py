@@ -159,18 +159,12 @@ def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
 
 def citations(folder: Path) -> list[tuple[str, str]]:
     """The files that the templates of a folder cite, each with the name looked for in it, "" for none."""
-    templates = sorted(folder.glob("*.html"))
-    return [(match[1], match[2] or "") for each in templates for match in CITATION.finditer(each.read_text("utf-8"))]
+    return [found for each in sorted(folder.glob("*.html")) for found in CITATION.findall(each.read_text("utf-8"))]
 
 
 def excerpts(folder: Path) -> list[tuple[str, str, str]]:
     """The code that the templates of a folder show: the file, the name in it, and how its first line begins."""
-    templates = sorted(folder.glob("*.html"))
-    return [
-        (match[1], match[2], match[3] or "")
-        for each in templates
-        for match in EXCERPT.finditer(each.read_text("utf-8"))
-    ]
+    return [found for each in sorted(folder.glob("*.html")) for found in EXCERPT.findall(each.read_text("utf-8"))]
 
 
 def _lines(file: Path) -> list[dict[str, Any]]:
