@@ -6,9 +6,10 @@ a schema for its answer it fills that in.
 """
 
 import hashlib
+import itertools
 import math
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -154,21 +155,10 @@ class _Filler:
 def embedding_of(text: str, dimensions: int | None) -> list[float]:
     """A unit vector that is the same for the same text."""
     size = dimensions or DIMENSIONS
-    numbers = list(_numbers(text, size))
+    digests = (hashlib.sha256(f"{block}\0{text}".encode()).digest() for block in itertools.count())
+    numbers = [byte / 127.5 - 1 for byte in itertools.islice(itertools.chain.from_iterable(digests), size)]
     norm = math.sqrt(sum(number * number for number in numbers)) or 1.0
     return [round(number / norm, 6) for number in numbers]
-
-
-def _numbers(text: str, size: int) -> Iterator[float]:
-    count = 0
-    block = 0
-    while True:
-        for byte in hashlib.sha256(f"{block}\0{text}".encode()).digest():
-            if count == size:
-                return
-            count += 1
-            yield byte / 127.5 - 1
-        block += 1
 
 
 def _story() -> list[str]:

@@ -94,7 +94,7 @@ def whole_of(reply: Reply, answer_id: str) -> dict[str, Any]:
         block = {"toolUse": _tool_use(reply, answer_id) | {"input": from_json(reply.text)}}
     return {
         "output": {"message": {"role": "assistant", "content": [block]}},
-        "stopReason": _stop_reason(reply),
+        "stopReason": wire.stop_reason(reply),
         "usage": _usage(reply),
         "metrics": {"latencyMs": 1},
     }
@@ -110,7 +110,7 @@ def events_of(reply: Reply, answer_id: str) -> Events:
         delta = {"toolUse": {"input": token}} if reply.tool else {"text": token}
         yield _event("contentBlockDelta", {"delta": delta, "contentBlockIndex": 0}), True
     yield _event("contentBlockStop", {"contentBlockIndex": 0}), False
-    yield _event("messageStop", {"stopReason": _stop_reason(reply)}), False
+    yield _event("messageStop", {"stopReason": wire.stop_reason(reply)}), False
     yield _event("metadata", {"usage": _usage(reply), "metrics": {"latencyMs": 1}}), False
 
 
@@ -128,10 +128,6 @@ def _event(kind: str, document: dict[str, Any]) -> bytes:
 
 def _tool_use(reply: Reply, answer_id: str) -> dict[str, Any]:
     return {"toolUseId": f"tooluse_{answer_id.rpartition('-')[2]}", "name": reply.tool}
-
-
-def _stop_reason(reply: Reply) -> str:
-    return "tool_use" if reply.tool else "max_tokens" if reply.is_cut_short else "end_turn"
 
 
 def _usage(reply: Reply) -> dict[str, int]:

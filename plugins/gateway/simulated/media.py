@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from pydantic_core import from_json, to_json
 
-from plugins.gateway.core.sse import frame
+from plugins.gateway.simulated.wire import typed_event
 
 _PIXEL: Final = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg=="
 SPEECH_PARTS: Final = 4
@@ -26,14 +26,14 @@ def media_events(path: str, body: dict[str, Any], created: int) -> Iterator[tupl
     if "/images/" in path:
         name = "image_edit" if path.endswith("/edits") else "image_generation"
         image = {"b64_json": _PIXEL, "created_at": created, "size": "1x1", "output_format": "png"}
-        yield _event({"type": f"{name}.partial_image", "partial_image_index": 0, **image}), True
+        yield typed_event({"type": f"{name}.partial_image", "partial_image_index": 0, **image}), True
         usage = {"input_tokens": 3, "output_tokens": 5, "total_tokens": 8}
-        yield _event({"type": f"{name}.completed", "usage": usage, **image}), True
+        yield typed_event({"type": f"{name}.completed", "usage": usage, **image}), True
         return
     text = from_json(media_whole(path, body, created))["text"]
     for word in text.split(" "):
-        yield _event({"type": "transcript.text.delta", "delta": f"{word} "}), True
-    yield _event({"type": "transcript.text.done", "text": text}), False
+        yield typed_event({"type": "transcript.text.delta", "delta": f"{word} "}), True
+    yield typed_event({"type": "transcript.text.done", "text": text}), False
 
 
 def is_streamed_form(form: bytes) -> bool:
@@ -50,7 +50,3 @@ def speech_parts() -> Iterator[tuple[bytes, bool]]:
     yield head, True
     for _ in range(SPEECH_PARTS):
         yield silence, True
-
-
-def _event(event: dict[str, Any]) -> bytes:
-    return frame(to_json(event), event["type"].encode())

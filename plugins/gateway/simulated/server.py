@@ -120,7 +120,6 @@ class SimulatedProvider:
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve until cancelled. Stops listening during the "refuse" fault, then resumes on the same port."""
-        status: trio.TaskStatus[None] | None = task_status
         while True:
             while self.present_fault().kind == "refuse":
                 self._changed = trio.Event()
@@ -128,9 +127,8 @@ class SimulatedProvider:
                     await self._changed.wait()
             with trio.CancelScope() as self._serving, listen(self.port) as listener:
                 self.port = listener.getsockname()[1]
-                if status is not None:
-                    status.started()
-                    status = None
+                task_status.started()
+                task_status = trio.TASK_STATUS_IGNORED
                 await self._accept(trio.socket.from_stdlib_socket(listener))
 
     async def _accept(self, listener: trio.socket.SocketType) -> None:

@@ -4,6 +4,7 @@ Pure. Shapes as the real services send them; `system_fingerprint` and the like s
 """
 
 import base64
+import itertools
 import struct
 from collections.abc import Iterator
 from typing import Any, Final
@@ -195,7 +196,7 @@ def message_whole(prompt: Prompt, reply: Reply, answer_id: str) -> bytes:
         block = {"type": "tool_use", "id": _call_id(answer_id), "name": reply.tool, "input": from_json(reply.text)}
     usage = {"input_tokens": reply.prompt_tokens, "output_tokens": reply.usage_tokens}
     message = _message_head(prompt, answer_id) | {"content": [block], "usage": usage}
-    return to_json(message | {"stop_reason": _stop_reason(reply)})
+    return to_json(message | {"stop_reason": stop_reason(reply)})
 
 
 def message_events(prompt: Prompt, reply: Reply, answer_id: str) -> Iterator[tuple[bytes, bool]]:
@@ -204,18 +205,18 @@ def message_events(prompt: Prompt, reply: Reply, answer_id: str) -> Iterator[tup
     block: dict[str, Any] = {"type": "text", "text": ""}
     if reply.tool:
         block = {"type": "tool_use", "id": _call_id(answer_id), "name": reply.tool, "input": {}}
-    yield _event({"type": "message_start", "message": start}), False
-    yield _event({"type": "content_block_start", "index": 0, "content_block": block}), False
-    yield _event({"type": "ping"}), False
+    yield typed_event({"type": "message_start", "message": start}), False
+    yield typed_event({"type": "content_block_start", "index": 0, "content_block": block}), False
+    yield typed_event({"type": "ping"}), False
     for token in reply.tokens:
         delta = (
             {"type": "input_json_delta", "partial_json": token} if reply.tool else {"type": "text_delta", "text": token}
         )
-        yield _event({"type": "content_block_delta", "index": 0, "delta": delta}), True
-    yield _event({"type": "content_block_stop", "index": 0}), False
-    ending = {"stop_reason": _stop_reason(reply), "stop_sequence": None}
-    yield _event({"type": "message_delta", "delta": ending, "usage": {"output_tokens": reply.usage_tokens}}), False
-    yield _event({"type": "message_stop"}), False
+        yield typed_event({"type": "content_block_delta", "index": 0, "delta": delta}), True
+    yield typed_event({"type": "content_block_stop", "index": 0}), False
+    ending = {"stop_reason": stop_reason(reply), "stop_sequence": None}
+    yield typed_event({"type": "message_delta", "delta": ending, "usage": {"output_tokens": reply.usage_tokens}}), False
+    yield typed_event({"type": "message_stop"}), False
 
 
 def gemini_whole(prompt: Prompt, reply: Reply, answer_id: str) -> bytes:
@@ -249,12 +250,10 @@ def response_whole(prompt: Prompt, reply: Reply, answer_id: str, created: int) -
 
 def response_events(prompt: Prompt, reply: Reply, answer_id: str, created: int) -> Iterator[tuple[bytes, bool]]:
     """The events of a response, numbered."""
-    number = 0
+    numbers = itertools.count()
 
     def event(kind: str, **members: Any) -> bytes:
-        nonlocal number
-        number += 1
-        return frame(to_json({"type": kind, "sequence_number": number - 1, **members}), kind.encode())
+        return typed_event({"type": kind, "sequence_number": next(numbers), **members})
 
     begun = _response(prompt, reply, answer_id, created, is_done=False)
     done = _response(prompt, reply, answer_id, created, is_done=True)
@@ -350,7 +349,8 @@ def _gemini_parts(reply: Reply) -> list[dict[str, Any]]:
     return [{"functionCall": {"name": reply.tool, "args": from_json(reply.text)}}]
 
 
-def _event(event: dict[str, Any]) -> bytes:
+def typed_event(event: dict[str, Any]) -> bytes:
+    """A server-sent event that is named after its type."""
     return frame(to_json(event), event["type"].encode())
 
 
@@ -368,7 +368,8 @@ def _finish(reply: Reply) -> str:
     return "length" if reply.is_cut_short else "stop"
 
 
-def _stop_reason(reply: Reply) -> str:
+def stop_reason(reply: Reply) -> str:
+    """Why a reply ends, in the words of Anthropic and Bedrock."""
     if reply.tool:
         return "tool_use"
     return "max_tokens" if reply.is_cut_short else "end_turn"
