@@ -127,9 +127,7 @@ class RaftLab:
             **cluster.totals(),
             "steps_total": cluster.recorder.steps,
             "frames_total": cluster.feed.frames_sent,
-            "term": max(
-                (lab_node.core.term for lab_node in cluster.nodes.values() if lab_node.core is not None), default=0
-            ),
+            "term": cluster.cluster()["term"],
             "commit_index": cluster.watch.newest_commit,
             "led": int(cluster.leader != 0),
             "viewers": cluster.feed.viewers,

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
+from itertools import permutations
 from typing import Any, Final
 
 from quartet_raft.core.prng import Prng
@@ -51,12 +52,9 @@ class Links:
 
     def split(self, numbers: Iterable[int], groups: Sequence[Iterable[int]]) -> None:
         """Let nodes communicate only within their group; unlisted nodes are isolated."""
-        known = list(numbers)
         side = {number: place for place, group in enumerate(groups) for number in group}
-        for a in known:
-            for b in known:
-                if a != b:
-                    self.link(a, b).is_cut = a not in side or b not in side or side[a] != side[b]
+        for a, b in permutations(numbers, 2):
+            self.link(a, b).is_cut = a not in side or b not in side or side[a] != side[b]
 
     def tidy(self) -> None:
         """Forget links that are as usual again."""

@@ -75,21 +75,21 @@ class Operator:
             case "restart":
                 return await self._restart(number)
             case "pause":
-                self._running(number).pause()
+                self._store.runner_of(number).pause()
                 self.cluster.looked(number)
                 return self._say("fault", number, f"n{number} stands still")
             case "resume":
-                self._running(number).resume()
+                self._store.runner_of(number).resume()
                 self.cluster.looked(number)
                 return self._say("heal", number, f"n{number} goes on")
             case "campaign":
-                self._running(number).campaign()
+                self._store.runner_of(number).campaign()
                 return f"n{number} was asked to stand for election"
             case "snapshot":
-                self._running(number).take_snapshot()
+                self._store.runner_of(number).take_snapshot()
                 return self._say("disk", number, f"n{number} takes a snapshot")
             case "transfer":
-                self._running(number)
+                self._store.runner_of(number)
                 await _told(self.cluster.leader_runner().transfer(number, self._timeout_s))
                 return self._say("member", number, f"the leadership was handed over to n{number}")
             case "isolate":
@@ -168,7 +168,6 @@ class Operator:
 
     async def _remove(self, number: int) -> str:
         cluster = self.cluster
-        self._node(number)
         leader = cluster.leader_runner()
         configuration = leader.node.configuration
         if number in configuration.members:
@@ -339,12 +338,6 @@ class Operator:
             known = ", ".join(f"n{other}" for other in sorted(self.cluster.nodes))
             raise HttpProblem(422, f"there is no node {number}; there are {known}")
         return lab_node
-
-    def _running(self, number: int) -> Any:
-        lab_node = self._node(number)
-        if lab_node.runner is None:
-            raise HttpProblem(409, f"n{number} is down: {lab_node.reason}")
-        return lab_node.runner
 
     def _say(self, kind: str, node: int, text: str) -> str:
         """Broadcast a message to all viewers and return it."""

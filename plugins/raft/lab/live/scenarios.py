@@ -6,6 +6,7 @@ in the face of network faults", 2020, after Cloudflare's outage); the bridge is 
 
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
+from itertools import permutations
 from typing import Any, Final
 
 import trio
@@ -196,10 +197,8 @@ class Player:
     def _only(self, pairs: tuple[tuple[int, int], ...]) -> None:
         """Cut all links but these, which pass in both directions."""
         network = self._cluster.network
-        for a in range(1, 6):
-            for b in range(1, 6):
-                if a != b:
-                    network.link(a, b).is_cut = (a, b) not in pairs and (b, a) not in pairs
+        for a, b in permutations(range(1, 6), 2):
+            network.link(a, b).is_cut = (a, b) not in pairs and (b, a) not in pairs
         self._cluster.links_changed()
 
     def _leader_and_others(self) -> tuple[int, list[int]]:

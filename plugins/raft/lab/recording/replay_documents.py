@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable, Mapping
 from functools import wraps
+from itertools import islice
 from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from plugins.raft.lab.checks.watch import Watch
@@ -246,39 +247,33 @@ def _take_frame(scene: ReplayScene, frames: list[dict[str, Any]]) -> None:
 @of_any_file
 def state_at(recording: Recording, step: int) -> dict[str, Any]:
     """The state document after `step` steps. Raises NotFrozen."""
-    scene = ReplayScene(recording)
-    for _ in range(min(step, len(recording.steps))):
-        scene.step()
+    scene = _scene_after(recording, step)
     return scene.picture.state() | {"step": scene.replay.done}
 
 
 @of_any_file
 def steps_between(recording: Recording, first: int, count: int) -> list[dict[str, Any]]:
     """Single steps in words. Raises NotFrozen."""
-    scene = ReplayScene(recording)
-    for _ in range(min(first, len(recording.steps))):
-        scene.step()
-    found = []
-    for _ in range(count):
-        played = scene.step()
-        if played is None:
-            break
-        found.append(_step_document(scene, played))
-    return found
+    scene = _scene_after(recording, first)
+    return [_step_document(scene, played) for played in islice(iter(scene.step, None), count)]
 
 
 @of_any_file
 def block_of(recording: Recording, first: int, count: int) -> dict[str, Any]:
     """The state after `first` steps, and the following steps with their changes. Raises NotFrozen."""
-    scene = ReplayScene(recording)
-    for _ in range(min(first, len(recording.steps))):
-        scene.step()
+    scene = _scene_after(recording, first)
     state = scene.picture.state() | {"step": scene.replay.done}
     scene.picture.delta()
-    found: list[dict[str, Any]] = []
-    while len(found) < count and (played := scene.step()) is not None:
-        found.append(_step_document(scene, played) | {"delta": scene.picture.delta()})
+    steps = islice(iter(scene.step, None), count)
+    found = [_step_document(scene, played) | {"delta": scene.picture.delta()} for played in steps]
     return {"state": state, "steps": found}
+
+
+def _scene_after(recording: Recording, steps: int) -> ReplayScene:
+    scene = ReplayScene(recording)
+    for _ in range(min(steps, len(recording.steps))):
+        scene.step()
+    return scene
 
 
 def _step_document(scene: ReplayScene, played: Played) -> dict[str, Any]:

@@ -97,10 +97,7 @@ class Feed:
                     await self._send(stream, to_json(self._whole()), "state", cursor)
                     continue
                 if cursor == self._number or not self._frames:
-                    news = self._news
-                    await news.wait()
-                    if self._frames and cursor < self._frames[0][0] - 1:
-                        cursor = None
+                    await self._news.wait()
                     continue
                 for number, data in list(self._frames):
                     if number > cursor:
