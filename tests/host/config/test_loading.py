@@ -227,7 +227,7 @@ def test_mistakes_everywhere_are_told_at_once_with_their_places(tmp_path: Path) 
         'server.port (environment QUARTET__SERVER__PORT): expected a whole number, found "x"',
         'log.level (--set): expected "debug", "info", "warning" or "error", found "loud"',
         "x (environment QUARTET__X): unknown section — "
-        "there are admin, data, log, overview, plugins, postgres, redis, server, site",
+        "there are admin, data, log, overview, plugins, postgres, redis, server, sign_in, site",
         f'plugins.weather.every (c.toml:5): expected {DURATION}, found "x"',
         "plugins.weather.cache (environment QUARTET__PLUGINS__WEATHER__CACHE): expected a size such as "
         '"512B", "64KiB" or "16MiB", or a number of bytes, found "1 potato"',
