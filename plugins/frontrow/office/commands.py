@@ -185,7 +185,7 @@ async def _audit(office: Office, given: Namespace) -> int:
     doubts = {"doubtful_repeats": doubtful, "doubtful_invoices": invoices}
     print_result(audit | doubts, summary="verdict invariants name holds found expected")
     for each in invoices:
-        _complain(f"check the tax rate of event {each['event']}: it may be wrong on {', '.join(each['invoices'])}")
+        _complain(f"check the tax rate of event {each['event']}: invoices from {each['invoices'][0]} on may be wrong")
     for each in doubtful:
         _complain(
             f"check the prices and kept-back seats of event {each['event']} ({each['name']}): "

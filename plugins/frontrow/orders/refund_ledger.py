@@ -36,7 +36,7 @@ _PURCHASE: Final = f"""
 SELECT {COLUMNS}, {REFUNDED_ORDER}::text, known.id::text, source_id::text, known.state, method,
        captured - coalesce(carried, 0), coalesce(carried, 0), coalesce(at_provider, 0)
   FROM frontrow.orders AS known LEFT JOIN frontrow.exchanges AS link ON link.order_id = known.id
-  LEFT JOIN frontrow.refunds AS refund ON refund.order_id = known.id AND refund.state <> 'replaced'
+  LEFT JOIN frontrow.refunds AS refund ON refund.order_id = known.id
  WHERE known.id = {ORDERS_OF.format("%(order)s::uuid")} ORDER BY source_id IS NOT NULL, known.created_at, position
 """
 _LOST: Final = "SELECT id, amount * (state = 'lost')::int FROM frontrow.disputes WHERE order_id = %s"
@@ -222,7 +222,8 @@ async def purchase_of(postgres: Postgres, order_id: str) -> Purchase:
 def _purchase(rows: Sequence[Any]) -> Purchase:
     end = len(_NAMES)
     orders = {row[end + 1]: Member(*row[end + 1 :]) for row in rows}
-    return Purchase(orders, [refund_of(row[:end]) for row in rows if row[0]], {row[0]: row[end] for row in rows})
+    refunds = [each for row in rows if row[0] and (each := refund_of(row[:end])).state != "replaced"]
+    return Purchase(orders, refunds, {row[0]: row[end] for row in rows})
 
 
 def refund_of(row: Sequence[Any]) -> Refund:

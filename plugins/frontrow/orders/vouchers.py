@@ -29,9 +29,10 @@ SELECT voucher.id, percent, amount, uses_max,
    AND (voucher.series_id IS NULL OR voucher.series_id = performance.series_id)
 """
 _USES: Final = f"""
-SELECT count(DISTINCT order_id) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state = 'expired')
-  FROM frontrow.voucher_uses AS used JOIN frontrow.orders ON orders.id = {ORDERS_OF.format("used.order_id")}
- WHERE voucher_id = %s AND state NOT IN ('cancelled', 'declined', 'voiding', 'voided', 'refunding', 'refunded')
+SELECT count(*) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state = 'expired')
+  FROM frontrow.voucher_uses JOIN frontrow.orders AS known ON known.id = order_id
+ WHERE voucher_id = %s AND (state NOT IN ('cancelled', 'declined', 'voiding', 'voided', 'refunding', 'refunded')
+       OR EXISTS (SELECT FROM frontrow.orders WHERE id = {ORDERS_OF.format("known.id")} AND state = 'confirmed'))
 """
 # A late payment revives an expired order, but not a cancelled one.
 _CANCEL_ONE_EXPIRED: Final = """
