@@ -105,6 +105,7 @@ export class GuestSearch {
     const whole = html("button", { type: "button", class: "button button-primary" }, say("Let all {n} in", { n }));
     whole.addEventListener("click", () => this.#check(first.code, { name, codes, wanted: n }));
     const count = html("input", { type: "number", min: 1, max: n, required: true, "aria-label": say("Guests") });
+    count.placeholder = `1–${n}`;
     const part = html("form", {}, count, html("button", { class: "button" }, say("Let this many in")));
     part.addEventListener("submit", (event) => {
       event.preventDefault();

@@ -9,6 +9,7 @@ const ANSWER_MS = 4000;
 const ANSWER_OFFLINE_MS = 1000;
 /** A scan without an answer may have admitted the guest. For this long, the same ticket repeats that scan. */
 const REPEAT_MS = 60_000;
+const CHECKS_AT_ONCE = 4;
 const AGAIN_MS = 2000;
 const TICKETS_EVERY_MS = 30_000;
 /** A list that keeps changing is loaded at most this share of the time. */
@@ -123,12 +124,14 @@ export class HostLink {
   async checkGroup(codes, wanted) {
     /** @type {{admitted: string[], refusal?: Decision}} */
     const result = { admitted: [] };
-    for (const [index, code] of codes.entries()) {
+    let [next, left] = [0, wanted];
+    while (left > 0 && next < codes.length && ["used", "invalid", undefined].includes(result.refusal?.verdict)) {
+      const some = codes.slice(next, next + Math.min(left, CHECKS_AT_ONCE));
       // A group waits only once for a host that is away.
-      const decision = await this.check(code, index > 0 && this.state === "offline");
-      if (decision.verdict !== "admitted") result.refusal = decision;
-      else if (result.admitted.push(code) === wanted) return { admitted: result.admitted };
-      if (!["admitted", "used", "invalid"].includes(decision.verdict)) break;
+      const decisions = await Promise.all(some.map((code) => this.check(code, next > 0 && this.state === "offline")));
+      next += some.length;
+      left = wanted - result.admitted.push(...some.filter((_, at) => decisions[at]?.verdict === "admitted"));
+      result.refusal = left ? (decisions.find(({ verdict }) => verdict !== "admitted") ?? result.refusal) : undefined;
     }
     return result;
   }

@@ -12,6 +12,7 @@ from host.http.dispatcher import Dispatcher
 from host.http.pages.rendering import Pages
 from plugins import frontrow
 from plugins.frontrow import pages
+from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.sale import drafts, live_seats
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from tests.plugins.frontrow.sale.drafts_kit import ADMIN, front_row, set_sale  # noqa: F401
@@ -43,6 +44,15 @@ async def test_unchanged_page_is_built_once_and_answers_its_etag_with_304(see, m
     again = await see(**{"if-none-match": first.headers["etag"]})
     assert (first.text, again.status_code, len(built)) == (second.text, 304, 1)
     assert first.headers["cache-control"] == "no-cache"
+
+
+async def test_page_says_that_prices_include_tax_and_when_all_is_sold(see, shop):
+    page = (await see()).text
+    assert ("Prices include tax" in page, "Sold out" in page) == (True, False)
+    for places in ({"seats": tuple(shop.seats)}, {"area": shop.area, "quantity": 5}):
+        await shop.front_row.office.desk.sell(DeskSale(shop.event_id, "cash", **places), "Ada")
+    page = (await see()).text
+    assert (">On sale<" in page, ">Sold out<" in page) == (False, True)
 
 
 async def test_each_visitor_gets_the_page_in_its_own_language(see):
