@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 import trio
@@ -30,14 +31,14 @@ class Guard:
     name: str
     settings: FilterSettings
     calls: ExtensionCalls[Filter]
-    is_enabled: Callable[[str], bool] = lambda name: True
+    is_needed: Callable[[str], bool] = lambda name: True
     _kept: Filter | None = None
 
     async def wait(self) -> None:
         """Wait for the end of a reload. Call it before `use`."""
         if self._kept is None:
             await self.calls.extensions.wait(self.name)
-            if not self.is_enabled(self.name):
+            if not self.is_needed(self.name):
                 self._kept = Filter()
 
     @contextmanager
@@ -83,8 +84,8 @@ class Filters:
         """The key's filters: the required ones in their order, then all others that are loaded."""
         loaded = self.calls.extensions.names
         known = {name: self.required.get(name, _FOR_ALL) for name in (*self.required, *loaded)}
-        chosen = (name for name, each in known.items() if each.guards(key.tenant, key.team_name))
-        return tuple(Guard(name, known[name], self.calls, self._is_enabled) for name in chosen)
+        chosen = [name for name, each in known.items() if each.guards(key.tenant, key.team_name)]
+        return tuple(Guard(name, known[name], self.calls, partial(self._is_needed, key, chosen)) for name in chosen)
 
     async def ready_for(self, key: Key) -> tuple[Guard, ...]:
         """The key's filters, after a reload that is under way."""
@@ -92,8 +93,10 @@ class Filters:
             await guard.wait()
         return self.of(key)
 
-    def _is_enabled(self, name: str) -> bool:
-        return name in self.required or name in self.calls.extensions.names
+    def _is_needed(self, key: Key, chosen: list[str], name: str) -> bool:
+        """A request may go on without a removed filter, unless its key got another one, which the request lacks."""
+        is_enabled = name in self.required or name in self.calls.extensions.names
+        return is_enabled or any(guard.name not in chosen for guard in self.of(key))
 
     def check_unseen(self, kind: str, key: Key) -> None:
         """Raises `ApiError` 403 unless all of the key's filters allow this."""

@@ -1,7 +1,9 @@
 """Filters and observers through reloads and stops."""
 
 import sys
+from contextlib import suppress
 
+import httpx
 import pytest
 import trio
 
@@ -134,3 +136,30 @@ async def test_an_observer_gets_the_filtered_texts_if_it_asks_and_the_log_does_n
                 (answer,) = call.answer
                 assert answer.value.endswith("Write to [email] now")
         assert (await house.gateway.request_log.one(2)).prompt is None
+
+
+@pytest.mark.parametrize(("name", "text"), [("mark", "a222"), ("renamed", "a")])
+async def test_held_text_meets_the_new_filter_or_never_goes_out(tmp_path, name, text):
+    def write_holding(mark):
+        sections = write(tmp_path, mark, tasks=1)
+        file = tmp_path / "mark.py"
+        file.write_text(file.read_text().replace("return 0", "CALLS.append(text); return 2"))
+        return sections
+
+    async def talk(asked):
+        await asked.chunk("axx")
+        await eventually(lambda: sys.modules["quartet_mark"].CALLS)
+        sections = {"mark": {"enabled": False}} | {name: write_holding("2")["mark"]}
+        await reload_host(house.application, gateway={"filters": {name: {}}}, **sections)
+        await asked.chunk("x", "stop")
+        await asked.send(b"data: [DONE]\n\n")
+
+    async with open_scripted(tmp_path, beside=write_holding("1"), filters={"mark": {}}) as (house, scripted):
+        scripted.scripts["a"] = talk
+        answer, body = "", {"model": "a/m", "messages": said("hi"), "stream": True}
+        with suppress(httpx.RemoteProtocolError):
+            async with house.http.stream("POST", "/v1/chat/completions", json=body) as stream:
+                async for part in stream.aiter_text():
+                    answer += part
+        assert text_of([each for each in events_of(answer) if "choices" in each]) == text
+        assert ("filter_unavailable" in answer) == (name == "renamed")
