@@ -62,6 +62,7 @@ from host.base.passwords import PasswordHasher as PasswordHasher
 from host.base.passwords import hash_password as hash_password
 from host.base.passwords import is_password as is_password
 from host.base.person import Person as Person
+from host.base.person import is_jwt as is_jwt
 from host.base.person import is_stranger as is_stranger
 from host.base.person import person_of as person_of
 from host.base.polling import OutageLog as OutageLog

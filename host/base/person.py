@@ -38,6 +38,11 @@ def person_of(scope: Scope) -> Person | None:
     return None if fields is None else Person(*fields)
 
 
+def is_jwt(token: bytes) -> bool:
+    """Whether a token has the form of a JWT: three parts, of which the first is a JSON object in base64."""
+    return token.startswith(b"ey") and token.count(b".") == 2
+
+
 def is_stranger(scope: Scope) -> bool:
     """Whether the path needs a person and the request has none. Only a mount with `own_sign_in` gets such requests."""
     return STRANGER in scope

@@ -13,12 +13,12 @@ from host.asgi import Request
 from host.base.crashes import crash_in, first_line
 from host.base.errors import HttpProblem
 from host.base.extensions import Extensions
-from host.base.person import PERSON, REFUSAL, STRANGER, Person
+from host.base.person import PERSON, REFUSAL, STRANGER, Person, is_jwt
 from host.config.settings import Settings
 from host.descriptors import Scope
 from host.hookspecs import PersonFinder
 from host.http.dispatcher import Dispatcher
-from host.http.guards.administrator import FROM_HOST, is_jwt
+from host.http.guards.administrator import FROM_HOST
 from host.http.guards.security import is_same_origin
 from host.http.mounts import Entry
 from host.sign_in.proxy import person_from_proxy

@@ -13,7 +13,7 @@ from typing import Final
 import structlog
 
 from host.base.errors import HttpProblem
-from host.base.person import person_of
+from host.base.person import is_jwt, person_of
 from host.base.redaction import redact_path
 from host.descriptors import RateLimit, Scope
 from host.http.guards.client_limiter import GUESSES, ClientLimiter
@@ -29,11 +29,6 @@ FROM_HOST: Final = "quartet.from_host"
 
 # By this the site's pages know that they should ask for the token.
 _CHALLENGE: Final = {"WWW-Authenticate": 'Bearer realm="admin"'}
-
-
-def is_jwt(token: bytes) -> bool:
-    """Whether a token has the form of a JWT: three parts, of which the first is a JSON object in base64."""
-    return token.startswith(b"ey") and token.count(b".") == 2
 
 
 def admin_guard(

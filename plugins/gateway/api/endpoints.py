@@ -452,7 +452,9 @@ class Api:
         if call.reserve is not None:
             call.wait_s = min(self._settings.limits.wait, exchange.scope.get(WAIT_S) or patience_s(call))
         if route.strategy == "canary":
-            who = str(body.get("user") or headers.get(b"authorization") or exchange.scope.get("client"))
+            # A person's token changes every few minutes.
+            shown = exchange.key if person_of(exchange.scope) else headers.get(b"authorization")
+            who = str(body.get("user") or shown or exchange.scope.get("client"))
             call.sticky = int.from_bytes(cache_key(tenant="", endpoint="", route=who, body={})[:4]) / 2**32
         return call
 

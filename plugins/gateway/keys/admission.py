@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final
 
-from host.api import Scope, is_stranger
+from host.api import Scope, is_jwt, is_stranger
 from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
@@ -146,6 +146,7 @@ class Admission:
         self._open = Key(open_tenant, is_open=True)
         self._by_digest: dict[bytes, Key] = {}
         self.by_name: dict[str, Key] = {}
+        self.owners: dict[str, tuple[str, str]] = {}
         self.temporary: dict[str, Key] = {}
         """Keys for the gateway's own requests. They have no text, and no list shows them."""
         self.configured: frozenset[str] = frozenset()
@@ -192,7 +193,13 @@ class Admission:
         key.team = self.teams.get(key.team_name)
         self._by_digest[key.digest] = key
         self.by_name[key.tenant] = key
-        self.remember_keys_existed()
+        # A member must not lock out the apps that have no key.
+        if not any(self.owner_of(key.tenant)):
+            self.remember_keys_existed()
+
+    def owner_of(self, name: str) -> tuple[str, str]:
+        """The id and the name of the person who has or had this key, or two empty texts."""
+        return self.owners.get(name.rpartition(".")[2], ("", ""))
 
     def remove(self, name: str) -> bool:
         """Let it in no more; False when there is none of that name."""
@@ -236,7 +243,7 @@ class Admission:
     def shows_key(self, headers: Mapping[bytes, bytes]) -> bool:
         """Whether a request shows a key, good or bad, which then counts instead of its person."""
         shown = _shown(headers)
-        return bool(shown) and (not _is_jwt(shown) or _digest(shown) in self._by_digest)
+        return bool(shown) and (not is_jwt(shown) or _digest(shown) in self._by_digest)
 
     def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None, scope: Scope | None = None) -> Key:
         """Identify a request's key. `tenant` identifies it for the gateway's internal requests.
@@ -264,7 +271,7 @@ class Admission:
             return self._open
         if not shown:
             raise ApiError(401, "invalid_api_key", "You did not provide an API key: send Authorization: Bearer KEY")
-        if key is None and _is_jwt(shown):
+        if key is None and is_jwt(shown):
             raise ApiError(401, "invalid_api_key", "This token signs nobody in. Send it to /-/person for the reason.")
         if key is None or key.has_expired:
             raise ApiError(401, "invalid_api_key", "Incorrect API key provided, or it has expired")
@@ -364,11 +371,7 @@ def _shown(headers: Mapping[bytes, bytes]) -> bytes:
     scheme, _, shown = headers.get(b"authorization", b"").partition(b" ")
     other = headers.get(b"x-api-key", b"") or headers.get(b"api-key", b"")
     # A sign-in proxy may put its ID token into Authorization.
-    return shown.strip() if scheme.lower() == b"bearer" and shown and not (other and _is_jwt(shown)) else other
-
-
-def _is_jwt(token: bytes) -> bool:
-    return token.startswith(b"ey") and token.count(b".") == 2
+    return shown.strip() if scheme.lower() == b"bearer" and shown and not (other and is_jwt(shown)) else other
 
 
 def _digest(key: bytes) -> bytes:

@@ -90,7 +90,7 @@ class KeyManager:
         workers.register("flush_spend", self._flush)
         self._loading = trio.Lock()
         self._loaded: dict[str, str] = {}
-        self._owners: dict[str, tuple[str, str]] = {}
+        self.owner_of = admission.owner_of
 
     @property
     def is_stored(self) -> bool:
@@ -159,18 +159,14 @@ class KeyManager:
 
     async def note_owner(self, tag: str, person: Person) -> None:
         """Give the person the keys whose names end with this tag. Raises `HttpProblem` 409 if it is another's."""
-        is_own = self._owners.get(tag, (person.id,))[0] == person.id
+        is_own = self._admission.owners.get(tag, (person.id,))[0] == person.id
         if self._postgres is not None:
             query = "INSERT INTO gateway.people VALUES (%s, %s, %s) ON CONFLICT (tag)"
             query += " DO UPDATE SET name = excluded.name WHERE people.id = excluded.id"
             is_own = bool(await self._postgres.execute(query, (tag, person.id, person.name)))
         if not is_own:
             raise HttpProblem(409, f"the names that end with .{tag} are another person's: ask the administrator")
-        self._owners[tag] = person.id, person.name
-
-    def owner_of(self, name: str) -> tuple[str, str]:
-        """The id and the name of the person who has or had this key, or two empty texts."""
-        return self._owners.get(name.rpartition(".")[2], ("", ""))
+        self._admission.owners[tag] = person.id, person.name
 
     def limits_of_key(self, name: str) -> KeyLimits:
         """A key's limits as they are. Raises `HttpProblem` 404 if there is none."""
@@ -257,7 +253,8 @@ class KeyManager:
         # Another host may have made it a moment ago. Postgres refuses some texts that are no names.
         if self._postgres is not None and NAME.fullmatch(name):
             # First: with the last key gone nothing else would say that there was one.
-            await self._postgres.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
+            if not any(self.owner_of(name)):
+                await self._postgres.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
             await self._postgres.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
         if not self._admission.remove(name):
             raise HttpProblem(404, f"there is no key named {name}")
@@ -348,7 +345,7 @@ class KeyManager:
         await self.teams.load()
         rows = await self._postgres.fetch_all(f"SELECT name, digest, {LIMITS_SQL}::text FROM gateway.keys")
         people = await self._postgres.fetch_all("SELECT tag, id, name FROM gateway.people")
-        self._owners = {tag: (person, name) for tag, person, name in people}
+        self._admission.owners = {tag: (person, name) for tag, person, name in people}
         if await self._postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
             self._admission.remember_keys_existed()
         self._mark_stored(has_keys=bool(rows))

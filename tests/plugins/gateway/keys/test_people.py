@@ -1,26 +1,33 @@
 """Signed-in people on a private site: their keys, their calls and their spend."""
 
+import json
+import sys
 from contextlib import asynccontextmanager
 
 import httpx
 import pytest
 import trio
+from trio_websocket import open_websocket_url
 
 from host.testing import running_host
 from tests.host.sign_in.kit import ADMIN_TOKEN, proxy_sets, signed_in, simulated_issuer
 from tests.plugins.gateway.extension.kit import BESIDE, MAIL, said
 from tests.plugins.gateway.kit import INSTANT
+from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
 from tests.waiting import eventually
+from tests.web.kit import ROOT as CHECKOUT
 
 ADA, BEN, LEA = signed_in("Ada", "a"), signed_in("Ben", "a"), signed_in("Lea", "a-leads", "b")
 ZOE, ROOT = signed_in("Zoe", "b"), signed_in("Root", "admins")
+KEYLESS_APP = {"authorization": f"Bearer {ADMIN_TOKEN}"}
 API = "/api/gateway"
 
 
 @asynccontextmanager
-async def open_site(folder, *sets, postgres_url="embedded"):
-    gateway = {**INSTANT, "providers_from_environment": False, "use_postgres": postgres_url != "embedded"}
-    plugins = {"gateway": gateway | {"filters": {"personal_data": {"teams": ["a"], "allow": ["realtime"]}}}, **BESIDE}
+async def open_site(folder, *sets, postgres_url="embedded", **more):
+    gateway = {**INSTANT, "providers_from_environment": False, "use_postgres": postgres_url != "embedded", **more}
+    filters = {"personal_data": {"teams": ["a"], "allow": ["realtime"]}, "probe": {"teams": ["a"]}}
+    plugins = {"gateway": gateway | {"filters": filters}, **BESIDE}
     sets = (*proxy_sets(folder), *sets)
     async with running_host(plugins, data_dir=folder, postgres_url=postgres_url, sets=sets) as host:
         for team in () if await listed(host, ROOT, "teams") else "ab":
@@ -156,4 +163,74 @@ async def test_two_hosts_make_one_key_and_a_restart_keeps_groups_and_owners(tmp_
         assert len(await listed(host, ADA)) == 1
         assert await spenders(host, LEA) == {"Ada": 8}
         await put_team(host, "a", member_groups=[])
-        assert (await chat(host, ADA)).status_code == 403
+        assert (await chat(host, ADA | {"x-quartet-team": "a"})).status_code == 403
+        (await host.http.delete(f"{API}/keys/{(await listed(host, ADA))[0]}", headers=ADA)).raise_for_status()
+        assert await listed(host, ROOT) == []
+        assert (await chat(host, KEYLESS_APP)).status_code == 200
+
+
+async def test_only_an_administrators_key_locks_keyless_apps_out(tmp_path):
+    async with open_site(tmp_path) as host:
+        (await chat(host, ADA)).raise_for_status()
+        for who, status in ((ADA, 200), (ROOT, 401)):
+            (await host.http.post(f"{API}/keys", json={"name": "k", "team": "a"}, headers=who)).raise_for_status()
+            assert (await chat(host, KEYLESS_APP)).status_code == status
+
+
+async def test_a_canary_stays_with_a_person_whose_token_is_renewed(tmp_path):
+    models = {"canary": {"targets": ["simulated/echo", "simulated-b/echo"], "strategy": "canary"}}
+    with simulated_issuer() as issuer:
+        async with open_site(tmp_path, *issuer.sets, models=models) as host:
+            tokens = [issuer.token(groups=["b"], jti=str(number)) for number in range(16)]
+            answers = [await chat(host, {"authorization": f"Bearer {each}"}, model="canary") for each in tokens]
+            assert len({each.headers["x-quartet-provider"] for each in answers}) == 1
+
+
+async def test_the_playground_asks_no_member_for_a_key(tmp_path):
+    async with open_site(tmp_path, demo=False, require_keys=True) as host:
+        pages = [await host.http.get("/gateway", headers=who) for who in (ADA, signed_in("Nobody"))]
+        assert ["data-needs-key" in page.text for page in pages] == [False, True]
+
+
+@pytest.mark.slow
+async def test_a_token_and_an_own_key_get_tools_sessions_and_batches_within_the_teams_limits(tmp_path):
+    async def post(path, **sent):
+        return (await host.http.post(path, **sent)).raise_for_status().json()
+
+    async def tools():
+        call, accept = {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}, "application/json, text/event-stream"
+        return (await host.http.post("/mcp", json=call, headers={"accept": accept})).raise_for_status().text
+
+    async def batch_counts():
+        bodies = {model: {"model": model, "input": "hi"} for model in ("simulated/echo", "simulated-b/echo")}
+        lines = [{"custom_id": name, "method": "POST", "url": "/v1/responses", "body": bodies[name]} for name in bodies]
+        file = await post("/v1/files", data={"purpose": "batch"}, files={"file": "\n".join(map(json.dumps, lines))})
+        wanted = {"input_file_id": file["id"], "endpoint": "/v1/responses", "completion_window": "24h"}
+        batch = await post("/v1/batches", json=wanted)
+        while batch["status"] != "completed":
+            await trio.sleep(0.05)
+            batch = (await host.http.get(f"/v1/batches/{batch['id']}")).json()
+        return batch["request_counts"]
+
+    peer = {"command": [sys.executable, "-m", "tests.plugins.gateway.mcp_peer"], "env": {"PYTHONPATH": str(CHECKOUT)}}
+    with simulated_issuer() as issuer:
+        async with (
+            provider(SimulatedRealtime()) as url,
+            open_site(tmp_path, *issuer.sets, tool_servers={"near": peer}, **section(tmp_path, url)) as host,
+        ):
+            await put_team(host, "b", models=["voice", "simulated/*"], tools=["near_add"])
+            assert (await host.http.post("/mcp", json={})).status_code == 401
+            wide = {"name": "wide", "team": "b", "models": ["*"], "tools": ["*"]}
+            own = await post(f"{API}/keys", json=wide, headers=ZOE)
+            for shown in (issuer.token(groups=["b"]), own["key"]):
+                host.http.headers["authorization"] = bearer = f"Bearer {shown}"
+                while "near_add" not in await tools():  # noqa: ASYNC110
+                    await trio.sleep(0.1)
+                assert "near_count" not in await tools()
+                assert await batch_counts() == {"total": 2, "completed": 1, "failed": 1}
+                address = f"ws{host.url[4:]}/v1/realtime?model=voice"
+                async with open_websocket_url(address, extra_headers=[("authorization", bearer)]) as socket:
+                    await socket.send_message('{"type": "response.create"}')
+                    while json.loads(await socket.get_message())["type"] != "response.done":
+                        pass
+            assert await spenders(host, ROOT) == {"ada": 2, "Zoe": 2}
