@@ -30,7 +30,7 @@ def quartet_person():
 @pytest.fixture(scope="module")
 def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
     folder = tmp_path_factory.mktemp("host")
-    plugins = {"liveboard": {}, "frontrow": {"demo": False, "roles": {"organiser": ["staff"]}}}
+    plugins = {"liveboard": {}, "raft": {}, "frontrow": {"roles": {"organiser": ["staff"]}}}
     sets = ('sign_in.private_paths=["/"]', "sign_in.websocket_max_age=4", "server.path_prefix=/team")
     servers = {"postgres_url": module_postgres_url, "redis_url": redis_server_url}
     with host_process(plugins | plugin_file(folder, "cookies", COOKIES), data_dir=folder, sets=sets, **servers) as host:
@@ -62,12 +62,12 @@ def test_a_board_follows_its_owner_and_keeps_work_through_a_new_sign_in(open_pag
     expect(guest.locator(BOARD)).to_have_attribute("data-state", "live")
 
     page.context.clear_cookies()
-    expect(page.locator("#sign-in")).to_be_visible()
+    expect(page.locator("#sign-in-ended")).to_be_visible()
     expect(page.locator("#state")).to_have_text("Signed out")
     draw(page, (300, 300), (400, 350))
     expect(page.locator("#state")).to_have_text("Signed out · 1 waiting")
     sign_in(page, "ada")
-    expect(page.locator("#sign-in")).to_be_hidden()
+    expect(page.locator("#sign-in-ended")).to_be_hidden()
     assert settle(page, guest) == 1
 
     # The next person at Ada's browser does not get her board.
@@ -84,8 +84,31 @@ def test_a_form_of_the_office_waits_for_a_new_sign_in(open_page):
     name.fill("Little Theatre")
     page.context.clear_cookies(name="person")
     name.press("Enter")
-    expect(page.locator("#sign-in")).to_be_visible()
+    expect(page.locator("#sign-in-ended")).to_be_visible()
     sign_in(page, "ada")
     name.press("Enter")
     expect(page.get_by_text("Saved.")).to_be_visible()
     expect(name).to_have_value("Little Theatre")
+
+
+@pytest.mark.parametrize("path", ["raft-lab", "frontrow/events/1"])
+def test_the_lab_and_a_shared_page_notice_the_end_of_a_sign_in_and_the_new_one(open_page, path):
+    page = visit(open_page, "ada", f"/team/{path}")
+    notice = page.get_by_role("link", name="Sign in again in a new tab")
+    page.context.clear_cookies(name="person")
+    page.evaluate("import('/team/assets/fetch.js').then(({ reach }) => reach('/team/').catch(() => {}))")
+    expect(notice).to_be_visible()
+    sign_in(page, "ada")
+    expect(notice).to_be_hidden()
+
+
+def test_the_tabs_of_a_person_share_unsaved_texts(open_page):
+    keep = """async (text) => (await import('/team/liveboard/page/address.js'))
+        .remember('liveboard-unapplied-notes', JSON.stringify([{ mark: 'm', reason: 'refused', text }]))"""
+    one = visit(open_page, "ada", "/team/liveboard/notes")
+    one.evaluate(keep, "first")
+    other = one.context.new_page()
+    other.goto(one.url)
+    expect(other.locator("#unapplied")).to_contain_text("first")
+    one.evaluate(keep, "second")
+    expect(other.locator("#unapplied")).to_contain_text("second")

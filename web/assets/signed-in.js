@@ -4,7 +4,7 @@ import { signIn } from "./fetch.js";
 
 const ANSWER_MS = 3000;
 const AGAIN_MS = 2000;
-const notice = /** @type {HTMLElement} */ (document.getElementById("sign-in"));
+const notice = /** @type {HTMLElement} */ (document.getElementById("sign-in-ended"));
 /** @type {WeakSet<HTMLFormElement>} */
 const checked = new WeakSet();
 

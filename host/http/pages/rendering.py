@@ -135,7 +135,7 @@ class Pages:
             if _wants_json(request):
                 return compressed(json_response(context, headers=_HEADERS), request)
             origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
-            if page.is_shared:
+            if page.is_shared and request.person is None:
                 answer = shared.of(context, origin).answer(request, [_NO_CACHE])
                 answer.headers[answer.headers.index(VARY)] = (b"vary", b"accept, accept-encoding")
                 return answer

@@ -92,7 +92,7 @@ def sign_out_and_in_again(page, name, meanwhile):
         page.wait_for_event("response")
     fill_in(opened.value, name)
     opened.value.close()
-    expect(page.locator("#sign-in")).to_be_hidden()
+    expect(page.locator("#sign-in-ended")).to_be_hidden()
 
 
 def chat(site, key):

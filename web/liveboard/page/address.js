@@ -6,7 +6,7 @@ import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
 
 /** The `id` and `name` of the person who has signed in, if there is one. */
-export const signedIn = globalThis.document?.getElementById("sign-in")?.dataset;
+export const signedIn = globalThis.document?.getElementById("sign-in-ended")?.dataset;
 /** People who share a browser have their own items. All of them see the items from before the sign-in. */
 export const OWN = signedIn ? `${signedIn.id}\n` : "";
 

@@ -7,7 +7,7 @@ import { withSettings } from "../client/settings.js";
 import { LostWrites } from "../editor/lost_writes.js";
 import { addTexts, emptyText, NOTE_UNITS } from "../editor/notes.js";
 import { revealSelection } from "../editor/sight.js";
-import { recall, remember } from "./address.js";
+import { OWN, recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
 /** @typedef {import("../editor/lost_writes.js").Loss} Loss */
@@ -76,7 +76,7 @@ export class Unapplied extends EventTarget {
       this.offer(loss);
     });
     editor.board.addEventListener("change", () => this.#withdraw());
-    addEventListener("storage", ({ key }) => key === this.#item && this.#load());
+    addEventListener("storage", ({ key }) => key === OWN + this.#item && this.#load());
     this.#load();
   }
 
