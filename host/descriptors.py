@@ -124,7 +124,7 @@ class Operation:
     and what the host itself answers need not be named. `example` is a JSON body that works, which the API page offers.
 
     With `admin`, the host lets only administrators in, if the plugin's `requires_api` is "1.5" or later. An older
-    plugin must call `ctx.require_admin` itself.
+    plugin must call `ctx.require_admin` itself. So must a handler with `admin_or`, which names whom else it lets in.
     """
 
     method: str
@@ -135,6 +135,7 @@ class Operation:
     parameters: tuple[Mapping[str, Any], ...] = ()
     admin: bool = False
     example: Mapping[str, Any] | None = None
+    admin_or: str = ""
 
     def __call__(self, handler: AnyFunction) -> AnyFunction:
         """Declare that the function or method handles this operation, and return it."""
@@ -213,7 +214,7 @@ class Page:
     It sees `problem` and what `problem_context` returns. That is also awaited while the plugin is down; if it raises,
     the site's own page is shown.
 
-    With `is_shared`, all requests whose context is the very same mapping get one rendering, with an ETag. Never change
+    With `is_shared`, all visitors whose context is the very same mapping get one rendering, with an ETag. Never change
     such a mapping; return a new one. The template sees no `site`, of `page` only `origin`, and must show no secret.
     """
 

@@ -67,7 +67,7 @@ def _answers_before(owner: str, mount: Mount, operation: Operation) -> dict[int,
     answers: dict[int, str] = {}
     if owner != HOST:
         answers[503] = "The plugin is not running now (Retry-After)"
-    if operation.admin:
+    if operation.admin or operation.admin_or:
         answers |= {401: "Without the admin token", 403: "Not the admin token", 429: "Too many wrong tokens"}
     if operation.method in SAFE_METHODS:
         return answers
@@ -121,8 +121,9 @@ def _operation(owner: str, operation: Operation, schemas: dict[str, Any]) -> dic
         document["requestBody"] = {"required": True, "content": {"application/json": body}}
     for status, answer in operation.responses.items():
         document["responses"][str(status)] = _response(status, answer, references)
-    if operation.admin:
+    if operation.admin or operation.admin_or:
         document["security"] = [{}, {"admin": []}]
+        document["description"] = f"For administrators{operation.admin_or and ' and '}{operation.admin_or}."
     return document
 
 

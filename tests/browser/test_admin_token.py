@@ -25,7 +25,7 @@ def test_a_button_for_administrators_asks_for_the_token_once(browser: Browser, u
     page.goto(f"{url}/-/docs")
     operation = page.locator("details", has_text="/-/admin").last
     operation.locator("summary").click()
-    operation.get_by_role("button", name="I have the admin token").click()
+    operation.get_by_role("button", name="Show the form").click()
     operation.get_by_role("button", name="Send").click()
     dialog = page.get_by_role("dialog", name="Admin token")
     for token in ("not-the-token", TOKEN):

@@ -98,7 +98,7 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
     served = {(method, path) for method, path in recorded if not path.endswith("/{file:path}")}
     assert served | documented | pages == set(listed)
     marked = {(m.upper(), path) for path, item in document["paths"].items() for m in item if "security" in item[m]}
-    assert marked == set(callers.routes(callers.ADMINISTRATOR))
+    assert marked == set(callers.routes(callers.ADMINISTRATOR + callers.TEAM))
 
 
 @pytest.mark.timeout(600)

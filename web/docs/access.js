@@ -25,12 +25,9 @@ export function takesKey({ system, isAdmin, responses }) {
  * @returns {Need | null} null if the caller can send it
  */
 export function needOf(operation, caller) {
-  const { path, method, isAdmin } = operation;
+  const { path, method, isAdmin, description = "" } = operation;
   if (method === "POST" && TAKES_FILE.test(path)) return { words: "This takes a file. Send it with curl or an SDK." };
-  if (isAdmin) {
-    const words = "Only this site’s administrator can send this.";
-    return caller.isAdmin ? null : { tag: "admin", words, opener: "I have the admin token" };
-  }
+  if (isAdmin) return caller.isAdmin ? null : { tag: "admin", words: description, opener: "Show the form" };
   if (takesKey(operation) && (caller.needsKey || (!caller.isAdmin && /\/(v1\/(files|batches)|mcp$)/.test(path)))) {
     return { tag: "key", words: "This needs a gateway key from this site’s administrator.", opener: "I have a key" };
   }

@@ -15,6 +15,7 @@ const DEPTH_MAX = 6;
  * @property {any} example a body that works, if the document has one
  * @property {[string, any][]} responses by status
  * @property {boolean} isAdmin
+ * @property {string} [description]
  */
 
 /**
@@ -38,6 +39,7 @@ export function groups(document) {
         method: method.toUpperCase(),
         path: site + path,
         summary: operation.summary ?? "",
+        description: operation.description,
         parameters: operation.parameters ?? [],
         body: operation.requestBody?.content?.["application/json"]?.schema ?? null,
         example: operation.requestBody?.content?.["application/json"]?.example,

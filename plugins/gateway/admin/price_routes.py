@@ -5,16 +5,7 @@ from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from host.api import (
-    HostError,
-    HttpProblem,
-    Operation,
-    PluginContext,
-    Request,
-    Response,
-    SideJob,
-    json_response,
-)
+from host.api import HostError, HttpProblem, Operation, PluginContext, Request, Response, SideJob, json_response
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX, PriceListError, PriceUpdates

@@ -17,7 +17,7 @@ from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, changed
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.spend import SpendQuery
-from plugins.gateway.admin.viewer import Viewer
+from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyManager, NewKey
@@ -165,7 +165,7 @@ class AdminRoutes:
     async def _clear_memory(self) -> int:
         return sum(store.memory.clear() for store in (self._store, self._visitors_store) if store is not None)
 
-    @Operation("GET", f"{BASE}/keys", "The virtual keys and what they have used", responses={200: "Keys"})
+    @Operation("GET", f"{BASE}/keys", "The virtual keys and their use", responses={200: "Keys"}, admin_or=MEMBERS)
     async def list_keys(self, request: Request) -> Response:
         """The keys, never their texts."""
         viewer = Viewer(self._ctx, self._keys, request)
@@ -178,6 +178,7 @@ class AdminRoutes:
         "Create a virtual key; it is shown only once",
         request=NewKey,
         responses={201: "The key", 409: "The name is taken"},
+        admin_or=MEMBERS,
     )
     async def make_key(self, request: Request) -> Response:
         """Make a key."""
@@ -199,6 +200,7 @@ class AdminRoutes:
         "Change some limits of a key; its text and its spend stay",
         request=KeyChange,
         responses={200: "The key as it is listed", 404: "No such key", 409: "It is in the configuration"},
+        admin_or="the leads of the key's team",
     )
     async def change_key(self, request: Request) -> Response:
         """Change some limits of a key."""
@@ -215,7 +217,7 @@ class AdminRoutes:
         return json_response(listed, headers={"Cache-Control": "no-store"})
 
     @Operation(
-        "DELETE", f"{BASE}/keys/{{name}}", "Revoke a virtual key", responses={204: "Revoked", 404: "No such key"}
+        "DELETE", f"{BASE}/keys/{{name}}", "Revoke a key", responses={204: "Revoked", 404: "Unknown"}, admin_or=MEMBERS
     )
     async def revoke_key(self, request: Request) -> Response:
         """Revoke a key."""
@@ -227,7 +229,7 @@ class AdminRoutes:
             await self._keys.revoke(request.params["name"])
         return Response(204)
 
-    @Operation("GET", f"{BASE}/teams", "The teams and what they have used", responses={200: "Teams"})
+    @Operation("GET", f"{BASE}/teams", "The teams and their use", responses={200: "Teams"}, admin_or=MEMBERS)
     async def list_teams(self, request: Request) -> Response:
         """The teams."""
         viewer = Viewer(self._ctx, self._keys, request)

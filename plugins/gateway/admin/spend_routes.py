@@ -9,7 +9,7 @@ from pydantic import ValidationError
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
 from plugins.gateway.admin.spend import COLUMNS, SpendQuery, csv_of, note_of, summed, total_of
-from plugins.gateway.admin.viewer import Viewer
+from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.budgets.ledger import DayLine
 from plugins.gateway.core.usage import Price
 from plugins.gateway.keys.manager import KeyManager
@@ -25,7 +25,8 @@ _PARAMETERS: Final = tuple(
 
 
 def _operation(path: str, summary: str, answer: str) -> Operation:
-    return Operation("GET", path, summary, responses={200: answer, 422: "Invalid period"}, parameters=_PARAMETERS)
+    responses = {200: answer, 422: "Invalid period"}
+    return Operation("GET", path, summary, responses=responses, parameters=_PARAMETERS, admin_or=MEMBERS)
 
 
 class SpendRoutes:

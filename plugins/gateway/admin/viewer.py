@@ -1,9 +1,11 @@
 """Decides which keys, teams and spend a caller of the admin routes may see and change."""
 
-from typing import Any
+from typing import Any, Final
 
 from host.api import HttpProblem, PluginContext, Request
 from plugins.gateway.keys.manager import KeyManager
+
+MEMBERS: Final = "the signed-in members of a team"
 
 
 class Viewer:
