@@ -7,11 +7,13 @@ import json
 import threading
 import time
 from base64 import urlsafe_b64encode
-from contextlib import contextmanager
+from contextlib import asynccontextmanager, contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
+import trio
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.hashes import SHA256
+from trio_websocket import wrap_client_stream
 
 PROXY_SECRET = "only-the-proxy-knows-this"
 ADMIN_TOKEN = "only-administrators-know-this"
@@ -81,6 +83,17 @@ def signed_in(name, *groups):
     """The headers that a proxy adds for this person."""
     person = {"remote-id": name.lower(), "remote-name": name, "remote-groups": ",".join(groups)}
     return {"x-proxy-secret": PROXY_SECRET, **person}
+
+
+@asynccontextmanager
+async def open_socket(host, path, headers=()):
+    """The library's own opener can leave its socket open when the host closes first."""
+    url = host.http.base_url
+    async with await trio.open_tcp_stream(url.host, url.port) as stream, trio.open_nursery() as nursery:
+        yield await wrap_client_stream(
+            nursery, stream, url.netloc.decode(), path, extra_headers=[*dict(headers).items()]
+        )
+        nursery.cancel_scope.cancel()
 
 
 def encoded(value):

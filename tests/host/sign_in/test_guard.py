@@ -2,17 +2,19 @@
 
 import json
 import re
+import tomllib
 from pathlib import Path
 
 import httpx
 import pytest
 import redis
-from trio_websocket import ConnectionClosed, open_websocket_url
+from trio_websocket import ConnectionClosed
 
 from host.api import HostError, Person
+from host.commands.doctor import front_door
 from host.config.loading import load_settings
 from host.testing import host_process, running_host
-from tests.host.sign_in.kit import ADMIN_TOKEN, PROXY_SECRET, plugin_file, proxy_sets, signed_in
+from tests.host.sign_in.kit import ADMIN_TOKEN, PROXY_SECRET, open_socket, plugin_file, proxy_sets, signed_in
 
 ADA = signed_in("Ada", "staff", "admins")
 MANUAL = Path(__file__).parents[3] / "docs/operating/sign-in.md"
@@ -57,7 +59,7 @@ async def test_a_private_site_lets_only_checks_and_the_admin_token_through(tmp_p
         assert not (await host.http.get("/keyed", headers=ADA)).json()["stranger"]
         page = await host.http.get("/who?a=1", headers={"accept": "text/html"})
         assert 'href="/login?to=%2Fwho%3Fa%3D1"' in page.text
-        async with open_websocket_url(f"ws{host.url[4:]}/-/live/-/events") as socket:
+        async with open_socket(host, "/-/live/-/events") as socket:
             assert json.loads(await socket.get_message())["status"] == 401
 
 
@@ -83,11 +85,10 @@ async def test_another_sites_page_does_not_act_as_the_person(tmp_path):
 
 async def test_a_websocket_needs_a_person_and_must_show_one_again(tmp_path):
     async with site(tmp_path, "sign_in.websocket_max_age=1") as host:
-        url = f"ws{host.url[4:]}/who/socket"
         upgrade = {"connection": "upgrade", "upgrade": "websocket", "sec-websocket-version": "13"}
         refused = await host.http.get("/who/socket", headers=upgrade | {"sec-websocket-key": "A" * 22 + "=="})
         assert refused.status_code == 401
-        async with open_websocket_url(url, extra_headers=list(ADA.items())) as socket:
+        async with open_socket(host, "/who/socket", ADA) as socket:
             assert await socket.get_message() == "Ada"
             with pytest.raises(ConnectionClosed):
                 await socket.get_message()
@@ -143,3 +144,10 @@ async def test_the_test_kits_person_is_not_the_user_of_this_machine(tmp_path):
 def test_half_a_sign_in_is_a_mistake_in_the_configuration(item):
     with pytest.raises(HostError, match="sign_in"):
         load_settings(None, {}, (f"sign_in.{item}",))
+
+
+def test_the_manuals_proxy_lets_the_doctor_and_programs_through():
+    routes = tomllib.loads(re.search(r"```ini\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])["skip_auth_routes"]
+    assert [path for path in (front_door.PATH, "/mcp", "/v1/models", "/") if not re.match("|".join(routes), path)] == [
+        "/"
+    ]

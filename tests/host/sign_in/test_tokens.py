@@ -5,11 +5,11 @@ import time
 
 import pytest
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from trio_websocket import ConnectionClosed, open_websocket_url
+from trio_websocket import ConnectionClosed
 
 from host.sign_in import issuer as checks
 from host.testing import running_host
-from tests.host.sign_in.kit import ADMIN_TOKEN, SimulatedIssuer, plugin_file, secret_set, simulated_issuer
+from tests.host.sign_in.kit import ADMIN_TOKEN, SimulatedIssuer, open_socket, plugin_file, secret_set, simulated_issuer
 
 
 @pytest.fixture
@@ -104,8 +104,7 @@ async def test_a_token_in_authorization_is_no_guess_at_the_admin_token(tmp_path,
 async def test_a_websocket_ends_with_its_token(tmp_path, issuer):
     async with site(tmp_path, issuer) as host:
         await host.http.get("/who", headers=bearer(issuer.token()))
-        headers = list(bearer(issuer.token(exp=time.time() + 2)).items())
-        async with open_websocket_url(f"ws{host.url[4:]}/who/socket", extra_headers=headers) as socket:
+        async with open_socket(host, "/who/socket", bearer(issuer.token(exp=time.time() + 2))) as socket:
             assert await socket.get_message() == "ada"
             with pytest.raises(ConnectionClosed) as closed:
                 await socket.get_message()
