@@ -42,7 +42,7 @@ export function renderOperation(api, operation, caller) {
  */
 function inside(api, operation, caller) {
   const body = html("div", { class: "stack" });
-  if (operation.isAdmin) body.append(html("p", { class: "small" }, "Sign in, or send the admin token as bearer token."));
+  if (operation.isAdmin) body.append(html("p", { class: "small" }, "Sign in, or send the admin token as Bearer."));
   if (operation.parameters.length > 0) {
     const rows = operation.parameters.map((each) =>
       field(each.name, `${each.in}, ${typeWords(api, each.schema)}`, each.required, each.description),
