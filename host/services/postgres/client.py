@@ -78,7 +78,7 @@ class Postgres:
             waiters_max: callers that may wait at once.
             lifetime_max_s: the age at which a connection is replaced.
             idle_check_s: after how long unused a connection is checked before it is lent.
-            prepare_threshold: after how many runs a short statement is prepared on a connection; None is never.
+            prepare_threshold: after how many runs a statement is prepared on a connection; None is never.
             session_conninfo: where `connection()` leads instead, with a second pool of the same limits. It is for a
                 `conninfo` that leads through a transaction pooler.
 

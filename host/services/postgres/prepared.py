@@ -8,8 +8,6 @@ from psycopg import pq
 
 PREPARED_MAX: Final = 100
 """Prepared statements on one connection; beyond it, the one that was not used for longest goes."""
-_BYTES_PER_RUN: Final = 500
-"""A long statement counts as several runs. A text without parameters may be a script, which cannot be prepared."""
 
 GONE: Final = "26000"
 STALE: Final = frozenset({"0A000", GONE})
@@ -67,7 +65,7 @@ class PreparedStatements:
         """Count a run of a statement that is not prepared; whether it should be."""
         if self.threshold is None or not self.is_possible:
             return False
-        runs = self._runs[key] = self._runs.get(key, 0) + 1 + (len(key[0]) // _BYTES_PER_RUN if key[1] else 0)
+        runs = self._runs[key] = self._runs.get(key, 0) + 1
         self._runs.move_to_end(key)
         if len(self._runs) > self.count_max:
             self._runs.popitem(last=False)

@@ -50,14 +50,6 @@ async def test_statements_are_prepared_when_they_recur(postgres_url: str) -> Non
         assert await postgres.fetch_value("SELECT count(*) FROM pg_prepared_statements") == 1
 
 
-async def test_long_statement_is_prepared_at_once_and_a_short_one_is_not(postgres_url: str) -> None:
-    async with pool(postgres_url, connections_max=1) as postgres:
-        for terms in (1, 700):
-            assert await postgres.fetch_value("SELECT %s::int" + " + 1" * terms, (0,)) == terms
-        await postgres.execute("SELECT 1;" * 700)
-        assert await postgres.fetch_value("SELECT count(*) FROM pg_prepared_statements") == 1
-
-
 async def test_every_statement_is_read_committed_whatever_the_database_says(postgres_url: str) -> None:
     async with connected(postgres_url) as connection:
         database = await value(connection, "SELECT quote_ident(current_database())")
