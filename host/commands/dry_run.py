@@ -125,5 +125,4 @@ def _checked(plugin: LoadedPlugin, hook: str, *kinds: type, **arguments: Any) ->
 
 
 def _wrong(plugin: LoadedPlugin, hook: str, item: object, expected: str) -> PluginError:
-    reason = f"expected {expected}, found {type(item).__name__}"
-    return PluginError(plugin.name, hook, reason, origin=plugin.candidate.origin)
+    return plugin.candidate.error(hook, f"expected {expected}, found {type(item).__name__}")

@@ -66,6 +66,10 @@ class Candidate:
             return self.file.name
         return f"{self.distribution.name} {self.distribution.version}" if self.distribution else "built-in"
 
+    def error(self, phase: str, reason: str, hint: str = "") -> PluginError:
+        """An error that names this plugin and its origin."""
+        return PluginError(self.name, phase, reason, origin=self.origin, hint=hint)
+
 
 @dataclass(frozen=True, slots=True)
 class LoadedPlugin:
@@ -108,7 +112,7 @@ class LoadedPlugin:
         for hook, extension in found.items():
             kind = getattr(self.manager.hook, hook).spec.function.__annotations__.get("return")
             if reason := mistake_in(extension, kind):
-                raise PluginError(self.name, hook, reason, origin=self.candidate.origin)
+                raise self.candidate.error(hook, reason)
         return found
 
     def services(self, config: Any) -> frozenset[Service]:
@@ -174,7 +178,7 @@ def find_candidates(
         else:
             found[entry.name] = candidate
             continue
-        errors.append(PluginError(entry.name, "discovery", reason, origin=candidate.origin, hint=hint))
+        errors.append(candidate.error("discovery", reason, hint))
     for name, file in (files or {}).items():
         found.setdefault(name, Candidate(name, f"quartet_{name}", file=file))
     return found, errors
@@ -191,7 +195,7 @@ def load(candidate: Candidate, others: Mapping[str, Candidate] | None = None) ->
     plugin = _register(candidate)
     if isinstance(cast(object, plugin.info.extends), str):
         reason = f'extends is a tuple, and needs a comma: ("{plugin.info.extends}",)'
-        raise PluginError(candidate.name, "quartet_info", reason, origin=candidate.origin)
+        raise candidate.error("quartet_info", reason)
     known = _hook_names()
     for name in dict.fromkeys(plugin.info.extends):
         specs = _specs_of(name, candidate, find_candidates()[0] if others is None else others)
@@ -207,7 +211,7 @@ def load(candidate: Candidate, others: Mapping[str, Candidate] | None = None) ->
             missing = [name for name in owners if name not in plugin.info.extends]
             hint = f'add extends=("{missing[0]}",) to its PluginInfo' if missing else ""
             reason = f"there is no hook {hook!r}{'' if hint else near}"
-            raise PluginError(candidate.name, "hooks", reason, origin=candidate.origin, hint=hint)
+            raise candidate.error("hooks", reason, hint)
     return plugin
 
 
@@ -221,7 +225,7 @@ def _specs_of(name: str, extender: Candidate, others: Mapping[str, Candidate]) -
             trouble = "declares no hooks"
         except PluginError as error:
             trouble = f"cannot be loaded: {error.reason}"
-    raise PluginError(extender.name, "hooks", f"it extends {name!r}, which {trouble}", origin=extender.origin)
+    raise extender.error("hooks", f"it extends {name!r}, which {trouble}")
 
 
 def _declared_in(specs: object) -> list[str]:
@@ -235,9 +239,7 @@ def _check_specs(candidate: Candidate, specs: object) -> None:
         arguments = set(spec.__code__.co_varnames[: spec.__code__.co_argcount]) - {"self"}
         if not name.startswith(prefix) or arguments != {"ctx", "state"} or not spec.quartet_spec["firstresult"]:
             hint = f"name it {prefix}…(ctx, state), and mark it with host.api.hookspec"
-            raise PluginError(
-                candidate.name, "hooks", f"it declares {name} wrongly", origin=candidate.origin, hint=hint
-            )
+            raise candidate.error("hooks", f"it declares {name} wrongly", hint)
 
 
 def _register(candidate: Candidate) -> LoadedPlugin:
@@ -253,20 +255,15 @@ def _register(candidate: Candidate) -> LoadedPlugin:
         raise _plugin_error(candidate, "hooks", error) from error
     info = LoadedPlugin(candidate, PluginInfo(""), manager).call("quartet_info")
     if not isinstance(info, PluginInfo):
-        raise PluginError(
-            candidate.name,
-            "quartet_info",
-            "the hook is missing" if info is None else f"it returned {type(info).__name__}",
-            origin=candidate.origin,
-            hint="return a host.api.PluginInfo",
-        )
+        reason = "the hook is missing" if info is None else f"it returned {type(info).__name__}"
+        raise candidate.error("quartet_info", reason, "return a host.api.PluginInfo")
     _check_api(candidate, info.requires_api)
     _check_specs(candidate, info.hookspecs)
     for name in info.breaking_migrations or ():
         if info.migrations is None or name not in [path.name for path in info.migrations.glob("*.sql")]:
             reason = f"breaking_migrations has {name!r}, which is no file of its migrations"
             hint = 'give a tuple of file names, such as ("0002_rename.sql",)'
-            raise PluginError(candidate.name, "quartet_info", reason, origin=candidate.origin, hint=hint)
+            raise candidate.error("quartet_info", reason, hint)
     return LoadedPlugin(candidate, info, manager)
 
 
@@ -286,16 +283,9 @@ def start_order(plugins: Iterable[LoadedPlugin]) -> tuple[list[LoadedPlugin], li
             if requirement not in left
         }
         for name, requirement in missing.items():
-            plugin = left.pop(name)
-            errors.append(
-                PluginError(
-                    name,
-                    "ordering",
-                    f"it requires {requirement!r}, which is not enabled or did not load",
-                    origin=plugin.candidate.origin,
-                    hint=f"set enabled = true under [plugins.{requirement}]",
-                )
-            )
+            reason = f"it requires {requirement!r}, which is not enabled or did not load"
+            hint = f"set enabled = true under [plugins.{requirement}]"
+            errors.append(left.pop(name).candidate.error("ordering", reason, hint))
         if missing:
             continue
         graph = {
@@ -311,7 +301,7 @@ def start_order(plugins: Iterable[LoadedPlugin]) -> tuple[list[LoadedPlugin], li
                 plugin = left.pop(name)
                 reason = f"its order is a cycle: {' → '.join(cycle)}"
                 hint = "take one requires/after out"
-                errors.append(PluginError(name, "ordering", reason, origin=plugin.candidate.origin, hint=hint))
+                errors.append(plugin.candidate.error("ordering", reason, hint))
 
 
 def runs_in_one(plugins: Sequence[LoadedPlugin]) -> set[str]:
@@ -357,7 +347,7 @@ def _plugin_error(candidate: Candidate, phase: str, error: BaseException, hint: 
     own = [frame for frame in frames if place in frame.filename]
     if own:
         reason += f" at {own[-1].filename}:{own[-1].lineno}"
-    return PluginError(candidate.name, phase, reason, origin=candidate.origin, hint=hint)
+    return candidate.error(phase, reason, hint)
 
 
 def _check_distribution(candidate: Candidate) -> None:
@@ -376,13 +366,8 @@ def _check_distribution(candidate: Candidate) -> None:
             continue
         # The manual of 0.1 advised "<0.2", and a plugin that ran on its last release keeps working.
         if not any(requirement.specifier.filter([ours, "0.1.4"], prereleases=True)):
-            raise PluginError(
-                candidate.name,
-                "compatibility",
-                f"it requires {line}, and this is {HOST_DISTRIBUTION} {ours}",
-                origin=candidate.origin,
-                hint="install a version of the plugin made for this host",
-            )
+            reason = f"it requires {line}, and this is {HOST_DISTRIBUTION} {ours}"
+            raise candidate.error("compatibility", reason, "install a version of the plugin made for this host")
 
 
 def _check_api(candidate: Candidate, requires_api: str) -> None:
@@ -390,16 +375,12 @@ def _check_api(candidate: Candidate, requires_api: str) -> None:
         major, minor = (int(part) for part in requires_api.split("."))
     except ValueError:
         reason = f'requires_api = {requires_api!r} is not "MAJOR.MINOR"'
-        raise PluginError(candidate.name, "compatibility", reason, origin=candidate.origin) from None
+        raise candidate.error("compatibility", reason) from None
     our_major, our_minor = (int(part) for part in API_VERSION.split("."))
     if major != our_major or minor > our_minor:
-        raise PluginError(
-            candidate.name,
-            "compatibility",
-            f"it needs plugin API {requires_api}, and this host has {API_VERSION}",
-            origin=candidate.origin,
-            hint="upgrade the host" if (major, minor) > (our_major, our_minor) else "upgrade the plugin",
-        )
+        reason = f"it needs plugin API {requires_api}, and this host has {API_VERSION}"
+        hint = "upgrade the host" if (major, minor) > (our_major, our_minor) else "upgrade the plugin"
+        raise candidate.error("compatibility", reason, hint)
 
 
 def _import(candidate: Candidate) -> ModuleType:
@@ -439,4 +420,4 @@ def _check_hooks(candidate: Candidate, module: ModuleType) -> None:
         elif marked and (inspect.iscoroutinefunction(value) or inspect.isasyncgenfunction(value)):
             reason = f"{name} is asynchronous, and hooks are not: await in a task, route or check that it returns"
         if reason:
-            raise PluginError(candidate.name, "hooks", reason, origin=candidate.origin)
+            raise candidate.error("hooks", reason)

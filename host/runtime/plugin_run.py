@@ -20,7 +20,7 @@ from host.asgi.admin_routes import AdminRoutes
 from host.asgi.whole_app import tasks_of_apps
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.data_dir import ensure_directory
-from host.base.errors import HostError, PluginError, ServiceError, ServiceUnavailable
+from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
 from host.base.running_plugin import RUNNING_PLUGIN, separate_threads
@@ -233,14 +233,13 @@ class PluginRun:
 
         if lent.postgres is None:
             reason, hint = "it has migrations, but no database", 'add "postgres" to PluginInfo.services'
-            raise PluginError(self.plugin.name, "migrations", reason, origin=self.plugin.candidate.origin, hint=hint)
+            raise self.plugin.candidate.error("migrations", reason, hint)
         # A session of the plugin's own pool would look like an old host's.
         async with renamed(lent.postgres, SESSION_NAME) as own:
             encoding = await own.fetch_value("SHOW server_encoding")
         # The host's start has not examined a server that was away, or one that only optional plugins use.
         if unusable := encoding_obstacle(encoding):
-            origin = self.plugin.candidate.origin
-            raise PluginError(self.plugin.name, "migrations", unusable.cause, origin=origin, hint=unusable.remedy)
+            raise self.plugin.candidate.error("migrations", unusable.cause, unusable.remedy)
         breaking, watch_s = self.plugin.info.breaking_migrations, 0 if self._services.is_postgres_embedded else WATCH_S
         if applied := await migrate(lent.postgres, self.plugin.name, folder, breaking, watch_s):
             self._log.info("migrated", count=len(applied), migration=applied[-1])
@@ -344,7 +343,7 @@ class PluginRun:
             reason = f"task {task.name!r} was not ready within {task.start_timeout_s:g} s"
             if trouble := await trouble_of(self.lent):
                 raise ServiceUnavailable(f"{reason}: {trouble}")
-            raise PluginError(self.plugin.name, "start", reason, origin=self.plugin.candidate.origin)
+            raise self.plugin.candidate.error("start", reason)
 
     def _singleton(self, task: Task) -> "Singleton":
         from host.runtime.singleton import Singleton
@@ -355,7 +354,7 @@ class PluginRun:
             reason, hint = f"two singleton tasks are named {task.name!r}", "rename one"
         else:
             return Singleton(self.lent.postgres, self.plugin.name, task.name, self._log)
-        raise PluginError(self.plugin.name, "start", reason, origin=self.plugin.candidate.origin, hint=hint)
+        raise self.plugin.candidate.error("start", reason, hint)
 
     async def _run_task(
         self, running: _RunningTask, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
@@ -385,7 +384,7 @@ class PluginRun:
         else:
             if task.restart == "permanent" and not self._draining.is_set():
                 reason = f"task {task.name!r} returned, and a permanent task must not"
-                raise PluginError(self.plugin.name, "run", reason, origin=self.plugin.candidate.origin)
+                raise self.plugin.candidate.error("run", reason)
         finally:
             running.ended.set()
 
