@@ -10,6 +10,7 @@ import trio
 from host.base.data_dir import ensure_directory
 from host.config.settings import Settings
 from host.loader.inventory import Inventory
+from host.runtime.external_servers import connections_per_worker, users_of
 from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded_redis
 from host.system.start_report import start_line
 
@@ -36,18 +37,10 @@ class EmbeddedServers:
         Raises:
             HostError: (or a group of them) one cannot be started, or the folder for their data cannot be made.
         """
-        configured = inventory.configured
-        users = [
-            (service, configured[plugin.name][0].postgres_connections_max or settings.postgres.connections_max)
-            for plugin in inventory.ordered
-            if plugin.name in configured
-            for service in plugin.services(configured[plugin.name][1])
-        ]
-        embedded = {service for service in ("postgres", "redis") if getattr(settings, service).url.is_embedded}
-        needed = embedded & {service for service, _ in users}
+        used = [service for service in ("postgres", "redis") if users_of(service, inventory)]
+        needed: set[str] = {service for service in used if getattr(settings, service).url.is_embedded}
         # One more worker runs while they are replaced.
-        workers = settings.server.worker_count + 1
-        connections = sum(most for service, most in users if service == "postgres") * workers
+        connections = connections_per_worker(inventory, settings) * (settings.server.worker_count + 1)
         await self.start_these(nursery, ensure_directory(settings.data.dir.absolute()), needed, connections)
 
     async def start_these(self, nursery: trio.Nursery, data_dir: Path, services: set[str], connections: int) -> None:

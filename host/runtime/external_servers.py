@@ -6,7 +6,7 @@ A server that is away is no reason to refuse: the plugins wait for it.
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Final, Literal, Protocol
+from typing import TYPE_CHECKING, Final, Literal
 
 import structlog
 import trio
@@ -15,7 +15,6 @@ from host.base.errors import HostError, PluginError
 from host.config.settings import Settings
 from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory
-from host.services.obstacles import Obstacle
 
 if TYPE_CHECKING:
     from host.services.postgres.examination import Examination as PostgresExamination
@@ -27,15 +26,6 @@ START_EXAMINATION_TIMEOUT_S: Final = 3.0
 """The longest time by which a silent server delays the start."""
 
 
-class _Examination(Protocol):
-    @property
-    def obstacles(self) -> tuple[Obstacle, ...]: ...
-    @property
-    def risks(self) -> tuple[Obstacle, ...]: ...
-    @property
-    def outage(self) -> Obstacle | None: ...
-
-
 def users_of(service: Literal["postgres", "redis"], inventory: Inventory) -> list[LoadedPlugin]:
     """The enabled plugins that use the service under their configuration."""
     users = []
@@ -45,6 +35,12 @@ def users_of(service: Literal["postgres", "redis"], inventory: Inventory) -> lis
             if plugin.name in inventory.configured and service in plugin.services(inventory.configured[plugin.name][1]):
                 users.append(plugin)
     return users
+
+
+def connections_per_worker(inventory: Inventory, settings: Settings) -> int:
+    """How many connections to Postgres the plugins of one worker may hold together."""
+    users = (inventory.configured[plugin.name][0] for plugin in users_of("postgres", inventory))
+    return sum(own.postgres_connections_max or settings.postgres.connections_max for own in users)
 
 
 async def examine_postgres(settings: Settings, users: Sequence[LoadedPlugin]) -> "PostgresExamination":
@@ -80,7 +76,7 @@ async def refuse_unusable_servers(settings: Settings, inventory: Inventory) -> N
     refusals: list[str] = []
     answered: set[str] = set()
 
-    async def look(subject: str, examine: Callable[[], Awaitable[_Examination]]) -> None:
+    async def look(subject: str, examine: Callable[[], Awaitable["PostgresExamination | RedisExamination"]]) -> None:
         with trio.move_on_after(START_EXAMINATION_TIMEOUT_S), suppress(HostError):
             found = await examine()
             if found.outage is not None:

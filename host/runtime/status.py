@@ -13,7 +13,7 @@ import trio
 
 from host.base.crashes import crash_in, first_line
 from host.base.errors import PluginError
-from host.descriptors import Card, Figure, Mount, Page
+from host.descriptors import Card, Figure, Mount
 from host.loader.discovery import Candidate
 from host.runtime.supervisor import UP, PluginState, Supervised, Supervisor
 
@@ -102,12 +102,7 @@ class Site:
 
     def for_pages(self) -> dict[str, Any]:
         """The `site` variable of every page template: name, version, navigation pages and plugins."""
-        pages = [
-            {"path": route.path, "title": route.title, "plugin": unit.name}
-            for unit in self.supervisor.units.values()
-            for route in unit.routes
-            if isinstance(route, Page) and route.nav
-        ]
+        pages = [page for unit in self.supervisor.units.values() for page in unit.navigation]
         plugins = self.plugins()
         if self.elsewhere:
             # The navigation is the same whichever worker answers.
@@ -136,10 +131,7 @@ class Site:
             if card is not None:
                 figures = await self._figures(unit.name, card) if unit.state in UP else []
                 proof = {"proof": self.proofs.get(unit.name), "proof_state": self.proof_states.get(unit.name)}
-                cards.append(_card(unit, card, figures) | proof)
-                if for_merging:
-                    for shown, figure in zip(cards[-1]["figures"], figures, strict=True):
-                        shown["adds_up"] = figure.adds_up
+                cards.append(_card(unit, card, figures, for_merging) | proof)
         return {"cards": cards, "host": self.host()}
 
     def host(self) -> dict[str, Any]:
@@ -216,9 +208,10 @@ def _without_details(plugins: Sequence[Mapping[str, Any]]) -> list[dict[str, Any
     return records
 
 
-def _card(unit: Supervised, card: Card, figures: Sequence[Figure]) -> dict[str, Any]:
+def _card(unit: Supervised, card: Card, figures: Sequence[Figure], for_merging: bool) -> dict[str, Any]:
     values: list[dict[str, Any]] = [
         {"label": f.label, "value": f.value, "unit": f.unit, "measured_at": f.measured_at, "source": f.source}
+        | ({"adds_up": f.adds_up} if for_merging else {})
         for f in figures
     ]
     return {

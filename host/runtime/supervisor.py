@@ -95,6 +95,12 @@ class Supervised:
         return self.plugin.name
 
     @property
+    def navigation(self) -> list[dict[str, str]]:
+        """Its entries in the site's navigation."""
+        pages = (route for route in self.routes if isinstance(route, Page) and route.nav)
+        return [{"path": page.path, "title": page.title, "plugin": self.name} for page in pages]
+
+    @property
     def awaited(self) -> str:
         """`waits_for` as visitors may read it: without the service's error."""
         return server_in(self.waits_for) or self.waits_for.partition(":")[0]

@@ -45,14 +45,11 @@ def merged_host(documents: Mapping[int, Document]) -> dict[str, Any]:
 
 def merged_overview(documents: Mapping[int, Document]) -> dict[str, Any]:
     """The cards with their figures, and the state of the host."""
-    cards: dict[str, list[Document]] = {}
     longest = max(documents.values(), key=lambda document: len(document["cards"]))
-    for document in (longest, *documents.values()):
-        for card in document["cards"]:
-            cards.setdefault(card["plugin"], [])
+    cards: dict[str, list[Document]] = {card["plugin"]: [] for card in longest["cards"]}
     for document in documents.values():
         for card in document["cards"]:
-            cards[card["plugin"]].append(card)
+            cards.setdefault(card["plugin"], []).append(card)
     return {
         "cards": [_merged_card(same) for same in cards.values()],
         "host": merged_host({number: document["host"] for number, document in documents.items()}),

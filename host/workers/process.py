@@ -41,14 +41,26 @@ class WorkerProcess:
         self._assignment = assignment
         self._sockets = sockets
         self._process: trio.Process | None = None
-        self._said: dict[str, Any] = {}
         self._heard_s = 0.0
         self._is_terminated = False
+        self._take_report({})
 
-    @property
-    def has_reported(self) -> bool:
+    def _take_report(self, said: dict[str, Any]) -> None:
+        self._said = said
+        self.has_reported = "plugins" in said
         """Whether it has reported its plugins, and answers the other workers."""
-        return "plugins" in self._said
+        self.leads = bool(said.get("leads"))
+        """Whether it has taken over the leader's plugins."""
+        self.is_settled = bool(said.get("settled"))
+        """Whether it has started: it serves, and each of its plugins is up, backing off or given up."""
+        self.is_ready = bool(said.get("is_ready"))
+        """Whether the required plugins that it runs are up."""
+        self.reload_failed = bool(said.get("reload_failed"))
+        """Whether it kept its old configuration in the last reload that it finished."""
+        self.plugins: dict[str, Any] = said.get("plugins") or {}
+        """The information other workers need about this worker's plugins."""
+        self.failure = str(said.get("failure", ""))
+        """Why the whole host is to end, "" when it is not."""
 
     @property
     def has_failed(self) -> bool:
@@ -56,44 +68,14 @@ class WorkerProcess:
         return self.has_ended or bool(self._said.get("has_failed"))
 
     @property
-    def leads(self) -> bool:
-        """Whether it has taken over the leader's plugins."""
-        return bool(self._said.get("leads"))
-
-    @property
-    def is_settled(self) -> bool:
-        """Whether it has started: it serves, and each of its plugins is up, backing off or given up."""
-        return bool(self._said.get("settled"))
-
-    @property
-    def is_ready(self) -> bool:
-        """Whether the required plugins that it runs are up."""
-        return bool(self._said.get("is_ready"))
-
-    @property
     def has_reloaded(self) -> bool:
         """Whether it has finished the latest reload, with or without success."""
         return self._said.get("reloaded") == self.reloads
 
     @property
-    def reload_failed(self) -> bool:
-        """Whether it kept its old configuration in the last reload that it finished."""
-        return bool(self._said.get("reload_failed"))
-
-    @property
     def has_single(self) -> bool:
         """Whether it runs a plugin that may run in one worker only."""
         return not self.has_ended and bool(self._said.get("has_single"))
-
-    @property
-    def plugins(self) -> dict[str, Any]:
-        """The information other workers need about this worker's plugins."""
-        return self._said.get("plugins") or {}
-
-    @property
-    def failure(self) -> str:
-        """Why the whole host is to end, "" when it is not."""
-        return str(self._said.get("failure", ""))
 
     def terminate(self) -> None:
         """Have it drain and end. Signals it only once, because a second signal would cut its requests."""
@@ -159,7 +141,7 @@ class WorkerProcess:
                 said = await frames.receive()
                 self._heard_s = trio.current_time()
                 if said != self._said:
-                    self._said = said
+                    self._take_report(said)
                     on_news()
 
     async def _tell(self, frames: Frames, state: Callable[[], Any], next_change: Callable[[], trio.Event]) -> None:

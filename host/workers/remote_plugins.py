@@ -12,7 +12,7 @@ from typing import Any, Final
 import trio
 
 from host.base.errors import HttpProblem
-from host.descriptors import Mount, Page, Receive, Scope, Send, WebSocketPolicy
+from host.descriptors import Mount, Receive, Scope, Send, WebSocketPolicy
 from host.http.dispatcher import RELAYED, Dispatcher
 from host.loader.discovery import LoadedPlugin
 from host.runtime.status import Site
@@ -98,11 +98,7 @@ class RemotePlugins:
                 "origin": unit.plugin.candidate.origin,
             },
             "moves": starts or (unit.state in _STOPPING and not self._link.leads),
-            "pages": [
-                {"path": route.path, "title": route.title, "plugin": unit.name}
-                for route in unit.routes
-                if isinstance(route, Page) and route.nav
-            ],
+            "pages": unit.navigation,
             "mounts": [
                 {
                     "path": entry.path,

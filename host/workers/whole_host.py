@@ -3,8 +3,6 @@
 A host of one process reads them from its `Site`. A worker collects them from all workers and merges them.
 """
 
-from collections.abc import Awaitable, Callable
-from functools import partial
 from typing import Any
 
 import trio
@@ -93,18 +91,15 @@ class WholeHost:
             if answer is None or unit is None or unit.state not in UP:
                 return None
             return to_json(await answer(from_json(argument["question"])), inf_nan_mode="null")
-        documents: dict[str, Callable[[], Awaitable[Any]]] = {
-            "readiness": self._readiness,
-            "host": self._host,
-            "overview": partial(self.site.overview, for_merging=True),
-        }
-        return to_json(await documents[question](), inf_nan_mode="null")
-
-    async def _readiness(self) -> Any:
-        return {**self.site.readiness(), "moving": sorted(self.site.moving), "is_open": self.site.is_open()}
-
-    async def _host(self) -> Any:
-        return self.site.host()
+        if question == "readiness":
+            document = {**self.site.readiness(), "moving": sorted(self.site.moving), "is_open": self.site.is_open()}
+        elif question == "host":
+            document = self.site.host()
+        elif question == "overview":
+            document = await self.site.overview(for_merging=True)
+        else:
+            raise KeyError(question)
+        return to_json(document, inf_nan_mode="null")
 
     async def _gather(self, question: str) -> dict[int, Any]:
         assert self._link is not None

@@ -17,7 +17,7 @@ from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
 from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory
-from host.runtime.external_servers import examine_postgres, examine_redis, users_of
+from host.runtime.external_servers import connections_per_worker, examine_postgres, examine_redis, users_of
 from host.services.embedded import cluster
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
@@ -107,12 +107,7 @@ def check_postgres(url: ServiceUrl) -> Finding:
 
 def pool_connections(inventory: Inventory, settings: Settings) -> int:
     """How many connections to Postgres the plugins of one host may hold together."""
-    total = 0
-    for plugin in inventory.ordered:
-        own, config = inventory.configured[plugin.name]
-        if "postgres" in plugin.services(config):
-            total += own.postgres_connections_max or settings.postgres.connections_max
-    return total * settings.server.worker_count
+    return connections_per_worker(inventory, settings) * settings.server.worker_count
 
 
 def check_postgres_server(url: ServiceUrl, needed: int) -> Iterator[Finding]:
