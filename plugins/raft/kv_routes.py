@@ -130,8 +130,6 @@ class KvRoutes:
         else:
             operation = kv.Operation("swap", key, wish.value.encode(), wish.expected.encode())
         answer = await self._store.write(operation, session_of(request), _node_of(request))
-        if kv_client.is_mismatch(answer):
-            raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
         return answer_of(key, answer, wish.value)
 
     @Operation(
@@ -164,6 +162,8 @@ class KvRoutes:
 
 
 def answer_of(key: bytes, answer: Answer, value: str | None = None) -> Response:
+    if kv_client.is_mismatch(answer):
+        raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
     if kv_client.is_missing(answer):
         raise HttpProblem(404, f"there is no key {key.decode()!r}, as of entry {answer.index}", index=answer.index)
     if value is None and answer.value is not None:

@@ -121,11 +121,8 @@ class Directory:
         if known is None:
             self.peers[number] = Peer(address, url, member)
             return True
-        new = Peer(address or known.address, url or known.url, member or known.member)
-        if new == known:
-            return False
-        self.peers[number] = new
-        return True
+        self.peers[number] = Peer(address or known.address, url or known.url, member or known.member)
+        return self.peers[number] != known
 
     def save(self, folder: Path) -> None:
         """Write the file atomically. Blocks. Raises StorageFailed."""

@@ -1,7 +1,8 @@
 """Probes the peers of a node that starts, and carries out what `core.identity` decides from their answers."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 import trio
@@ -64,30 +65,25 @@ async def _is_first_release(options: NodeOptions, number: int) -> bool:
 
 async def probe_all(options: NodeOptions, numbers: tuple[int, ...]) -> dict[int, Welcome]:
     """The answers of those who answer."""
+    return await _gather(numbers, partial(probe, options))
+
+
+async def probe_known(options: NodeOptions, directory: Directory, numbers: Iterable[int]) -> dict[int, Welcome]:
+    """The answers of those who answer soon at the directory's addresses. The transport logs why a peer refuses."""
+    addresses = {number: peer.address for number, peer in directory.peers.items() if number != options.id}
+    return await _gather(addresses.keys() & numbers, lambda number: probe_at(options, number, addresses[number]))
+
+
+async def _gather(numbers: Iterable[int], query: Callable[[int], Awaitable[Welcome | None]]) -> dict[int, Welcome]:
     answers: dict[int, Welcome] = {}
 
     async def ask(number: int) -> None:
-        if (answer := await probe(options, number)) is not None:
+        if (answer := await query(number)) is not None:
             answers[number] = answer
 
     async with trio.open_nursery() as nursery:
         for number in numbers:
             nursery.start_soon(ask, number)
-    return answers
-
-
-async def probe_known(options: NodeOptions, directory: Directory, numbers: Iterable[int]) -> dict[int, Welcome]:
-    """The answers of those who answer soon at the directory's addresses. The transport logs why a peer refuses."""
-    answers: dict[int, Welcome] = {}
-
-    async def ask(number: int, address: str) -> None:
-        if (answer := await probe_at(options, number, address)) is not None:
-            answers[number] = answer
-
-    async with trio.open_nursery() as nursery:
-        for number in numbers:
-            if number != options.id and number in directory.peers:
-                nursery.start_soon(ask, number, directory.peers[number].address)
     return answers
 
 

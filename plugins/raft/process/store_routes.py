@@ -16,7 +16,7 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import EventStream, HttpProblem, Request, Response, Router, json_response
-from plugins.raft import kv_client
+from plugins.raft import kv_client, kv_routes
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes, answer_of, check_key, session_of
 from plugins.raft.process.upkeep import wait_for_upgrade, wall_clock_ms
@@ -96,16 +96,10 @@ def _key_of_cursor(cursor: str) -> bytes:
     return cursor.encode()
 
 
-class ProcessStore(Protocol):
+class ProcessStore(kv_routes.Store, Protocol):
     """The backend for commands and reads. All methods raise HttpProblem for client-facing errors."""
 
-    async def register(self, node: int | None) -> int: ...
-
     async def change(self, command: bytes, path: str, session: Session | None, node: int | None) -> Answer: ...
-
-    async def write(self, operation: kv.Operation, session: Session | None, node: int | None) -> Answer: ...
-
-    async def read(self, key: bytes, node: int | None, *, is_stale: bool) -> Answer: ...
 
 
 class StoreRoutes(KvRoutes):
@@ -149,8 +143,6 @@ class StoreRoutes(KvRoutes):
             conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
             command = await self._changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)))
         answer = await self._process.change(command, self.path_of(key), session_of(request), None)
-        if kv_client.is_mismatch(answer):
-            raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
         return answer_of(key, answer, body.value)
 
     async def change(self, request: Request) -> Response:
