@@ -5,7 +5,7 @@ from typing import Any
 
 import trio
 
-from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
+from plugins.gateway.batch.records import ACTIVE, Batch, File, Status
 
 
 class MemoryBatchStore:
@@ -98,10 +98,5 @@ class MemoryBatchStore:
                 self._held_until.pop(batch.id, None)
 
     def _counted(self, batch: Batch) -> Batch:
-        """The batch with its counts: computed from the results while it is active, as stored afterwards."""
-        if batch.status not in ACTIVE:
-            return batch
         good = sum(is_good for is_good, _ in self._results[batch.id].values())
-        failed = len(self._results[batch.id]) - good
-        counts = Counts(total=batch.request_counts.total, completed=good, failed=failed)
-        return batch.model_copy(update={"request_counts": counts})
+        return batch.counted(good, len(self._results[batch.id]) - good)

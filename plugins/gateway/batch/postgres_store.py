@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic_core import from_json, to_json
 
-from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
+from plugins.gateway.batch.records import ACTIVE, Batch, File, Status
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -125,8 +125,4 @@ class PostgresBatchStore:
 
 
 def _counted(about: str, good: int, failed: int) -> Batch:
-    batch = Batch.model_validate(from_json(about))
-    if batch.status not in ACTIVE:
-        return batch
-    counts = Counts(total=batch.request_counts.total, completed=good, failed=failed)
-    return batch.model_copy(update={"request_counts": counts})
+    return Batch.model_validate(from_json(about)).counted(good, failed)

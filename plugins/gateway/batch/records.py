@@ -78,6 +78,11 @@ class Batch(BaseModel):
         shown = self.model_dump(exclude={"tenant", "faults", "output_expires_after"})
         return {"object": "batch", "errors": errors} | shown
 
+    def counted(self, completed: int, failed: int) -> "Batch":
+        """The batch with these counts of its results while it is active. Afterwards its stored counts apply."""
+        counts = Counts(total=self.request_counts.total, completed=completed, failed=failed)
+        return self.model_copy(update={"request_counts": counts}) if self.status in ACTIVE else self
+
 
 def new_id(kind: str) -> str:
     """An unguessable id: `file-…` or `batch_…`."""

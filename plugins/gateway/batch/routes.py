@@ -103,7 +103,10 @@ class BatchRoutes:
     @_operation("GET", f"{FILES}/{{file_id}}", "One file", "The file")
     async def file(self, request: Request, key: Key) -> Response:
         """One file."""
-        return json_response((await self._file(request, key)).document())
+        file = await self._store.file(key.tenant, request.params["file_id"])
+        if file is None:
+            raise _no_such("File", request.params["file_id"])
+        return json_response(file.document())
 
     @_operation("DELETE", f"{FILES}/{{file_id}}", "Delete a file", "Deleted")
     async def delete_file(self, request: Request, key: Key) -> Response:
@@ -164,12 +167,6 @@ class BatchRoutes:
             raise ApiError(409, None, f"Cannot cancel a batch with status '{batch.status}'.")
         self._wake()
         return json_response((await self._batch(request, key)).document())
-
-    async def _file(self, request: Request, key: Key) -> File:
-        file = await self._store.file(key.tenant, request.params["file_id"])
-        if file is None:
-            raise _no_such("File", request.params["file_id"])
-        return file
 
     async def _batch(self, request: Request, key: Key) -> Batch:
         batch = await self._store.batch(key.tenant, request.params["batch_id"])

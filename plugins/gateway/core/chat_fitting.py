@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping
 from hashlib import sha256
 from typing import Any, Final
 
+from plugins.gateway.core.dialects.foreign_history import blocks_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.model_rules import Accepted, ChatVariant
 from plugins.gateway.core.translation.conversation import media_at, url_of
@@ -62,15 +63,10 @@ def lacking(what: str, code: str, param: str) -> ApiError:
 
 def _holders(message: dict[str, Any]) -> list[dict[str, Any]]:
     """A message, its parts, its calls and their functions."""
-    holders = [message, *_parts(message)]
+    holders = [message, *blocks_of(message)]
     for call in _calls(message):
         holders += call, call.get("function") or {}
     return holders
-
-
-def _parts(message: Mapping[str, Any]) -> list[dict[str, Any]]:
-    content = message.get("content")
-    return content if isinstance(content, list) else []
 
 
 def _calls(message: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -83,13 +79,13 @@ def _simplify(message: dict[str, Any], left_out: list[str]) -> None:
         del message[name]
     if message.get("role") == "developer":
         message["role"] = "system"
-    parts = _parts(message)
+    parts = blocks_of(message)
     if isinstance(message.get("content"), list) and all(part.get("type") in ("text", "refusal") for part in parts):
         left_out += [f"messages.{name}" for part in parts for name in CACHE_MARKERS if part.get(name)]
         message["content"] = "\n\n".join(part.get("text") or part.get("refusal") or "" for part in parts)
     if message.get("refusal") and not message.get("content"):
         message["content"] = message.pop("refusal")
-    for part in _parts(message):
+    for part in blocks_of(message):
         if isinstance(image := part.get("image_url"), dict) and image.get("detail") == "original":
             image["detail"] = "high"
     if any(call.get("type") == "custom" for call in _calls(message)):
@@ -122,7 +118,7 @@ def _functions(body: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 def _refuse_parts(body: Mapping[str, Any], *kinds: str) -> None:
     for message in body["messages"]:
-        for part in _parts(message):
+        for part in blocks_of(message):
             if part.get("type") in kinds:
                 raise lacking(f"a part of type {part['type']!r}", "unsupported_content", "messages")
 
@@ -163,7 +159,7 @@ def _for_together(body: dict[str, Any], left_out: list[str]) -> None:
     for message in body["messages"]:
         for index, call in enumerate(_calls(message)):
             call["index"] = index
-        for part in _parts(message):
+        for part in blocks_of(message):
             if isinstance(image := part.get("image_url"), dict) and image.pop("detail", "auto") != "auto":
                 left_out.append("messages.detail")
             if part.get("input_audio", {}).get("format", "wav") != "wav":
@@ -200,7 +196,7 @@ def _fit_mistral_message(message: dict[str, Any], left_out: list[str]) -> None:
     for holder, member in ((message, "tool_call_id"), *((call, "id") for call in _calls(message))):
         if member in holder and not _MISTRAL_ID.fullmatch(holder[member]):
             holder[member] = sha256(holder[member].encode()).hexdigest()[:MISTRAL_ID_LENGTH]
-    for part in _parts(message):
+    for part in blocks_of(message):
         if isinstance(part.get("input_audio"), dict):
             part["input_audio"] = part["input_audio"]["data"]
         file = part.pop("file", None)

@@ -14,7 +14,6 @@ from plugins.gateway.core.dialects.openai import with_model
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import (
     Codec,
-    Malformed,
     Outgoing,
     Reader,
     Seed,
@@ -22,7 +21,7 @@ from plugins.gateway.core.reading import (
     Whole,
     WholeCodec,
     parse_object,
-    raise_if_error,
+    parse_with_list,
 )
 from plugins.gateway.core.response_items import input_items, response_in
 from plugins.gateway.core.sse import frame
@@ -66,10 +65,7 @@ class CompactCodec(WholeCodec):
         return Outgoing(f"/{COMPACT}", with_model(body, raw, model))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        document = parse_object(content)
-        raise_if_error(document)
-        if not isinstance(document.get("output"), list):
-            raise Malformed("there is no output in it")
+        document = parse_with_list(content, "output", "there is no output in it")
         return Whole(content, reported_by_openai(document), is_final=False)
 
 

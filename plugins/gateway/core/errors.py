@@ -14,22 +14,15 @@ from typing import Any, Final, Literal
 from plugins.gateway.core.provider_errors import Meaning, meaning_of
 
 _TYPES: Final[Mapping[int, str]] = {
-    400: "invalid_request_error",
     401: "authentication_error",
     403: "permission_error",
-    404: "invalid_request_error",
-    405: "invalid_request_error",
-    413: "invalid_request_error",
-    415: "invalid_request_error",
-    422: "invalid_request_error",
     429: "rate_limit_error",
     500: "server_error",
-    502: "api_error",
     503: "service_unavailable_error",
     504: "timeout_error",
 }
+"""Any other status is an `invalid_request_error`, or from 500 on an `api_error`. The same holds for Anthropic."""
 _ANTHROPIC_TYPES: Final[Mapping[int, str]] = {
-    400: "invalid_request_error",
     401: "authentication_error",
     403: "permission_error",
     404: "not_found_error",

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final, Literal
 
 from plugins.gateway.core.translation.namespaces import items_with_tools
+from plugins.gateway.core.usage import nested
 
 Need = Literal["tools", "images", "audio", "files", "structured_output"]
 
@@ -24,7 +25,7 @@ def needs_of(body: Mapping[str, Any]) -> frozenset[Need]:
     needs: set[Need] = set()
     if body.get("tools") or body.get("functions") or items_with_tools(body):
         needs.add("tools")
-    forms = (_member(body.get(holder), "format") for holder in ("text", "output_config"))
+    forms = (nested(body.get(holder), "format") for holder in ("text", "output_config"))
     if any(_is_schema(form) for form in (body.get("response_format"), body.get("output_format"), *forms)):
         needs.add("structured_output")
     for part in _parts(body):
@@ -35,11 +36,7 @@ def needs_of(body: Mapping[str, Any]) -> frozenset[Need]:
 
 
 def _is_schema(form: Any) -> bool:
-    return bool(_member(form, "type") == "json_schema")
-
-
-def _member(value: Any, name: str) -> Any:
-    return value.get(name) if isinstance(value, dict) else None
+    return bool(nested(form, "type") == "json_schema")
 
 
 def _parts(body: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
@@ -52,5 +49,5 @@ def _parts(body: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
 
 
 def _parts_in(holder: Any) -> Iterator[Mapping[str, Any]]:
-    content = _member(holder, "content") or _member(holder, "output")
+    content = nested(holder, "content") or nested(holder, "output")
     return (part for part in (content if isinstance(content, list) else ()) if isinstance(part, dict))

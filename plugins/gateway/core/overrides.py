@@ -4,7 +4,7 @@ Parameters that every client API has are changed in the client's request, under 
 carries them to any provider. All other parameters are the provider's own, and are changed in the outgoing request.
 """
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -55,17 +55,13 @@ class Overrides:
     def under(self, other: "Overrides") -> "Overrides":
         """Both together. For a parameter that both name, `other` decides."""
         named = {*other.forced, *other.defaults, *other.removed}
-        forced, defaults = (
-            {name: value for name, value in given.items() if name not in named}
-            for given in (self.forced, self.defaults)
-        )
-        return Overrides(
-            {**forced, **other.forced}, {**defaults, **other.defaults}, self.removed - named | other.removed
-        )
+        forced = {**_except(self.forced, named), **other.forced}
+        defaults = {**_except(self.defaults, named), **other.defaults}
+        return Overrides(forced, defaults, self.removed - named | other.removed)
 
     def of_client(self, endpoint: str, body: dict[str, Any]) -> dict[str, Any]:
         """A copy of the client's request without the removed parameters, and with the common ones changed."""
-        made = {name: value for name, value in body.items() if name not in self.removed}
+        made = _except(body, self.removed)
         if endpoint == "responses" and _EFFORT in self.removed:
             # A summary alone would make a translated request think.
             made.pop("reasoning", None)
@@ -102,13 +98,8 @@ class Overrides:
 
     def with_own(self, body: Mapping[str, Any]) -> dict[str, Any]:
         """A copy of a request with the provider's own parameters set, defaulted or removed."""
-        forced, defaults = (
-            {name: value for name, value in given.items() if name not in _COMMON}
-            for given in (self.forced, self.defaults)
-        )
-        removed = self.removed - _COMMON
-        kept = {name: value for name, value in body.items() if name not in removed}
-        return _merged(_merged(defaults, kept), forced)
+        kept = _except(body, self.removed - _COMMON)
+        return _merged(_merged(_except(self.defaults, _COMMON), kept), _except(self.forced, _COMMON))
 
 
 def common_name(name: str) -> str:
@@ -162,4 +153,8 @@ def _with(body: dict[str, Any], path: Path, value: Any) -> dict[str, Any]:
 def _without(body: dict[str, Any], path: Path) -> dict[str, Any]:
     if len(path) > 1 and (rest := _without(body[path[0]], path[1:])):
         return body | {path[0]: rest}
-    return {name: value for name, value in body.items() if name != path[0]}
+    return _except(body, path[:1])
+
+
+def _except(given: Mapping[str, Any], names: Container[str]) -> dict[str, Any]:
+    return {name: value for name, value in given.items() if name not in names}

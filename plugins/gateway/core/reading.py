@@ -220,6 +220,15 @@ def parse_object(data: bytes) -> dict[str, Any]:
     return document
 
 
+def parse_with_list(content: bytes, member: str, complaint: str) -> dict[str, Any]:
+    """A whole answer whose `member` is a list. Raises `UpstreamError`, or `Malformed` with the complaint."""
+    document = parse_object(content)
+    raise_if_error(document)
+    if not isinstance(document.get(member), list):
+        raise Malformed(complaint)
+    return document
+
+
 def is_json(text: str) -> bool:
     """Whether a text is a complete JSON object or array."""
     if not text.rstrip().endswith(("}", "]")):

@@ -5,12 +5,11 @@ Keys are in memory and, with storage, in Postgres. A key has 256 random bits and
 
 import hashlib
 import secrets
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import date
-from operator import itemgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
@@ -275,25 +274,18 @@ class KeyManager:
 
     async def usage(self) -> dict[str, Any]:
         """The ledger, by key and model: since the start, or of all time and all hosts when it is in Postgres."""
-        sums: dict[tuple[str, str, str], list[int]] = defaultdict(lambda: [0, 0, 0, 0, 0])
+        counted = ("requests", "input_tokens", "output_tokens", "nano_usd", "unpriced_requests")
+        sums: dict[tuple[str, str, str], Counter[str]] = defaultdict(Counter)
         for line in await self.ledger.by_day(date.min, date.max):
-            place, more = (
-                line[1:4],
-                (line.requests, line.input_tokens, line.output_tokens, line.nano_usd, line.unpriced_requests),
-            )
-            sums[place] = [before + added for before, added in zip(sums[place], more, strict=True)]
-        lines: list[tuple[Any, ...]] = [(*place, *counts) for place, counts in sums.items()]
-        lines.sort(key=itemgetter(6), reverse=True)
-        names = ("key", "team", "model", "requests", "input_tokens", "output_tokens")
-        return {
-            "since": "all time" if self._postgres is not None else "the start",
-            "lines": [
-                dict(zip(names, line[:6], strict=True))
-                | {"cost_usd": None if line[7] == line[3] else line[6] / NANO}
-                | ({"unpriced_requests": line[7]} if line[7] else {})
-                for line in lines[: USAGE_LINES_MAX if self.is_stored else None]
-            ],
-        }
+            sums[line.key, line.team, line.model].update({name: getattr(line, name) for name in counted})
+        dearest = sorted(sums.items(), key=lambda item: item[1]["nano_usd"], reverse=True)
+        lines = []
+        for (key, team, model), counts in dearest[: USAGE_LINES_MAX if self.is_stored else None]:
+            nano_usd, unpriced = counts.pop("nano_usd"), counts.pop("unpriced_requests")
+            cost_usd = None if unpriced == counts["requests"] else nano_usd / NANO
+            row = {"key": key, "team": team, "model": model, **counts, "cost_usd": cost_usd}
+            lines.append(row | {"unpriced_requests": unpriced} if unpriced else row)
+        return {"since": "all time" if self.is_stored else "the start", "lines": lines}
 
     async def refresh(self) -> None:
         """Bring keys, teams and spend up to date with all workers, as far as the storage answers.

@@ -8,6 +8,7 @@ import time
 from collections import deque
 from collections.abc import Iterator, Mapping
 from functools import partial
+from itertools import islice
 from operator import attrgetter
 from typing import TYPE_CHECKING, Final
 
@@ -173,13 +174,8 @@ class RequestLog:
             await self._write()
             return await fetch_some(self._postgres, search)
         self._forget_old()
-        found: list[Logged] = []
-        for noted in self._newest_first():
-            if search.finds(logged := noted.logged()):
-                found.append(logged)
-                if len(found) == search.limit:
-                    break
-        return found
+        found = filter(search.finds, map(Noted.logged, self._newest_first()))
+        return list(islice(found, search.limit))
 
     async def one(self, number: int) -> Logged | None:
         """One request, with its prompt and its answer. Raises like `search`."""

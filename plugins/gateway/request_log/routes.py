@@ -8,7 +8,7 @@ from typing import Any, Final
 from pydantic_core import from_json
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
-from plugins.gateway.core.usage import Price
+from plugins.gateway.core.usage import Price, nested
 from plugins.gateway.request_log.entries import Logged, Search, document_of
 from plugins.gateway.request_log.log import RequestLog
 
@@ -113,19 +113,16 @@ def _deltas(stream: str) -> Iterator[str]:
             event = from_json(line.removeprefix("data:"))
         except ValueError:
             continue
-        if not isinstance(event, dict):
-            continue
-        if event.get("type") == "response.output_text.delta":
+        if nested(event, "type") == "response.output_text.delta":
             yield _text(event, "delta")
-        yield _text(event.get("delta"), "text")
-        choices = event.get("choices")
+        yield _text(event, "delta", "text")
+        choices = nested(event, "choices")
         for choice in choices if isinstance(choices, list) else ():
-            if isinstance(choice, dict):
-                yield _text(choice.get("delta"), "content") + _text(choice, "text")
+            yield _text(choice, "delta", "content") + _text(choice, "text")
 
 
-def _text(holder: Any, name: str) -> str:
-    text = holder.get(name) if isinstance(holder, dict) else None
+def _text(holder: Any, *names: str) -> str:
+    text = nested(holder, *names)
     return text if isinstance(text, str) else ""
 
 

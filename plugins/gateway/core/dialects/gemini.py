@@ -7,13 +7,11 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.embeddings import encode_embeddings, texts_to_embed
 from plugins.gateway.core.reading import (
-    Malformed,
     Outgoing,
     Seed,
     Whole,
     WholeCodec,
-    parse_object,
-    raise_if_error,
+    parse_with_list,
 )
 from plugins.gateway.core.usage import usage_of_gemini
 
@@ -29,14 +27,10 @@ class EmbeddingsOverGeminiCodec(WholeCodec):
         return Outgoing(f"/models/{quote(model, safe='')}:batchEmbedContents", to_json({"requests": requests}))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        document = parse_object(content)
-        raise_if_error(document)
-        embeddings = document.get("embeddings")
-        if not isinstance(embeddings, list):
-            raise Malformed("there are no embeddings in it")
+        document = parse_with_list(content, "embeddings", "there are no embeddings in it")
         data = [
             {"object": "embedding", "index": index, "embedding": item.get("values")}
-            for index, item in enumerate(embeddings)
+            for index, item in enumerate(document["embeddings"])
         ]
         encode_embeddings(data, seed.encoding)
         usage = usage_of_gemini(document.get("usageMetadata"))

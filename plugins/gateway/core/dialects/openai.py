@@ -26,6 +26,7 @@ from plugins.gateway.core.reading import (
     Whole,
     WholeCodec,
     parse_object,
+    parse_with_list,
     raise_if_error,
 )
 from plugins.gateway.core.sse import DONE, frame
@@ -154,12 +155,8 @@ class EmbeddingsCodec(WholeCodec):
         return passed_on(self.path, body, model)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        document = parse_object(content)
-        raise_if_error(document)
-        items = document.get(self.member)
-        if not isinstance(items, list):
-            raise Malformed(f"there is no {self.member} in it")
-        if self.member == "data" and encode_embeddings(items, seed.encoding):
+        document = parse_with_list(content, self.member, f"there is no {self.member} in it")
+        if self.member == "data" and encode_embeddings(document["data"], seed.encoding):
             content = to_json(document)
         return Whole(content, reported_by_openai(document))
 

@@ -12,16 +12,14 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import (
-    Malformed,
     Outgoing,
     Seed,
     Whole,
     WholeCodec,
-    parse_object,
-    raise_if_error,
+    parse_with_list,
 )
 from plugins.gateway.core.translation.converse_requests import path_of
-from plugins.gateway.core.usage import Usage, estimate_tokens, usage_of_openai
+from plugins.gateway.core.usage import Usage, estimate_tokens, nested, usage_of_openai
 
 PATH: Final = "/rerank"
 _FORWARDED: Final = ("query", "documents", "top_n", "max_tokens_per_doc", "truncate", "truncation", "priority")
@@ -35,11 +33,7 @@ class RerankCodec(WholeCodec):
         return Outgoing(PATH, to_json({"model": model} | _asked(body)))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        document = parse_object(content)
-        raise_if_error(document)
-        results = document.get("results")
-        if not isinstance(results, list):
-            raise Malformed("there are no results in it")
+        document = parse_with_list(content, "results", "there are no results in it")
         usage = _usage_of(document)
         asked = seed.body or {}
         documents = asked.get("documents", ())
@@ -49,7 +43,7 @@ class RerankCodec(WholeCodec):
             "id": document.get("id") or seed.id.replace("chatcmpl-", "rerank-"),
             "object": "list",
             "model": document.get("model") or seed.model,
-            "results": [_result(result, shown) for result in results],
+            "results": [_result(result, shown) for result in document["results"]],
             "usage": {"prompt_tokens": tokens, "total_tokens": tokens},
             "meta": document.get("meta") or {"api_version": {"version": "2"}},
         }
@@ -96,6 +90,5 @@ def _usage_of(document: dict[str, Any]) -> Usage | None:
     usage = document.get("usage")
     if isinstance(usage, dict) and "total_tokens" in usage:
         return usage_of_openai(usage | {"prompt_tokens": usage["total_tokens"], "completion_tokens": 0})
-    meta = document.get("meta")
-    tokens = meta.get("tokens") if isinstance(meta, dict) else None
+    tokens = nested(document, "meta", "tokens")
     return usage_of_openai(tokens) if isinstance(tokens, dict) else None

@@ -80,8 +80,8 @@ class GeminiAnswers:
             writer.begin(document.get("responseId") or "", document.get("modelVersion") or "")
         for part in (candidate.get("content") or {}).get("parts") or ():
             self._read_part(part, writer)
-        for url, title, text in _sources(candidate):
-            writer.citation(Citation(url, title, text))
+        for citation in _sources(candidate):
+            writer.citation(citation)
 
     def _read_part(self, part: dict[str, Any], writer: AnswerWriter) -> None:
         if call := part.get("functionCall"):
@@ -106,15 +106,12 @@ def _candidate(document: dict[str, Any]) -> dict[str, Any] | None:
     return None
 
 
-def _sources(candidate: dict[str, Any]) -> list[tuple[str, str, str]]:
+def _sources(candidate: dict[str, Any]) -> list[Citation]:
     """The web search results: URL, title, and the text that each supports."""
     grounding = candidate.get("groundingMetadata") or {}
     chunks = [chunk.get("web") or {} for chunk in grounding.get("groundingChunks") or ()]
-    found = []
-    for support in grounding.get("groundingSupports") or ():
-        for index in support.get("groundingChunkIndices") or ():
-            web = chunks[index]
-            found.append(
-                (web.get("uri") or "", web.get("title") or "", (support.get("segment") or {}).get("text") or "")
-            )
-    return found
+    return [
+        Citation(web.get("uri") or "", web.get("title") or "", (support.get("segment") or {}).get("text") or "")
+        for support in grounding.get("groundingSupports") or ()
+        for web in (chunks[index] for index in support.get("groundingChunkIndices") or ())
+    ]
