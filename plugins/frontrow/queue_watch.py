@@ -5,13 +5,13 @@ used the database, and otherwise once per second. A process works off what it ha
 due within the next second, and what a command or a dead process has left.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 import trio
 
-from host.api import Postgres, next_tick
+from host.api import Postgres, ServiceError, next_tick
 
 RELAY_LOCK: Final = 0x46524F57
 """The advisory lock of whoever updates several rows of the outbox."""
@@ -87,3 +87,18 @@ class QueueWatch:
         assert row is not None
         self.last_batch, *answers = row
         return {queue for queue, has_work in zip(_HAS_WORK, answers, strict=True) if has_work}
+
+
+async def try_each(work: Callable[..., Awaitable[object]], rows: Iterable[Any]) -> None:
+    """Await `work(*row)` for each row of a queue, and only then raise the first error. An outage raises at once."""
+    errors = []
+    for row in rows:
+        try:
+            await work(*row)
+        except ServiceError:
+            raise
+        except Exception as error:
+            error.add_note(f"in the row {row}")
+            errors.append(error)
+    if errors:
+        raise errors[0]

@@ -14,7 +14,7 @@ from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.sale.order_lines import lines_of
 
-_UNSUBSCRIBE: Final = """
+UNSUBSCRIBE: Final = """
 WITH gone AS (DELETE FROM frontrow.readers WHERE name = %s) DELETE FROM frontrow.unread WHERE reader = %s
 """
 _UNREAD: Final = """
@@ -47,7 +47,7 @@ class SharedFrontRow(FrontRow):
         await self._postgres().execute("INSERT INTO frontrow.readers VALUES (%s) ON CONFLICT DO NOTHING", [reader])
 
     async def unsubscribe(self, reader: str) -> None:
-        await self._postgres().execute(_UNSUBSCRIBE, [reader, reader])
+        await self._postgres().execute(UNSUBSCRIBE, [reader, reader])
 
     async def read_events(self, reader: str, limit: int = 100) -> list[Event]:
         return await self._read(reader, limit, "true")

@@ -14,6 +14,7 @@ from psycopg.types.json import Jsonb
 from host.api import Postgres, SideJob
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.settings import Settings
+from plugins.frontrow.shared_service import UNSUBSCRIBE
 from plugins.frontrow.tickets.mail_queue import IS_LOST
 
 Area = Literal["payments", "mail", "refunds", "events", "books", "jobs"]
@@ -111,6 +112,7 @@ _MENDS: Final = {
     "dismiss stream": "UPDATE frontrow.outbox SET refusal = NULL WHERE refusal IS NOT NULL",
     "retry reader": "UPDATE frontrow.unread SET tries = 0, try_at = now() WHERE reader = %s AND tries > 0",
     "dismiss reader": "DELETE FROM frontrow.unread WHERE reader = %s AND try_at = 'infinity'",
+    "forget reader": UNSUBSCRIBE,
     "dismiss webhooks": """
         UPDATE frontrow.deliveries AS owed SET is_dismissed = true FROM frontrow.subscriptions AS known
          WHERE id = %s AND subscription_id = id
@@ -188,5 +190,5 @@ async def read_attention(
 async def mend(postgres: Postgres, action: str, key: str | int, actor: str) -> None:
     """Carry out a button of the list for the order, subscription or reader `key`, and log who pressed it."""
     async with postgres.transaction() as connection:
-        await connection.execute(_MENDS[action], [key] if "%s" in _MENDS[action] else None)
+        await connection.execute(_MENDS[action], [key] * _MENDS[action].count("%s"))
         await connection.execute(_LOG, [actor, action, Jsonb({"of": key})])

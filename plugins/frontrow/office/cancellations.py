@@ -9,7 +9,7 @@ from host.api import Postgres, SideJob, run_polling
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
-from plugins.frontrow.queue_watch import WaitForWork
+from plugins.frontrow.queue_watch import WaitForWork, try_each
 
 LOOK_INTERVAL_S: Final = 2.0
 REFUNDS_AT_ONCE: Final = 50
@@ -56,11 +56,10 @@ class Cancellations:
     async def refund_some(self) -> int:
         """End the next orders and bookings of cancelled performances. Returns how many."""
         rows = await self._postgres.fetch_all(_TO_END, [REFUNDS_AT_ONCE])
-        for booking_id, has_order in rows:
-            if has_order:
-                await self._checkout.end(booking_id, REASON)
-            else:
-                await self._free_bookings.cancel(booking_id)
+        await try_each(self._end, rows)
         if not rows:
             await self._postgres.execute(_END)
         return len(rows)
+
+    async def _end(self, booking_id: str, has_order: bool) -> None:
+        await (self._checkout.end(booking_id, REASON) if has_order else self._free_bookings.cancel(booking_id))

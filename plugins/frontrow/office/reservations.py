@@ -19,6 +19,7 @@ from plugins.frontrow.office.desk_claims import claim_in, lock_places, refuse_ca
 from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.invoices import issue_credit_note, issue_unpaid, items_of, prepare_change, refresh_rates
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
+from plugins.frontrow.queue_watch import try_each
 from plugins.frontrow.sale.order_lines import lines_in
 from plugins.frontrow.sale.performances import zone_of
 
@@ -136,12 +137,14 @@ class Reservations:
     async def close_ended(self) -> int:
         """Credit and announce the next reservations that have ended unpaid. Returns how many."""
         rows = await self._postgres.fetch_all(_ENDED)
-        for (order_id,) in rows:
-            async with self._postgres.transaction() as connection:
-                await lock_order(connection, order_id)
-                if await _close(connection, order_id):
-                    await announce(connection, order_id, "reservation.ended")
+        await try_each(self._close_one, rows)
         return len(rows)
+
+    async def _close_one(self, order_id: str) -> None:
+        async with self._postgres.transaction() as connection:
+            await lock_order(connection, order_id)
+            if await _close(connection, order_id):
+                await announce(connection, order_id, "reservation.ended")
 
     async def find(self, order_id: str) -> Reservation | None:
         """The reservation that an order is or was."""

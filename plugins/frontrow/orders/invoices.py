@@ -10,11 +10,12 @@ from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any, Final, Literal
 
-from host.api import Postgres
+from host.api import Postgres, ServiceError
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
 from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.pacing import fetch_paced
+from plugins.frontrow.queue_watch import try_each
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.seats.batcher import records
@@ -158,11 +159,16 @@ class Invoices:
     async def issue_due(self, order_id: str | None = None) -> int:
         """Issue the next invoices that are due, or that of one order. Returns how many were due."""
         due = [row[0] for row in await self._postgres.fetch_all(_DUE, [order_id, AT_ONCE_MAX])]
-        if due:
-            # An order's lines cannot change while its invoice is due.
-            lines = await lines_of(self._postgres, due)
-            async with self._postgres.transaction() as connection:
-                await _issue_due(connection, {each: lines.get(each, []) for each in due})
+        try:
+            if due:
+                # An order's lines cannot change while its invoice is due.
+                lines = await lines_of(self._postgres, due)
+                async with self._postgres.transaction() as connection:
+                    await _issue_due(connection, {each: lines.get(each, []) for each in due})
+        except Exception as error:
+            if order_id or isinstance(error, ServiceError):
+                raise
+            await try_each(self.issue_due, ([each] for each in due))
         return len(due)
 
     async def of_order(self, order_id: str) -> list[Invoice]:

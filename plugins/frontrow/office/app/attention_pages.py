@@ -59,6 +59,7 @@ class AttentionPages:
         guard.add_action("/subscriptions/<int:key>/retry", self.retry_webhooks)
         guard.add_action("/subscriptions/<int:key>/dismiss", self.dismiss_webhooks)
         guard.add_action("/events/<any(stream,reader):receiver>/<any(retry,dismiss):verb>", self.mend_events)
+        guard.add_action("/events/reader/forget", self.forget_reader)
         guard.add_action("/recount", self.recount)
 
     async def retry_mails(self, key: UUID | None = None) -> ResponseReturnValue:
@@ -80,6 +81,9 @@ class AttentionPages:
     async def mend_events(self, receiver: str, verb: str) -> ResponseReturnValue:
         reader = request.args.get("key", "").replace("\0", "")
         return await self._mend(f"{verb} {receiver}", reader, retried=1 if verb == "retry" else None)
+
+    async def forget_reader(self) -> ResponseReturnValue:
+        return await self.mend_events("reader", "forget")
 
     async def recount(self) -> ResponseReturnValue:
         await self._office().auditor.check("office")

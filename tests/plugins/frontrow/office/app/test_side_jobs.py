@@ -1,6 +1,7 @@
 """Each background job meets an error that its code does not expect. Sales go on, and the office names the cause."""
 
 import pkgutil
+from datetime import UTC, datetime
 
 import httpx
 import pytest
@@ -30,6 +31,7 @@ JOBS = (
     "orders.demo_reset:DemoReset.delete_due",
     "stampede.runs:RunService._verify_abandoned_runs",
 )
+FAR = datetime(2100, 1, 1, tzinfo=UTC)
 STEPS = ("outbox.relay:RedisStream.append", "tickets.tickets:Tickets.contact")
 
 
@@ -127,3 +129,40 @@ async def test_an_event_that_a_plugin_refuses_holds_up_only_its_booking_and_can_
     booking = await service.read_booking(order_id)
     assert (booking.email, booking.method, len(booking.places)) == ("bo@example.org", "cash", 1)
     assert await service.read_booking("") is None
+
+
+async def test_office_discards_the_events_of_a_removed_plugin(organiser, shop, front_row):
+    await front_row.ctx.postgres.execute("INSERT INTO frontrow.readers VALUES ('gone'), ('crm')")
+    await sell(organiser, shop, 0)
+    await front_row.ctx.postgres.execute("UPDATE frontrow.outbox SET created_at = now() - interval '1 hour'")
+    assert "Discard its events" in await organiser.see("/")
+    path = "/events/reader/forget?key=gone"
+    assert path in organiser.page.text
+    await organiser.send(path)
+    await sell(organiser, shop, 1)
+    assert await shop.value("SELECT array_agg(reader) FROM frontrow.unread") == ["crm", "crm"]
+
+
+@pytest.mark.parametrize(
+    ("table", "is_done", "is_faulty"),
+    [
+        ("invoices", "kind = 'invoice'", "content->>'buyer_name' = 'Bo'"),
+        ("orders", "state = 'refunded' OR state = 'refunding'", "buyer_name = 'Bo'"),
+        ("reservations", "NOT is_open", "note = 'Bo'"),
+    ],
+    ids=["invoices", "cancellations", "reservations"],
+)
+async def test_a_row_that_always_fails_holds_up_no_other(organiser, shop, front_row, table, is_done, is_faulty):
+    postgres, desk, alter = front_row.ctx.postgres, front_row.office.desk, f"ALTER TABLE frontrow.{table}"
+    await postgres.execute(f"{alter} ADD CONSTRAINT faulty CHECK (NOT (({is_done}) AND {is_faulty}))")
+    try:
+        # A job takes its rows in any order, so the faulty ones stand between the others.
+        for seat, name in zip(shop.seats, ["Bo", "Cy"] * 4 + ["Bo"], strict=False):
+            sale = DeskSale(shop.event_id, "cash" if table == "invoices" else "free", (seat,), name=name)
+            await (desk.reserve(sale, FAR, name, "Ada") if table == "reservations" else desk.sell(sale, "Ada"))
+        if table != "invoices":
+            await organiser.send(f"/performances/{shop.event_id}/cancel", sure="yes")
+        await eventually(lambda: shop.value(f"SELECT count(*) = 4 FROM frontrow.{table} WHERE {is_done}"))
+        await start_page(organiser, lambda page: "CheckViolation" in page)
+    finally:
+        await postgres.execute(f"{alter} DROP CONSTRAINT faulty")
