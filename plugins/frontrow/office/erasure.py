@@ -75,9 +75,8 @@ async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
         # The relay updates the same events in another order, which would be a deadlock.
         await connection.execute("SELECT pg_advisory_xact_lock(%s)", [RELAY_LOCK])
         for each, _ in rows:
+            values = {"order": each, "buyer": f"box office erased {each}", "own": [*OWN_REASONS]}
             for sql in _ERASE:
-                await connection.execute(
-                    sql, {"order": each, "buyer": f"box office erased {each}", "own": [*OWN_REASONS]}
-                )
-        await connection.execute(_LOG, [actor, Jsonb({"orders": [each for each, _ in rows]})])
+                await connection.execute(sql, values)
+        await connection.execute(_LOG, [actor, Jsonb({"order": order_id, "orders": [each for each, _ in rows]})])
     return len(rows)

@@ -93,9 +93,9 @@ async def guests(
     return sorted(found, key=lambda guest: (not guest.name, keys[guest.name], guest.position))
 
 
-async def guests_named(postgres: Postgres, among: Sequence[Guest], words: str) -> list[Guest]:
+async def guests_named(postgres: Postgres, among: Sequence[Guest], words: str, event: int | None = None) -> list[Guest]:
     """The guests whose name, place, ticket number or ticket code was typed."""
-    scanned, bare = await ticket_with_code(postgres, words), without_labels(words)
+    scanned, bare = await ticket_with_code(postgres, words, event), without_labels(words)
     # "Row B, seat 1" is neither seat 12 nor Bob in seat A 1.
     seated = await paced(bare.lower() in (each.place.lower(), f"{each.row} {each.number}".lower()) for each in among)
     searches = [Search(each) for each in {words, bare}]
@@ -118,7 +118,7 @@ async def find_guests(postgres: Postgres, event_id: int, words: str) -> tuple[li
         orders, has_more = await find_orders(postgres, words, event_id=scope)
         for order in orders:
             party = await guests(postgres, order.event_id, by_place=True, booking_id=order.id)
-            named = await guests_named(postgres, party, words)
+            named = await guests_named(postgres, party, words, order.event_id)
             found += ((order, guest) for guest in named or ([] if is_ticket else party))
         if found:
             break

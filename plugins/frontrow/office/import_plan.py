@@ -80,8 +80,8 @@ class ImportPlan:
             _refuse(moved=is_valid and earlier_place != (seat or area))
             self.known += 1
             return
-        holder = row["name"] if row["firstname"] in row["name"].split() else f"{row['firstname']} {row['name']}".strip()
-        BuyerDetails(name=row["buyer"], email=row["email"], holders=[holder])
+        holder = row["name"] if f" {row['firstname']} " in f" {row['name']} " else f"{row['firstname']} {row['name']}"
+        BuyerDetails(name=row["buyer"], email=row["email"], holders=[holder.strip()])
         if area:
             _refuse(full=self._free[area] <= 0)
             self._free[area] -= 1
@@ -89,7 +89,7 @@ class ImportPlan:
             state = self._live.availability.states[self._live.event.position_of[seat]]
             _refuse(seat_twice=seat in self._seen, sold=state == SOLD, held=state == HELD)
             self._seen.add(seat)
-        self.ready.append(OldTicket(seat, area, digest, holder, place, row))
+        self.ready.append(OldTicket(seat, area, digest, holder.strip(), place, row))
 
     def _place(self, row: Mapping[str, str]) -> tuple[int, int, str]:
         event, section, name = self._live.event, _words(row["section"]), f"{row['row']} {row['seat']}".strip()

@@ -25,6 +25,7 @@ from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.texts import LANGUAGES
 from plugins.frontrow.tickets.mail_queue import SKIP_MAILS
 
+_RUN_S: Final = 15.0  # The page then offers the rest, before the host ends the request.
 _EARLIER: Final = """
 SELECT digest, place_id, (booking_id, place_id, nth) IN (
        SELECT booking_id, place_id, nth FROM frontrow.valid_tickets WHERE event_id = %(event)s)
@@ -46,16 +47,17 @@ async def run_import(postgres: Postgres, sale: Sale, event: Performance, plan: I
     """Book each old order in one transaction, unless somebody was faster. Returns the number of tickets."""
     orders: dict[tuple[str, str, int], list[OldTicket]] = defaultdict(list)
     for ticket in plan.ready:
-        orders[ticket.row["order"] or ticket.row["email"] or ticket.digest, ticket.row["email"], ticket.area] += [
-            ticket
-        ]
-    count = 0
+        email = ticket.row["email"]
+        orders[ticket.row["order"] or email or ticket.digest, email, ticket.area].append(ticket)
+    count, ends_at = 0, trio.current_time() + _RUN_S
     for tickets in (each[at : at + HOLDERS_MAX] for each in orders.values() for at in range(0, len(each), HOLDERS_MAX)):
         # A browser that leaves must not leave a hold behind, which would fail the next run.
         with trio.move_on_after(CLAIM_S, shield=True), suppress(HttpProblem, UniqueViolation):
             await _book(postgres, sale, event, sorted(tickets, key=lambda ticket: ticket.seat), actor)
             count += len(tickets)
         await trio.lowlevel.checkpoint()
+        if trio.current_time() > ends_at:
+            break
     return count
 
 

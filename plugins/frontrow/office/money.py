@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Final
 
 from host.api import Postgres
-from plugins.frontrow.core.desk import EXCHANGE, WITHOUT_PROVIDER
+from plugins.frontrow.core.desk import EXCHANGE, IMPORTED, WITHOUT_PROVIDER
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of, parts_of
 from plugins.frontrow.orders.invoices import Invoice, Invoices
@@ -131,6 +131,7 @@ class Category:
     price: int
     places: int
     sum: int
+    is_imported: bool = False
 
 
 async def journal(
@@ -196,12 +197,13 @@ def add_to(found: dict[str, Summary], booked: Iterable[JournalRow]) -> None:
 
 async def categories(postgres: Postgres, event_id: int) -> list[Category]:
     """An event's current sales, including free tickets, highest price first."""
-    sold: dict[tuple[str, int], int] = defaultdict(int)
+    sold: dict[tuple[str, int, bool], int] = defaultdict(int)
     for (page,) in await postgres.fetch_all(_PAGES, {"event": event_id, "first": None, "last": None, "folded": False}):
         rows = await postgres.fetch_all(_ORDERS, [list(json.loads(page))])
-        for lines in (await lines_of(postgres, [row[0] for row in rows if row[-1] == "confirmed"])).values():
+        methods = {row[0]: row[6] for row in rows if row[-1] == "confirmed"}
+        for order_id, lines in (await lines_of(postgres, list(methods))).items():
             for line in lines:
                 for price in shares(line.price, [1] * line.quantity):
-                    sold[line.category, price] += 1
-    found = [Category(name, price, places, price * places) for (name, price), places in sold.items()]
-    return sorted(found, key=lambda each: (-each.price, each.name))
+                    sold[line.category, price, methods[order_id] == IMPORTED] += 1
+    found = [Category(name, price, count, price * count, imported) for (name, price, imported), count in sold.items()]
+    return sorted(found, key=lambda each: (-each.price, each.is_imported, each.name))

@@ -29,6 +29,7 @@ _COLUMNS: Final = {
     "status": "status statut estado",
     "blocked": "blocked gesperrt bloque bloqueado",
     "addon": "addontopositionid zusatzproduktzuposition addonalapositionid addonaliddeposicion addon",
+    "checkedin": "checkinlists checkinlisten listesdenregistrement listadeasistentes checkedin",
     "product": "product produkt produit producto",
     "price": "price preis prix precio",
     "event": "eventslug kurznamederveranstaltung identifiantcourtdelevenement slugdelevento event performance",

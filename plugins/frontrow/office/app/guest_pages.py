@@ -32,7 +32,7 @@ class GuestPages:
         postgres, zone = self._ctx.postgres, zone_of(performance.time_zone)
         found = everybody = await guests(postgres, event_id, by_place=by_place)
         elsewhere, has_more = [], False
-        if words and not (found := await guests_named(postgres, everybody, words)):
+        if words and not (found := await guests_named(postgres, everybody, words, event_id)):
             ordered, has_more = await find_guests(postgres, event_id, words)
             found = [guest for order, guest in ordered if order.event_id == event_id]
             elsewhere = [(order, guest) for order, guest in ordered if order.event_id != event_id]

@@ -1,7 +1,6 @@
 """Imports the tickets that another system has sold: a file, its preview, and the result."""
 
 from collections import defaultdict
-from functools import partial
 from typing import Final
 
 import trio
@@ -26,7 +25,7 @@ class ImportPages:
         self._guard = guard
         self._ctx = ctx
         self._turn = trio.Lock()
-        guard.app.jinja_env.globals["import_notes"] = partial(_notes, ctx)
+        guard.app.jinja_env.globals["import_notes"] = lambda order_id: ctx.postgres.fetch_all(_NOTES, [order_id])
         guard.add("/performances/<int:event_id>/import", self.import_page, post=self.import_file, is_repeatable=True)
 
     async def import_page(self, event_id: int, **shown: object) -> str:
@@ -41,8 +40,9 @@ class ImportPages:
         except UnreadableTable as error:
             return await self.import_page(event_id, remarks=error.faults), 422
         nights: dict[str, Rows] = defaultdict(dict)
+        language = language_now()
         for number, row in everything.items():
-            row["language"] = row["language"] or language_now()
+            row["language"] = row["language"] or language
             nights[f"{row['event']} {row['date']}".strip()][number] = row
         # A spreadsheet rewrites dates ambiguously, so only pretix's own form chooses a night.
         likely = [each for each in nights if len(nights) == 1 or str(event.starts_at)[:16] in each]
@@ -53,12 +53,6 @@ class ImportPages:
             if "confirm" in form:
                 imported = await run_import(postgres, sale, event, plan, account().name)
                 plan = await plan_import(postgres, sale, event_id, rows)
-        elsewhere = await postgres.fetch_value(_ELSEWHERE, [[each.digest for each in plan.ready]])
+        reused = await postgres.fetch_value(_ELSEWHERE, [[each.digest for each in plan.ready]])
         file = {"table": await trio.to_thread.run_sync(text_of, everything), "nights": nights, "night": night}
-        return await self.import_page(
-            event_id, remarks=warnings, plan=plan, imported=imported, reused=elsewhere, **file
-        )
-
-
-async def _notes(ctx: PluginContext, order_id: str) -> list[str]:
-    return [note for (note,) in await ctx.postgres.fetch_all(_NOTES, [order_id])]
+        return await self.import_page(event_id, remarks=warnings, plan=plan, imported=imported, reused=reused, **file)

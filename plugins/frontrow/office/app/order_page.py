@@ -19,9 +19,11 @@ _NOTE: Final = """
 INSERT INTO frontrow.operations (actor, action, event_id, detail)
 VALUES (%s, %s, %s, jsonb_build_object('order', %s::text))
 """
-# The same step for each ticket of a group makes one line.
+# The same step for each ticket of a group makes one line. An exchange is logged under the old order.
 _HISTORY: Final = """
-SELECT min(at), actor, action, count(*) FROM frontrow.operations WHERE detail ->> 'order' = %s
+SELECT min(at), actor, action, count(*) FROM frontrow.operations
+ WHERE %(id)s IN (detail->>'order', detail->>'new_order')
+   AND detail->>'order' IN (%(id)s, (SELECT source_id::text FROM frontrow.exchanges WHERE order_id = %(id)s::uuid))
  GROUP BY date_trunc('minute', at), actor, action ORDER BY min(id)
 """
 
@@ -73,7 +75,7 @@ class OrderPage:
             seen=_seen(order),
             disputes=await disputes_of(self._ctx.postgres, str(order_id)),
             mail=await self._office().mails.last_state(str(order_id)),
-            history=await self._ctx.postgres.fetch_all(_HISTORY, [order.id]),
+            history=await self._ctx.postgres.fetch_all(_HISTORY, {"id": order.id}),
             ticket_languages=list(LANGUAGE_NAMES.items()),
             sold="sold" in request.args,
             saved=say("Saved.") if "saved" in request.args else "",

@@ -66,8 +66,10 @@ async def test_import_books_each_ticket_once_without_money_or_mail(organiser, sh
     assert {each: await shop.value(f"SELECT count(*) FROM frontrow.{each}") for each in counts} == counts
     assert [row async for rows in journal(front_row.ctx.postgres) for row in rows] == []
     assert await holds_all(shop)
+    await sell(organiser, shop, 3, method="free")
+    assert "Gold free 1 0.00 Floor Imported 1" in await organiser.see(f"/performances/{shop.event_id}/money")
     listed = (await organiser.http.get(f"/frontrow/door/api/events/{shop.event_id}/tickets")).json()
-    (own,) = (row for row in listed["tickets"] if listed["details"][row[0]]["plain_digest"] == digest_of("old-1"))
+    (own,) = (row for row in listed["tickets"] if listed["details"][row[0]].get("plain_digest") == digest_of("old-1"))
     assert own[1:3] == ["Row A, seat 2", "Zoë"]
     scans = {"old-1": "admitted", own[0]: "used", "old-4": "admitted", "old-5": None}
     assert {code: await scan(organiser, shop.event_id, code) for code in scans} == scans
@@ -106,6 +108,19 @@ async def test_preview_takes_the_rows_of_its_own_date_and_warns_of_another(organ
     assert [each in organiser.text for each in ("old-1", "old-2", "Check that")] == [False, True, False]
 
 
+async def test_preview_counts_used_tickets_and_repeats_no_first_name(organiser, shop):
+    rows = "A1,old-1,Anna Maria,Anna Maria Roth,Main door\nA2,old-2,Jo,Jones,"
+    await preview(organiser, shop.event_id, f"seat,code,first name,name,Check-in lists\n{rows}")
+    assert "has checked in: 1." in organiser.text
+    assert "A 1 Anna Maria Roth old-1 Main A 2 Jo Jones" in organiser.text
+
+
+async def test_a_long_import_answers_in_time_and_offers_the_rest(organiser, shop, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.office.imports._RUN_S", -1)
+    assert ["not complete" in await imported(organiser, shop.event_id) for _ in range(3)] == [True, True, False]
+    assert await shop.value("SELECT count(*) FROM frontrow.valid_tickets") == 4
+
+
 async def test_no_section_is_guessed(organiser, shop):
     names = "Box 1", "Box 10", "Stalls Left", "Stalls Right", "Circle", "Circle (2)"
     sections = [
@@ -139,6 +154,11 @@ async def test_a_season_ticket_admits_once_per_performance_also_to_a_draft(organ
     await preview(organiser, shop.event_id, SOLD)
     assert "for another performance: 4" in organiser.text
     await imported(organiser, shop.event_id)
+    for each in (draft, shop.event_id):
+        page = await organiser.see(f"/performances/{each}/guests?words=old-1")
+        assert ("Zoë" in page, "another performance" in page) == (True, False)
+        found = await organiser.http.post(f"/frontrow/door/api/events/{each}/search", json={"words": "old-1"})
+        assert [ticket["valid_for"] for ticket in found.json()["tickets"]] == [""]
     assert [await scan(organiser, each, "old-1") for each in (draft, shop.event_id, draft)] == ["admitted"] * 2 + [
         "used"
     ]
@@ -153,11 +173,12 @@ async def test_exchange_refund_and_erasure_outlast_a_second_import(organiser, sh
     await organiser.see(f"/orders/{zoe}/exchange?{query}")
     assert organiser.hidden["difference"] == "0"
     await organiser.send(f"/orders/{zoe}/exchange?{query}", **organiser.hidden)
+    assert "Who did what Places exchanged · Ada" in organiser.text
     new = await front_row.tickets.tickets.of_booking(sunday, organiser.page.url.path.rsplit("/", 1)[1], "en")
     assert [(each.holder, each.price) for each in new.tickets] == [("Zoë", "already paid")]
     await organiser.see(f"/orders/{cy}")
     await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
-    await organiser.send(f"/orders/{zoe}/erase", sure="yes")
+    assert "Personal data erased · Ada" in await organiser.send(f"/orders/{zoe}/erase", sure="yes")
     assert "Imported tickets: 0" in await imported(organiser, shop.event_id)
     assert not re.search("K7|Zoë", await organiser.see(f"/orders/{zoe}"))
     scans = {"old-1": "exchanged", "old-2": "admitted", "old-3": "refunded"}

@@ -82,6 +82,7 @@ async def test_school_comes_before_it_pays(organiser, shop):
 
     before = await list_version()
     assert "The tickets are valid" in await organiser.send(f"{path}/reservation", until=in_days(9), on_account="yes")
+    assert "Tickets issued before the payment · Ada" in organiser.text
     assert await list_version() != before
     # A page that was open before does not take the tickets back.
     await organiser.send(f"{path}/reservation", until=(due := in_days(30)))
