@@ -25,7 +25,7 @@ from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.texts import LANGUAGES
 from plugins.frontrow.tickets.mail_queue import SKIP_MAILS
 
-_RUN_S: Final = 15.0  # The page then offers the rest, before the host ends the request.
+_RUN_S: Final = 40.0  # The page then offers the rest, before the host ends the request.
 _EARLIER: Final = """
 SELECT digest, place_id, (booking_id, place_id, nth) IN (
        SELECT booking_id, place_id, nth FROM frontrow.valid_tickets WHERE event_id = %(event)s)
