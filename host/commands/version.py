@@ -5,6 +5,7 @@ from argparse import ArgumentParser, Namespace
 from importlib.metadata import PackageNotFoundError, version
 
 from host.api import API_VERSION
+from host.base.results import aligned
 from host.commands.options import add_json_option
 from host.commands.terminal import Terminal
 
@@ -27,9 +28,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if arguments.json:
         terminal.json(versions)
     else:
-        width = max(len(name) for name in versions)
-        for name, number in versions.items():
-            terminal.line(f"{name:{width}}  {number}")
+        terminal.line("\n".join(aligned(list(versions.items()))))
     return 0
 
 

@@ -45,26 +45,14 @@ class HostCollector(Collector):
         """All metrics as of now."""
         yield from self._plugins()
         yield from self._services()
-        restarts = CounterMetricFamily(
-            "quartet_embedded_restarts", "Restarts of an embedded server that ended by itself.", labels=["service"]
-        )
-        for name, endpoint in self._endpoints.items():
-            restarts.add_metric([name], endpoint.restarts())
-        yield restarts
-        blocked = CounterMetricFamily(
-            "quartet_event_loop_blocked", "Times that a plugin blocked the event loop.", labels=["plugin"]
-        )
-        for plugin, times in self._loop_blocked.items():
-            blocked.add_metric([plugin], times)
-        yield blocked
-        expiry = GaugeMetricFamily(
-            "quartet_certificate_expiry_timestamp_seconds",
-            "The earliest expiry in a certificate chain that the host serves, in Unix time.",
-            labels=["certfile"],
-        )
-        for certfile, expires_at in (self._certificate_expiries or {}).items():
-            expiry.add_metric([str(certfile)], expires_at)
-        yield expiry
+        restarts = {name: endpoint.restarts() for name, endpoint in self._endpoints.items()}
+        text = "Restarts of an embedded server that ended by itself."
+        yield _filled(CounterMetricFamily("quartet_embedded_restarts", text, labels=["service"]), restarts)
+        text = "Times that a plugin blocked the event loop."
+        yield _filled(CounterMetricFamily("quartet_event_loop_blocked", text, labels=["plugin"]), self._loop_blocked)
+        text = "The earliest expiry in a certificate chain that the host serves, in Unix time."
+        expiry = GaugeMetricFamily("quartet_certificate_expiry_timestamp_seconds", text, labels=["certfile"])
+        yield _filled(expiry, self._certificate_expiries or {})
         yield from _families("quartet_engine", {(): self._engine()}, ())
         yield from _families("quartet_rate_limiter", {(): self._rate_limiter()}, ())
         owners: dict[tuple[str, ...], Any] = {(owner,): record for owner, record in self._http().items()}
@@ -119,6 +107,12 @@ class HostCollector(Collector):
                 if lent is not None:
                     samples[(unit.name,)] = lent.statistics()
             yield from _families(f"quartet_{prefix}", samples, ("plugin",))
+
+
+def _filled(family: CounterMetricFamily | GaugeMetricFamily, by_label: Mapping[Any, float]) -> Metric:
+    for label, value in by_label.items():
+        family.add_metric([str(label)], value)
+    return family
 
 
 def _families(prefix: str, samples: Mapping[tuple[str, ...], Any], labels: tuple[str, ...]) -> Iterable[Metric]:

@@ -134,11 +134,9 @@ class WorkerLink:
                     self._take(await frames.receive())
                     task_status.started()
                     nursery.start_soon(self._report_news, frames)
-                    while True:
-                        try:
+                    with suppress(ChannelClosed):
+                        while True:
                             self._take(await frames.receive())
-                        except ChannelClosed:
-                            break
                     nursery.cancel_scope.cancel("the manager is gone")
 
     async def ask_all(

@@ -58,9 +58,7 @@ def read_messages(body: dict[str, Any]) -> Conversation:
     for message in body.get("messages") or ():
         role = message.get("role")
         made.turns.append(Turn(role if role in ("assistant", "system") else "user", _parts(message.get("content"))))
-    for name, value in body.items():
-        if name not in _STRUCTURED:
-            made.settings[name] = value
+    made.settings = {name: value for name, value in body.items() if name not in _STRUCTURED}
     if stop := made.settings.pop("stop_sequences", None):
         made.settings["stop"] = stop
     if made.settings.get("service_tier") == "standard_only":
