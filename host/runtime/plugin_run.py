@@ -6,8 +6,8 @@ nothing of the plugin is left. The supervisor decides when there is another run.
 
 import inspect
 import sys
-from collections.abc import AsyncIterator, Callable
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
@@ -426,12 +426,6 @@ class PluginRun:
                 self.on_health()
             # One that fails is asked again soon, so that a recovery shows.
             await next_tick(min(check.interval_s, FAILING_INTERVAL_S) if result.error else check.interval_s)
-
-
-@asynccontextmanager
-async def lend_nothing(plugin: LoadedPlugin, settings: RunSettings) -> AsyncIterator[Lent]:
-    """No services at all: what command-line listings run a plugin's hooks with."""
-    yield Lent()
 
 
 def _takes_task_status(run: Callable[..., Any]) -> bool:

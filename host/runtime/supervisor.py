@@ -10,7 +10,7 @@ not notice.
 """
 
 import random
-from collections.abc import Awaitable, Callable, Container, Iterable
+from collections.abc import Callable, Container, Iterable
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field, replace
 from enum import StrEnum
@@ -46,7 +46,6 @@ class PluginState(StrEnum):
     STOPPED = "stopped"
 
 
-Wait = Callable[[], Awaitable[None]]
 UP = frozenset({PluginState.READY, PluginState.DEGRADED})
 RECOVERED_S = 10.0
 """How long a plugin runs before a service that was away counts as back."""
@@ -222,17 +221,6 @@ class Supervisor:
         """Whether the plugin runs without tasks and services, so its objects still work after its stop."""
         run = self.units[name].run if name in self.units else None
         return run is not None and run.lent == Lent() and not run.task_names
-
-    async def replace(
-        self, name: str, plugin: LoadedPlugin, configured: SupervisedConfig, wait: Wait = trio.lowlevel.checkpoint
-    ) -> None:
-        """Give a plugin another configuration: as it runs, where it can take it over, else by a restart.
-
-        A restart begins after `wait`. Its dependents stop before and come back after.
-        """
-        if not self.offer(plugin, configured):
-            await wait()
-            await self.restart(plugin, configured)
 
     async def restart(self, plugin: LoadedPlugin, configured: SupervisedConfig) -> None:
         """Stop the plugin of this name and its dependents, and start them again."""

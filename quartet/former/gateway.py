@@ -1,11 +1,22 @@
 """The gateway's former names."""
 
-from collections.abc import Sequence
+import time
+from collections.abc import Iterable, Sequence
 from typing import Final
 
-from host.api import operations_of
+from pydantic_core import to_json
+
+from host.api import Postgres, operations_of
 from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.core.fitting import fit
+from plugins.gateway.core.model_rules import Accepted
+from plugins.gateway.core.reading import Outgoing
+from plugins.gateway.core.usage import Price, Tier, Usage
+from plugins.gateway.providers.price_list import INSTALLED
+from plugins.gateway.providers.tariffs import Tariff, cost_by_library
+from plugins.gateway.request_log.entries import COLUMNS, Logged
 from plugins.gateway.request_log.routes import RequestLogRoutes
+from plugins.gateway.request_log.table import insert_rows
 from plugins.gateway.responses import store
 from plugins.gateway.telemetry.counters import Telemetry, in_ms
 
@@ -15,6 +26,8 @@ FINISH_REASONS: Final = frozenset({"stop", "length", "tool_calls", "content_filt
 PATH: Final = "/v1/realtime"
 KEPT_DAYS: Final = 30
 """The default of `stored_responses.kept`."""
+LONG_PROMPT_TOKENS: Final = 32_000
+"""No published surcharge begins below this length."""
 
 is_filtered: Final = property(lambda self: self.stop == "filter")
 
@@ -32,3 +45,27 @@ def provider_p99_ms(self: Telemetry) -> float | None:
 def is_plain_text(raw: bytes) -> bool:
     """Whether a request surely has no media and no escaped letters. Every part with media names its type."""
     return b'"type"' not in raw and b"\\u" not in raw
+
+
+def fitted(content: bytes, accepted: Accepted) -> bytes:
+    """A request body as the model takes it. Raises like `fit`."""
+    outgoing = Outgoing("", content)
+    fit(outgoing, accepted)
+    return outgoing.content
+
+
+async def insert(postgres: Postgres, requests: Iterable[Logged]) -> None:
+    """Write requests, all or none."""
+    rows = (dict(logged) | {"failures": to_json(logged.failures).decode()} for logged in requests)
+    await insert_rows(postgres, [tuple(row[name] for name in COLUMNS) for row in rows])
+
+
+def published_cost(provider: str, model: str, usage: Usage, tier: Tier = ()) -> int | None:
+    """The cost in nano-dollars. None if the model has no published price, or the counts contradict each other."""
+    tariff = INSTALLED.tariff(provider, model)
+    return None if tariff is None else cost_by_library(tariff.prices(tier, time.time()), usage)
+
+
+def published_ceiling(provider: str, model: str, prompt_tokens: int, tier: Tier = ()) -> Price:
+    """The prices of the dearest kinds of input and of output, after a prompt of this length."""
+    return (INSTALLED.tariff(provider, model) or Tariff()).ceiling(prompt_tokens, tier, time.time())

@@ -1,7 +1,7 @@
 """The Raft lab's former names."""
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 from typing import Any, Final, cast
@@ -11,14 +11,20 @@ import trio
 from host.api import HttpProblem, Router, Scope, TokenBucket
 from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.lab.api.rule_routes import RuleSearch
+from plugins.raft.process import watch
 from plugins.raft.process.etcd import protobuf
 from plugins.raft.process.watch import KEPT_BYTES_MAX
 from plugins.raft.sim.history import Seen
 from plugins.raft.sim.linearizability import judge
+from quartet_raft.core.identity import Founder, Start
 from quartet_raft.core.store.history import CHANGE_OVERHEAD_BYTES, STAMP, History
 from quartet_raft.core.store.ranges import Records
 from quartet_raft.core.store.records import DeferredRange, DeleteResult, RangeResult, TxnResult
+from quartet_raft.network import joining
+from quartet_raft.network.directory import Directory, new_id
 from quartet_raft.network.forward import Forwarder
+from quartet_raft.network.handshake import Welcome
+from quartet_raft.network.options import NodeOptions
 from quartet_raft.requests import Applied
 
 KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
@@ -129,3 +135,15 @@ def copy_from(self: History, revision: int) -> History:
 async def propose(self: Forwarder, leader: int, command: bytes, timeout_s: float) -> Applied:
     """Send one command to the leader and wait for its result."""
     return await self.propose_all(leader, (command,), timeout_s)
+
+
+def decide(options: NodeOptions, answers: Mapping[int, Welcome], waited_s: float) -> Directory | None:
+    """Determine this node's identity from one round of replies; None if it is not known yet, or takes a founding."""
+    step = joining._decide(joining._newcomer(options, Founder(new_id()), None), answers, waited_s)
+    return joining._directory_of(options, step) if isinstance(step, Start) else None
+
+
+def since(self: watch.Feed, index: int) -> list[watch.Change] | None:
+    """The changes after `index`, not all at once but never half an entry; None when they are not kept any more."""
+    changes = self._history.next_after(index)
+    return None if changes is None else watch._told(changes)

@@ -107,12 +107,6 @@ def report_of(answer: Welcome, origin: str, name: str) -> Report:
     return Report(answer.own_group, answer.has_begun, told, answer.members, answer.met, answer.founder, is_legacy)
 
 
-def decide(options: NodeOptions, answers: Mapping[int, Welcome], waited_s: float) -> Directory | None:
-    """Determine this node's identity from one round of replies; None if it is not known yet, or takes a founding."""
-    step = _decide(_newcomer(options, Founder(new_id()), None), answers, waited_s)
-    return _directory_of(options, step) if isinstance(step, Start) else None
-
-
 async def begin(
     options: NodeOptions,
     log: Callable[[str], None],

@@ -28,7 +28,6 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-CONNECT_TIMEOUT_S: Final = 3.0
 # For all checks of one server.
 ANSWER_TIMEOUT_S: Final = 20.0
 # Hosts whose clocks differ by more show each other's deadlines and "last heard" wrongly.
@@ -110,12 +109,6 @@ def pool_connections(inventory: Inventory, settings: Settings) -> int:
     return connections_per_worker(inventory, settings) * settings.server.worker_count
 
 
-def check_postgres_server(url: ServiceUrl, needed: int) -> Iterator[Finding]:
-    """Whether a Postgres that answers has room for one host's connections, and the same time as this machine."""
-    found = _examined_postgres(url)
-    yield from [found] if isinstance(found, Finding) else _judge_postgres_server(found, needed)
-
-
 def judge_room(needed: int, room: int) -> Finding:
     """Whether one host's connections fit beside those that others hold now."""
     found = f"room for {room} more connections, and this host may open {needed}"
@@ -133,12 +126,6 @@ def judge_clock(skew_s: float) -> Finding:
         return Finding("clock", "ok", f"that of Postgres, within {CLOCK_SKEW_MAX_S:g} s")
     found = f"at least {skew_s:.1f} s away from that of Postgres"
     return Finding("clock", "warning", found, "let both machines keep time by NTP")
-
-
-def check_redis_memory(url: ServiceUrl) -> Finding:
-    """Check that a reachable Redis does not evict keys, because it stores locks and seats."""
-    found = _examined_redis(url)
-    return found if isinstance(found, Finding) else _judge_eviction(found)
 
 
 def judge_redis_memory(policy: str, bytes_max: int) -> Finding:

@@ -85,13 +85,6 @@ def _fit_content(outgoing: Outgoing, accepted: Accepted) -> None:
         outgoing.left_out = tuple(dict.fromkeys((*outgoing.left_out, *(names.get(name, name) for name in left_out))))
 
 
-def fitted(content: bytes, accepted: Accepted) -> bytes:
-    """A request body as the model takes it. Raises like `fit`."""
-    outgoing = Outgoing("", content)
-    fit(outgoing, accepted)
-    return outgoing.content
-
-
 def _may_need_change(content: bytes, accepted: Accepted) -> bool:
     """Decide without parsing, because most requests need nothing."""
     most = accepted.output_max

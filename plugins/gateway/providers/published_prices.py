@@ -4,16 +4,9 @@ These know neither the setting `prices` nor a loaded price list. Bills and reser
 """
 
 import time
-from typing import Final
 
-from plugins.gateway.core.usage import Price, Usage
-from plugins.gateway.core.usage import Tier as Tier
+from plugins.gateway.core.usage import Price
 from plugins.gateway.providers.price_list import INSTALLED
-from plugins.gateway.providers.tariffs import SAMPLE_TOKENS, Tariff, cost_by_library
-
-TOKENS: Final = SAMPLE_TOKENS
-LONG_PROMPT_TOKENS: Final = 32_000
-"""No published surcharge begins below this length."""
 
 
 def load_prices() -> None:
@@ -26,17 +19,6 @@ def published_price(provider: str, model: str) -> Price | None:
     tariff = INSTALLED.tariff(provider, model)
     price = None if tariff is None else tariff.rates(0, (), time.time())
     return None if price is None or (price.unit and not price.input) else price
-
-
-def published_cost(provider: str, model: str, usage: Usage, tier: Tier = ()) -> int | None:
-    """The cost in nano-dollars. None if the model has no published price, or the counts contradict each other."""
-    tariff = INSTALLED.tariff(provider, model)
-    return None if tariff is None else cost_by_library(tariff.prices(tier, time.time()), usage)
-
-
-def published_ceiling(provider: str, model: str, prompt_tokens: int, tier: Tier = ()) -> Price:
-    """The prices of the dearest kinds of input and of output, after a prompt of this length."""
-    return (INSTALLED.tariff(provider, model) or Tariff()).ceiling(prompt_tokens, tier, time.time())
 
 
 def published_window(provider: str, model: str) -> int | None:

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 import trio
-from pydantic_core import to_json
 
 from plugins.gateway.request_log.entries import COLUMNS, Logged, Search
 
@@ -28,12 +27,6 @@ _CONDITIONS: Final[Mapping[str, str]] = {
     "before": "number < %(before)s",
 }
 _OUTCOMES: Final = {"answered": "status = 200", "left": "status = 499", "failed": "status NOT IN (200, 499)"}
-
-
-async def insert(postgres: "Postgres", requests: Iterable[Logged]) -> None:
-    """Write requests, all or none."""
-    rows = (dict(logged) | {"failures": to_json(logged.failures).decode()} for logged in requests)
-    await insert_rows(postgres, [tuple(row[name] for name in COLUMNS) for row in rows])
 
 
 async def insert_rows(postgres: "Postgres", rows: Iterable[tuple[Any, ...]]) -> None:

@@ -80,13 +80,11 @@ class Feed:
             self._woken.set()
             self._woken = None
 
-    def since(self, index: int) -> list[Change] | None:
-        """The changes after `index`, not all at once but never half an entry; None when they are not kept any more."""
-        changes = self._history.next_after(index)
-        return None if changes is None else _told(changes)
-
     async def collect(self, index: int, prefix: bytes) -> tuple[list[Change], int] | None:
-        """Like `since`, but in turns and for the keys with a prefix. It also gives the last index that it looked at."""
+        """The next changes after `index` to keys with a prefix, and the last index that it looked at.
+
+        It never returns half an entry. None means that the changes are not kept any more.
+        """
         stem = prefix.rstrip(b"\xff")
         changes = self._history.next_after(index, prefix, stem[:-1] + bytes([stem[-1] + 1]) if stem else FROM_KEY)
         if changes is None:
