@@ -102,6 +102,7 @@ def test_buyer_agrees_to_a_price_that_rose_and_hears_that_the_sale_ended(
 def test_clerk_sells_a_reduced_seat_and_enter_does_what_its_field_is_for(office: Page, event_id: int) -> None:
     office.get_by_label("Name", exact=True).fill("Empty")
     office.get_by_label("Price in EUR").fill("1")
+    office.get_by_label("Included tax, %").fill("7")
     office.keyboard.press("Enter")
     office.get_by_label("Price of Empty").fill("2")
     office.keyboard.press("Enter")
