@@ -103,9 +103,12 @@ class Checkout:
             await nursery.start(self._sale_ends.batcher.run)
             self._nursery = nursery
             task_status.started()
-            while True:
-                await self.resume_pending()
-                await self.store.pause(LOOK_INTERVAL_S)
+            try:
+                while True:
+                    await self.resume_pending()
+                    await self.store.pause(LOOK_INTERVAL_S)
+            finally:
+                self._nursery = None
 
     async def price(self, hold: Hold) -> tuple[int, str]:
         """The price of a hold before any voucher, and its currency. Raises `HttpProblem` 404."""
