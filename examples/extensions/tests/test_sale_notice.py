@@ -51,9 +51,7 @@ async def sell(http, name):
 
 
 @pytest.mark.trio
-async def test_each_sale_is_told_in_order_after_the_chat_and_the_plugin_were_down(
-    chat, postgres_url, redis_url, tmp_path
-):
+async def test_each_sale_is_told_after_the_chat_and_the_plugin_were_down(chat, postgres_url, redis_url, tmp_path):
     async def next_notice():
         return await trio.to_thread.run_sync(partial(chat.notices[chat.status].get, timeout=60))
 
@@ -69,7 +67,8 @@ async def test_each_sale_is_told_in_order_after_the_chat_and_the_plugin_were_dow
         await sell(host.http, "Faust")
     chat.status = 200
     async with start(shop | {"sale_notice": notice}) as host:
-        assert await next_notice() == refused
-        assert (await next_notice())[0] == "Sold: tickets for Faust"
+        # A later sale need not wait for the refused one's next try.
+        faust, hamlet = sorted([await next_notice(), await next_notice()])
+        assert (faust[0], hamlet) == ("Sold: tickets for Faust", refused)
         await sell(host.http, "Medea")
         assert (await next_notice())[0] == "Sold: tickets for Medea"
