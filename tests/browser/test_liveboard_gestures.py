@@ -40,7 +40,7 @@ CHANGED_PIXELS = f"""async () => {{
 }}"""
 
 MAP = "document.getElementById('map').toDataURL()"
-# Setting the theme makes the minimap ask for a new picture. This waits until it has drawn the old one and the new one.
+# A resize makes the minimap ask for a new picture. This waits until it has drawn the old one and the new one.
 REDRAW_MAP = """() => new Promise((done) => {
   const map = document.getElementById('map').getContext('2d');
   const { drawImage } = map;
@@ -49,7 +49,8 @@ REDRAW_MAP = """() => new Promise((done) => {
     drawImage.call(map, bitmap, ...rest);
     if (seen.add(bitmap).size > 1) done();
   };
-  document.documentElement.dataset.theme = 'light';
+  map.canvas.style.width = '50%';
+  requestAnimationFrame(() => requestAnimationFrame(() => (map.canvas.style.width = '')));
   document.getElementById('zoom-reset').click();
 })"""
 

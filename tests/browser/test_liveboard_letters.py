@@ -11,7 +11,9 @@ WORDS = "Latin words wrap alike → ✓\nΕλληνικά Кириллица Vi�
 
 
 def test_words_look_the_same_whatever_fonts_the_visitor_has(open_page: Open) -> None:
-    page = enter(open_page, "letters")
+    page, other = enter(open_page, "letters"), enter(open_page, "letters")
+    # The board reads this list again when the fonts of the words arrive.
+    other.evaluate("document.documentElement.style.setProperty('--system', 'monospace')")
     page.keyboard.press("n")
     page.mouse.click(600, 300)
     page.keyboard.insert_text(WORDS)
@@ -19,8 +21,5 @@ def test_words_look_the_same_whatever_fonts_the_visitor_has(open_page: Open) -> 
     expect_revision(page, 2)
     shown = picture(page)
 
-    other = enter(open_page, "letters")
-    other.evaluate("document.documentElement.style.setProperty('--system', 'monospace')")
-    # The board reads its fonts anew with the theme.
-    other.evaluate("document.documentElement.dataset.theme = 'light'")
+    expect_revision(other, 2)
     assert picture(other) == shown

@@ -38,7 +38,7 @@ for (const [dash, wanted] of WANTED) {
       setLineDash: (/** @type {number[]} */ lengths) => (context.style = lengths.length ? "dashed" : "solid"),
       stroke: (/** @type {Path} */ { segments }) => strokes.push(`${segments} ${context.style}`),
     };
-    const painter = new Painter({ isDark: false, font: "" }, measure, () => undefined);
+    const painter = new Painter("", measure, () => undefined);
     for (const shown of marks) painter.draw(/** @type {any} */ (context), shown, { scale: 1, left: 0, top: 0 });
     const paths = svgOf(marks, { x0: 0, y0: 0, x1: 8, y1: 8 }, measure, new Map()).match(/<path .*?>/g) ?? [];
     const saved = paths.map((path) => `${path.match(/L/g)?.length} ${path.includes("dasharray") ? "dashed" : "solid"}`);

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { seeded } from "../../web/assets/random.js";
-import { fillOf, inkOf } from "../../web/liveboard/render/colours.js";
+import { hexOf } from "../../web/liveboard/render/colours.js";
 import { middleOf, shifted } from "../../web/liveboard/editor/clipboard.js";
 import { colourWord, counted, describe, together } from "../../web/liveboard/page/describe.js";
 import { initials } from "../../web/liveboard/panels/people.js";
@@ -54,7 +54,7 @@ test("steps follow operations that the server made this page rename, and forget 
   assert.equal(steps.canUndo, false);
 });
 
-test("colours have contrast on a dark board, and keep their order", () => {
+test("colours have contrast on the paper and on each fill", () => {
   const light = (/** @type {string} */ colour) => {
     const [r = 0, g = 0, b = 0] = (colour.match(/[0-9a-f]{2}/g) ?? []).map((part) => {
       const value = parseInt(part, 16) / 255;
@@ -71,15 +71,11 @@ test("colours have contrast on a dark board, and keep their order", () => {
   const fills = [...(page.match(/\("fbe7a1"[^\]]*\]/)?.[0] ?? "").matchAll(/"([0-9a-f]{6})"/g)].map(([, value]) => parseInt(value ?? "", 16));
   assert.deepEqual([inks.length, fills.length], [9, 5]);
   for (const value of inks) {
-    assert.ok(contrast(inkOf(value, true), "#191b20") >= 3, `${value.toString(16)} on dark`);
-    assert.ok(contrast(inkOf(value, false), "#fffdf9") >= 3, `${value.toString(16)} on light`);
+    assert.ok(contrast(hexOf(value), "#fffdf9") >= 3, `${value.toString(16)} on light`);
   }
   for (const value of fills) {
-    assert.ok(contrast(fillOf(value, true), inkOf(0x1d1b17, true)) >= 4.5, `ink on ${value.toString(16)}, dark`);
-    assert.ok(contrast(fillOf(value, false), inkOf(0x1d1b17, false)) >= 4.5, `ink on ${value.toString(16)}`);
+    assert.ok(contrast(hexOf(value), hexOf(0x1d1b17)) >= 4.5, `ink on ${value.toString(16)}`);
   }
-  assert.equal(inkOf(0xffffff, true), "#ffffff");
-  assert.equal(new Set(inks.map((value) => inkOf(value, true))).size, inks.length);
 });
 
 test("keys mean what the sheet says, and browsers keep theirs", () => {

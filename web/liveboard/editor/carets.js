@@ -3,7 +3,7 @@
 import { html } from "/assets/dom.js";
 import { keyOf } from "../core/operations.js";
 import { LINE_HEIGHT } from "../geometry/text_layout.js";
-import { inkOf } from "../render/colours.js";
+import { hexOf } from "../render/colours.js";
 import { isInField, offsetAfter } from "./anchors.js";
 import { decodeCaret } from "./caret_bytes.js";
 import { draftOf } from "./editor_state.js";
@@ -85,7 +85,7 @@ class Carets {
       const [left, top] = view.toCanvas(...box.corner);
       context.translate(left, top);
       context.rotate(box.turn);
-      context.fillStyle = inkOf(person.color, stage.theme.isDark);
+      context.fillStyle = hexOf(person.color);
       context.globalAlpha = SELECTION_OPACITY;
       for (const { x, y, width } of selection) context.fillRect(x * scale, y * scale, width * scale, height);
       context.globalAlpha = 1;
@@ -96,7 +96,7 @@ class Carets {
         rows.set(box.corner.join(), row + 1);
         context.translate(0, -caret.y * scale - FLAG_GAP_PX - row * (FLAG_PX + 1));
       }
-      context.font = `600 ${NAME_PX}px ${stage.theme.font}`;
+      context.font = `600 ${NAME_PX}px ${stage.font}`;
       context.beginPath();
       context.roundRect(0, CARET_PX - FLAG_PX, context.measureText(person.name).width + 8, FLAG_PX, [4, 4, 4, 0]);
       context.fill();
@@ -117,7 +117,7 @@ class Carets {
     const mark = key ? (stage.lookOf(key) ?? stage.scene.get(key)) : preview && draftOf(preview);
     // In History the scene has another text than the picture.
     if (!mark || this.#editor.isReadOnly) return null;
-    const inputs = [bytes.join(), key ? mark : preview, open, stage.theme];
+    const inputs = [bytes.join(), key ? mark : preview, open, stage.font];
     const known = this.#cache.get(number);
     if (known?.inputs.every((input, at) => input === inputs[at])) return known.drawing;
     const slots = key ? board.replica.picture.slots(key) : [];

@@ -2,7 +2,7 @@
 
 import { keyOf } from "../core/operations.js";
 import { draftOf } from "./editor_state.js";
-import { inkOf } from "../render/colours.js";
+import { hexOf } from "../render/colours.js";
 import { drawTrail } from "./tools/pointing.js";
 
 /** @typedef {import("../render/stage.js").Stage} Stage */
@@ -66,7 +66,7 @@ export class Overlay {
     const isMoving = tool.draw?.(context) ?? false;
     context.restore();
     for (const [number, trail] of others.trails) {
-      drawTrail(context, this.#view, trail, inkOf(others.people.get(number)?.color ?? 0, this.#stage.theme.isDark));
+      drawTrail(context, this.#view, trail, hexOf(others.people.get(number)?.color ?? 0));
     }
     for (const [number, cursor] of others.cursors) this.#cursor(context, cursor, others.people.get(number));
     return isFading || isMoving || this.#savedAt.size > 0;
@@ -120,16 +120,16 @@ export class Overlay {
   /** @param {CanvasRenderingContext2D} context @param {{x: number, y: number}} cursor @param {any} person */
   #cursor(context, cursor, person) {
     if (!person) return;
-    const { paper, theme } = this.#stage;
+    const { paper, font } = this.#stage;
     const [x, y] = this.#view.toCanvas(cursor.x, cursor.y);
-    const colour = inkOf(person.color, theme.isDark);
+    const colour = hexOf(person.color);
     context.fillStyle = colour;
     context.strokeStyle = paper;
     context.lineWidth = 1.5;
     const arrow = new Path2D(`M${x} ${y}l4.2 15 3.4-6.3 7-1.8z`);
     context.stroke(arrow);
     context.fill(arrow);
-    context.font = `600 12px ${theme.font}`;
+    context.font = `600 12px ${font}`;
     const width = context.measureText(person.name).width + 12;
     // At the right edge the name stands left of the pointer.
     const left = x + 12 + width > this.#view.width ? x - 4 - width : x + 12;

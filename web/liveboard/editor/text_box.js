@@ -5,7 +5,7 @@ import { wordsOf } from "../client/links.js";
 import { rotationOf, turned } from "../geometry/boxes.js";
 import { labelOf } from "../geometry/labels.js";
 import { LINE_HEIGHT, layoutOf } from "../geometry/text_layout.js";
-import { fillOf, inkOf } from "../render/colours.js";
+import { hexOf } from "../render/colours.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../core/types.d.ts").Text} Text */
@@ -62,7 +62,7 @@ export const fieldScaleOf = ({ size }, scale) => Math.max(scale, FONT_PX_MIN / s
  * @param {boolean} hasPaper whether the field paints the fill itself
  * @returns {number} the lines that the field needs
  */
-export function placeField(field, box, { view, stage: { theme } }, hasPaper) {
+export function placeField(field, box, { view }, hasPaper) {
   const { style } = field;
   const scale = fieldScaleOf(box, view.scale);
   const shrink = view.scale / scale;
@@ -73,8 +73,8 @@ export function placeField(field, box, { view, stage: { theme } }, hasPaper) {
   style.transformOrigin = "0 0";
   style.transform = `rotate(${box.turn}rad) scale(${shrink})`;
   style.outlineWidth = `${CARET_PX / shrink}px`;
-  style.color = inkOf(box.color, theme.isDark);
-  style.background = hasPaper && box.fill ? fillOf(box.fill - 1, theme.isDark) : "none";
+  style.color = hexOf(box.color);
+  style.background = hasPaper && box.fill ? hexOf(box.fill - 1) : "none";
   style.height = `${box.height * scale}px`;
   // The browser may break lines elsewhere, such as after a hyphen.
   const height = field.scrollHeight;

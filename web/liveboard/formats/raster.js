@@ -1,4 +1,4 @@
-// Paints marks for PNG and PDF: on white, whatever the theme, and with images decoded from their files one at a time.
+// Paints marks for PNG and PDF: on white, and with images decoded from their files one at a time.
 
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { Scene } from "../geometry/scene.js";
@@ -31,10 +31,10 @@ export class Raster {
   #scales = new Map();
 
   /** @param {Shown[]} marks @param {import("../render/stage.js").Stage} stage @param {Map<string, Uint8Array<ArrayBuffer>>} files by hash */
-  constructor(marks, { theme, measure }, files) {
+  constructor(marks, { font, measure }, files) {
     this.#scene = new Scene(measure);
     for (const shown of marks) this.#scene.put(keyOf(shown.operation), shown);
-    this.#painter = new Painter({ ...theme, isDark: false }, measure, () => this.#image);
+    this.#painter = new Painter(font, measure, () => this.#image);
     this.#files = files;
   }
 

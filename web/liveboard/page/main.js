@@ -292,7 +292,6 @@ editor.addEventListener("menu", async (event) => {
   showContextMenu(app, commands, /** @type {CustomEvent} */ (event).detail);
 });
 editor.addEventListener("writing", async () => showStatus({ isWriting: (await editing()).textEditor.hasUnsavedText }));
-editor.addEventListener("theme", () => (toolbar.retheme(), people.list()));
 for (const each of [editor, board]) each.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
@@ -313,7 +312,6 @@ acceptPasteAndDrop(app, above);
 keepContentInSight(app);
 offerNaming(board, isDemo);
 announceChanges(board, byId("news"));
-toolbar.retheme();
 frame.inert = false;
 // The editing tools decide how a note with other people's letters is undone.
 if (past && board.undoHistory.canUndo) editing().catch(() => {});

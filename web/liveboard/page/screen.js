@@ -93,9 +93,6 @@ export function createScreen(frame, board, room, isDemo = true) {
   editor.addEventListener("draw", () => draw(false));
   editor.addEventListener("view", () => look(true));
   new ResizeObserver(() => (stage.resize(), look(false))).observe(above);
-  const retheme = () => (stage.retheme(), editor.dispatchEvent(new Event("theme")), draw());
-  new MutationObserver(retheme).observe(document.documentElement, { attributeFilter: ["data-theme"] });
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", retheme);
   // Other pages drop a preview that is not repeated.
   setInterval(() => (editor.preview.length && presence.tell(), draw(false)), 1000);
   return { frame, editor, tools, toolOf, pointers, images, look };

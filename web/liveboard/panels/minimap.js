@@ -1,6 +1,6 @@
 // The minimap: the whole board, with everybody's viewport.
 
-import { inkOf } from "../render/colours.js";
+import { hexOf } from "../render/colours.js";
 import { grown, united } from "../geometry/boxes.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -21,7 +21,7 @@ export class Minimap {
     this.#editor = editor;
     this.#canvas = canvas;
     editor.addEventListener("looked", () => this.draw());
-    for (const name of ["theme", "image"]) editor.addEventListener(name, () => this.changed());
+    editor.addEventListener("image", () => this.changed());
     for (const name of ["picture", "state"]) editor.board.addEventListener(name, () => this.changed());
     for (const name of ["moves", "people"]) editor.board.addEventListener(name, () => this.draw());
     canvas.hidden = false;
@@ -114,7 +114,7 @@ export class Minimap {
       context.strokeRect(left + x * scale, top + y * scale, width * scale, height * scale);
     };
     for (const [number, sight] of board.others.sights) {
-      outline(sight, inkOf(board.others.people.get(number)?.color ?? 0, stage.theme.isDark), 1);
+      outline(sight, hexOf(board.others.people.get(number)?.color ?? 0), 1);
     }
     outline(view.box, stage.voice, 2);
   }

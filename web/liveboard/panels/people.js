@@ -2,7 +2,7 @@
 
 import { html, svg } from "../../assets/dom.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
-import { inkOf } from "../render/colours.js";
+import { hexOf } from "../render/colours.js";
 import { ZOOM_MAX, ZOOM_MIN } from "../geometry/view.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -33,7 +33,7 @@ export class People {
     const { board } = this.#editor;
     const people = [...board.others.people.values()].sort((one, other) => Number(other.number === board.me) - Number(one.number === board.me));
     // Their digests come several times a second, and change nothing here.
-    const listed = JSON.stringify([people, board.me, this.#followed, this.#editor.stage.theme.isDark]);
+    const listed = JSON.stringify([people, board.me, this.#followed]);
     if (listed === this.#listed) return;
     this.#listed = listed;
     const items = people.slice(0, SHOWN_MAX).map((person) => this.#item(person));
@@ -83,7 +83,7 @@ export class People {
     const what = isMe ? `${name} (you)` : `${name}: see what they see`;
     button.title = role === 0 ? `${what}; view only` : what;
     if (!isMe) button.setAttribute("aria-pressed", String(number === this.#followed));
-    const circle = svg("circle", { cx: 16, cy: 16, r: 15, fill: inkOf(color, this.#editor.stage.theme.isDark) });
+    const circle = svg("circle", { cx: 16, cy: 16, r: 15, fill: hexOf(color) });
     const letters = svg("text", { x: 16, y: 20.5 }, initials(name));
     const picture = svg("svg", { viewBox: "0 0 32 32", "aria-hidden": "true" }, circle, letters);
     button.append(picture, html("span", { class: "visually-hidden" }, button.title));

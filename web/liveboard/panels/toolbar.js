@@ -3,7 +3,7 @@
 import { html, icon } from "../../assets/dom.js";
 import { TOOLS } from "../editor/tools/table.js";
 import { lazy } from "../page/screen.js";
-import { fillOf, inkOf } from "../render/colours.js";
+import { hexOf } from "../render/colours.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** A field of `editor.style`. @typedef {(typeof STYLES)[number]} StyleName */
@@ -53,14 +53,6 @@ export class Toolbar {
     this.#tools.addEventListener("keydown", (event) => this.#walk(event));
   }
 
-  /** Colours anew, as the theme shows them. */
-  retheme() {
-    const { isDark } = this.#editor.stage.theme;
-    for (const button of this.#all("[data-color]")) this.#paint(button, inkOf(parseInt(button.dataset.color ?? "0", 16), isDark));
-    for (const button of this.#all("[data-fill]:not([data-fill=''])")) this.#paint(button, fillOf(parseInt(button.dataset.fill ?? "0", 16), isDark));
-    this.#paint(this.#one("#open-style"), inkOf(this.#editor.style.color, isDark));
-  }
-
   /** The value for `editor.style` that a button of the style panel stands for. @param {HTMLElement} button */
   choiceOf({ dataset: { color, fill, route, width, dash, heads, letters } }) {
     if (fill !== undefined) return fill ? parseInt(fill, 16) + 1 : 0;
@@ -73,7 +65,7 @@ export class Toolbar {
     if (!canEdit) return;
     Object.assign(style, { [name]: value });
     if (name === "color" && !selected.size && !TOOLS[tool]?.styles) this.#editor.choose("pen");
-    this.retheme();
+    this.#showColour();
     void this.panel().then((panel) => panel.apply(selected, name, value));
   }
 
@@ -95,7 +87,7 @@ export class Toolbar {
     this.#frame.toggleAttribute("data-selected", selected.size > 0);
     this.#press("[data-tool].tool", ({ dataset }) => dataset.tool === tool);
     this.#press("[data-part]", ({ dataset }) => (dataset.part === "part") === style.isPart);
-    this.retheme();
+    this.#showColour();
     this.panel().then((panel) => panel.show(), () => {});
   }
 
@@ -121,9 +113,8 @@ export class Toolbar {
     return this.#one(".board-tools");
   }
 
-  /** @param {HTMLElement} button @param {string} colour */
-  #paint(button, colour) {
-    button.querySelector(".swatch")?.setAttribute("fill", colour);
+  #showColour() {
+    this.#one("#style-swatch").setAttribute("fill", hexOf(this.#editor.style.color));
   }
 
   /** @param {string} selector */

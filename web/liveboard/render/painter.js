@@ -2,7 +2,7 @@
 
 import { extraStyle, natural } from "../client/attachments.js";
 import { keyOf } from "../core/operations.js";
-import { alphaOf, fillOf, inkOf } from "./colours.js";
+import { alphaOf, hexOf } from "./colours.js";
 import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
@@ -14,7 +14,6 @@ import { drawStroke, traceStroke } from "./strokes.js";
 /** @typedef {import("../geometry/text_layout.js").Measure} Measure */
 /** @typedef {import("../geometry/outline.js").Sink} Sink */
 /** @typedef {CanvasRenderingContext2D | OffscreenCanvasRenderingContext2D} Context */
-/** @typedef {{isDark: boolean, font: string}} Theme */
 /** @typedef {{origin: [number, number], path: Path2D, heads: Path2D, isArea: boolean}} Traced */
 
 const PATHS_MAX = 30_000;
@@ -26,25 +25,19 @@ export class Painter {
   /** @type {Map<string, Traced>} */
   #paths = new Map();
   #measure;
-  #theme;
   #imageOf;
   /** A number for each look of a mark: gestures and later operations give it other shapes. @type {WeakMap<Shown["operation"], number>} */
   #looks = new WeakMap();
   #nextLook = 1;
 
   /**
-   * @param {Theme} theme @param {Measure} measure
+   * @param {string} font a list of families @param {Measure} measure
    * @param {(sha256: string) => CanvasImageSource | undefined} imageOf what is there of an image
    */
-  constructor(theme, measure, imageOf) {
-    this.#theme = theme;
+  constructor(font, measure, imageOf) {
+    this.font = font;
     this.#measure = measure;
     this.#imageOf = imageOf;
-  }
-
-  /** @param {Theme} theme */
-  set theme(theme) {
-    this.#theme = theme;
   }
 
   /**
@@ -63,13 +56,13 @@ export class Painter {
     this.#turn(context, shown);
     context.globalAlpha = (opacity / 100) * strength;
     if (operation.kind === "image") return this.#image(context, operation);
-    const ink = inkOf(color, this.#theme.isDark);
+    const ink = hexOf(color);
     if (operation.kind === "stroke" && !shown.features && !fill) return drawStroke(context, operation, shown, ink, scale);
     const { align, noOutline, evenOdd, fillOpacity } = extraStyle(shown);
     if (operation.kind === "text") return this.#text(context, { align, ...operation }, shown, ink);
     const { path, heads, isArea } = this.#traced(shown);
     if (fill) {
-      context.fillStyle = fillOf(fill - 1, this.#theme.isDark) + alphaOf(shown, fillOpacity);
+      context.fillStyle = hexOf(fill - 1) + alphaOf(shown, fillOpacity);
       context.fill(path, evenOdd ? "evenodd" : "nonzero");
     }
     if (isArea) {
@@ -104,13 +97,13 @@ export class Painter {
     const { size, fill } = shown;
     const { lines, places, margin, width, height } = layoutOf(text, size, this.#measure);
     if (fill) {
-      context.fillStyle = fillOf(fill - 1, this.#theme.isDark);
+      context.fillStyle = hexOf(fill - 1);
       context.beginPath();
       context.roundRect(0, 0, width, height, text.form === "note" ? NOTE_CORNER : 0);
       context.fill();
     }
     context.fillStyle = ink;
-    context.font = `${size}px ${this.#theme.font}`;
+    context.font = `${size}px ${this.font}`;
     context.textBaseline = "alphabetic";
     context.textAlign = "left";
     places.forEach(({ x, direction }, at) => {
@@ -121,7 +114,7 @@ export class Painter {
     });
     const author = authorOf(shown);
     if (!author) return;
-    context.font = `${size * 0.55}px ${this.#theme.font}`;
+    context.font = `${size * 0.55}px ${this.font}`;
     context.direction = "ltr";
     context.fillText(author, margin, height - size * 0.35, width - 2 * margin);
   }
@@ -135,7 +128,7 @@ export class Painter {
       return;
     }
     // Its frame, while it is on its way.
-    context.strokeStyle = inkOf(0x888888, this.#theme.isDark);
+    context.strokeStyle = "#888";
     context.lineWidth = 8;
     context.strokeRect(0, 0, width, height);
   }

@@ -27,9 +27,9 @@ export class Renderer {
     };
   }
 
-  /** @param {import("./painter.js").Theme} theme */
-  setTheme(theme) {
-    this.#ask({ type: "theme", theme });
+  /** @param {string} font */
+  setFont(font) {
+    this.#ask({ type: "font", font });
   }
 
   /** Waits until the worker has the letters of a text; whether any are new. @param {string} text @returns {Promise<boolean>} */

@@ -1,4 +1,4 @@
-// The two canvases, with their scene, theme, fonts and images.
+// The two canvases, with their scene, fonts and images.
 
 import { keyOf } from "../core/operations.js";
 import { united } from "../geometry/boxes.js";
@@ -17,11 +17,11 @@ import { Tiles } from "./tiles.js";
 /** @typedef {import("../geometry/view.js").View} View */
 
 export class Stage extends EventTarget {
-  theme = { isDark: false, font: "sans-serif" };
-  /** Colours of the page itself. */
-  ink = "#000";
-  voice = "#000";
-  paper = "#fff";
+  font = "sans-serif";
+  /** The light theme's colours, which the canvases keep in every theme. */
+  ink = "#1d1b17";
+  voice = "#0c8577";
+  paper = "#fffdf9";
   /** Texts that wait for their letters, and how often some have come. */
   fontsPending = 0;
   #fontsLoaded = 0;
@@ -45,31 +45,25 @@ export class Stage extends EventTarget {
     this.#marks = marks;
     this.#above = above;
     this.#view = view;
-    this.painter = new Painter(this.theme, (text, size) => this.#measure(text, size), (sha256) => this.#images.get(sha256));
+    this.painter = new Painter(this.font, (text, size) => this.#measure(text, size), (sha256) => this.#images.get(sha256));
     this.scene = new Scene(this.measure);
     this.bindings = new Bindings(this.measure);
     this.#tiles = new Tiles(this.renderer, this.painter, (key) => this.scene.get(key), () => this.dispatchEvent(new Event("tiles")));
     this.#looks = new Looks(this, this.#tiles);
-    this.retheme();
+    this.#applyFonts();
   }
 
   /** @type {import("../geometry/text_layout.js").Measure} */
   measure = (text, size) => this.#measure(text, size);
 
-  /** Reads the theme's colours and letters. */
-  retheme() {
-    const style = getComputedStyle(/** @type {Element} */ (this.#marks.parentElement));
-    const isDark = (style.backgroundColor.match(/[\d.]+/g) ?? []).slice(0, 3).every((part) => Number(part) < 128);
-    this.ink = style.color;
-    this.paper = style.backgroundColor;
-    this.voice = getComputedStyle(/** @type {Element} */ (document.querySelector(".board-dot"))).borderTopColor;
+  /** Measures and draws all texts with the fonts that are loaded now. */
+  #applyFonts() {
     // Chromium remembers what a canvas drew under a list of fonts, also once more letters have come: a name that no font
     // has makes it another list.
     const font = `${getComputedStyle(this.#marks).fontFamily}, "${this.#fontsLoaded}"`;
-    this.theme = { isDark, font };
-    this.painter.theme = this.theme;
+    this.font = this.painter.font = font;
     this.#measure = measureIn(font);
-    this.renderer.setTheme(this.theme);
+    this.renderer.setFont(font);
     this.#tiles.invalidateAll();
     // Widths of texts may be others now.
     for (const shown of [...this.scene.marks()]) this.scene.put(keyOf(shown.operation), shown);
@@ -140,7 +134,7 @@ export class Stage extends EventTarget {
     this.fontsPending -= 1;
     if (areNew.includes(true)) {
       this.#fontsLoaded += 1;
-      this.retheme();
+      this.#applyFonts();
       this.dispatchEvent(new Event("fonts"));
     }
     this.dispatchEvent(new Event("tiles"));

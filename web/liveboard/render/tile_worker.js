@@ -15,20 +15,19 @@ import { Scene } from "../geometry/scene.js";
  * `tile` is answered with `{id, result}`, a bitmap: the pixels right and below (x, y), counted from the board's origin at that
  * scale; with `only`, of those marks alone. `letters` is answered once they are here.
  * @typedef {{type: "marks", marks: {key: string, operation?: Shown["operation"], look: Look | null}[], strokes: import("./parcel.js").Parcel}
- *   | {type: "theme", theme: import("./painter.js").Theme}
+ *   | {type: "font", font: string}
  *   | {type: "letters", id: number, text: string}
  *   | {type: "image", sha256: string, bitmap?: ImageBitmap | undefined}
  *   | {type: "tile", id: number, scale: number, x: number, y: number, width: number, height: number, only: string[] | null, beneath?: ImageBitmap}} Ask
  */
 
-let theme = { isDark: false, font: "sans-serif" };
 /** @type {Map<string, ImageBitmap>} */
 const images = new Map();
 /** @type {Map<string, Shown["operation"]>} */
 const operations = new Map();
-let measure = measureIn(theme.font);
+let measure = measureIn("sans-serif");
 let scene = new Scene(measure);
-const painter = new Painter(theme, (text, size) => measure(text, size), (sha256) => images.get(sha256));
+const painter = new Painter("sans-serif", (text, size) => measure(text, size), (sha256) => images.get(sha256));
 
 /** @param {Ask & {type: "marks"}} ask */
 function take({ marks, strokes }) {
@@ -44,11 +43,10 @@ function take({ marks, strokes }) {
   }
 }
 
-/** @param {Ask & {type: "theme"}} ask */
-function setTheme(ask) {
-  theme = ask.theme;
-  painter.theme = theme;
-  measure = measureIn(theme.font);
+/** @param {Ask & {type: "font"}} ask */
+function setFont({ font }) {
+  painter.font = font;
+  measure = measureIn(font);
   // Other letters take other room.
   const before = scene;
   scene = new Scene(measure);
@@ -70,7 +68,7 @@ function draw({ id, scale, x, y, width, height, only, beneath }) {
 addEventListener("message", ({ data }) => {
   const ask = /** @type {Ask} */ (data);
   if (ask.type === "marks") take(ask);
-  else if (ask.type === "theme") setTheme(ask);
+  else if (ask.type === "font") setFont(ask);
   else if (ask.type === "letters") void loadFonts(ask.text).then((result) => postMessage({ id: ask.id, result }));
   else if (ask.type === "image") {
     images.get(ask.sha256)?.close();

@@ -75,7 +75,7 @@ export class TextEditor {
     // On the parent, this runs after the listener of `SharedText`.
     field.parentElement?.addEventListener("input", ({ target }) => target === field && this.#typed());
     document.addEventListener("selectionchange", () => this.#open && this.#tell());
-    for (const name of ["looked", "theme"]) editor.addEventListener(name, () => this.place());
+    editor.addEventListener("looked", () => this.place());
     editor.board.addEventListener("picture", (event) => this.#follow(/** @type {CustomEvent} */ (event).detail));
     unapplied?.addEventListener("refused", (event) => {
       const shared = this.#open?.shared;
