@@ -30,6 +30,7 @@ from plugins.liveboard.api import fault_routes, room_routes
 from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.pages import pages as board_pages
+from plugins.liveboard.api.pdf_routes import PdfRoutes
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.for_plugins.boards import BoardService
 from plugins.liveboard.service import Liveboard
@@ -104,7 +105,7 @@ def quartet_setup(ctx: PluginContext) -> Liveboard:
 def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Page]:
     """The API, the socket, and the page of the board."""
     settings = state.settings
-    operations = [*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration)]
+    operations = [*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration, PdfRoutes)]
     if settings.shares_demo:
         operations += operations_of(DemoRoutes)
     if not settings.demo:
@@ -113,8 +114,8 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
         "/api/liveboard",
         state.router,
         tuple(map(room_routes.with_room_headers, operations)),
-        content_types=("application/json", *IMAGE_TYPES),
-        body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max),
+        content_types=("application/json", "application/pdf", *IMAGE_TYPES),
+        body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max, settings.pdf_bytes_max),
         request_timeout_s=PROOF_TIMEOUT_S,
         websocket=WebSocketPolicy(high_water_bytes=settings.send_bytes_max),
     )

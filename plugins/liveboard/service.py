@@ -24,6 +24,7 @@ from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.fault_routes import BoardFaults, Faults
+from plugins.liveboard.api.pdf_routes import PdfRoutes
 from plugins.liveboard.api.room_routes import RoomRoutes
 from plugins.liveboard.api.session import WebSocketHandler
 from plugins.liveboard.rooms.registry import Rooms
@@ -70,6 +71,7 @@ class Liveboard:
         demos = SharedDemos(ctx.postgres, self.settings)
         self._demo_routes = DemoRoutes(self.rooms, demos)
         routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document, demos)
+        self._pdf_routes = PdfRoutes(routes)
         self._simulator = routes.simulator
         self._simulated = routes.simulated
         self.faults = Faults(self.settings, ctx.siblings, ctx.require_admin)
@@ -84,6 +86,7 @@ class Liveboard:
             Administration(self.rooms, self.storage, ctx.require_admin),
             self.faults,
             self._demo_routes,
+            self._pdf_routes,
             BoardFaults(self.rooms, routes.admit_editor),
         )
         routes.add_to(self.router)
@@ -100,6 +103,7 @@ class Liveboard:
             nursery.start_soon(run_polling, self._expire, expire_s, outage)
             nursery.start_soon(self.faults.run)
             nursery.start_soon(self._simulator.run)
+            nursery.start_soon(self._pdf_routes.renderer.run)
             if self.settings.shares_demo:
                 unreported = SideJob(self.ctx.log, "the demo board's visitors could not be counted")
                 nursery.start_soon(run_polling, self._demo_routes.report_presence, REPORT_INTERVAL_S, unreported)

@@ -73,6 +73,7 @@ class Settings(BaseModel):
         1 << 20, ge=1, le=1 << 40, description="How far a client's clock may be ahead of its board's."
     )
     image_bytes_max: Size = Field(2 * 2**20, ge=1, description="The largest image.")
+    pdf_bytes_max: Size = Field(64 * 2**20, ge=0, description="The largest PDF to open as pages; 0 refuses all.")
     images_bytes_max: Size = Field(
         256 * 2**20, ge=1, description="The largest total size of a room's images, without its history."
     )

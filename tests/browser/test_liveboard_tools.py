@@ -227,7 +227,7 @@ def test_pasted_image_is_kept_by_its_hash_and_shows_for_those_who_come_later(ope
     expect_revision(late, 1)
     assert picture(late) == shown
     paste(page, "none.png", b"no image", "image/png")
-    expect(page.locator("#say")).to_have_text("The browser cannot read this image.")
+    expect(page.locator("#say")).to_contain_text(": The browser cannot read this image.")
 
 
 def test_board_saved_as_json_opens_as_the_same_picture(open_page: Open, tmp_path: Path) -> None:

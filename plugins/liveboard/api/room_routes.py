@@ -284,7 +284,11 @@ class RoomRoutes:
         if kind is None or kind != request.headers.get("content-type", "").partition(";")[0].strip().lower():
             counts["images_refused"] += 1
             raise HttpProblem(415, f"it is none of {', '.join(IMAGE_TYPES)}, or not the one it says")
-        sha256 = hashlib.sha256(data).digest()
+        return json_response(await self.keep_image(request, row, kind, data), status=201)
+
+    async def keep_image(self, request: Request, row: RoomRow, kind: str, data: bytes) -> dict[str, Any]:
+        """Store an image, and describe it. Raises `HttpProblem` 413 when there is no space."""
+        sha256, counts = hashlib.sha256(data).digest(), self.rooms.image_counts
         async with self.rooms.visitors.line(request.scope, "upload"), self._storing:
             refusal = await self._store_image(row, self.rooms.visitors.name(request.scope), sha256, kind, data)
         if refusal:
@@ -293,7 +297,7 @@ class RoomRoutes:
         counts["images_kept"] += 1
         counts["image_bytes"] += len(data)
         url = f"/api/liveboard/rooms/{row.id}/images/{sha256.hex()}"
-        return json_response({"sha256": sha256.hex(), "bytes": len(data), "type": kind, "url": url}, status=201)
+        return {"sha256": sha256.hex(), "bytes": len(data), "type": kind, "url": url}
 
     async def _store_image(self, row: RoomRow, visitor: str, sha256: bytes, kind: str, data: bytes) -> str:
         """Store an image unless the board has it. Returns why there is no space, or nothing."""

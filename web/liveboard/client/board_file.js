@@ -79,7 +79,7 @@ export function parsed(text) {
   try {
     return JSON.parse(text) ?? {};
   } catch {
-    throw new ImportError("This file is not valid JSON.");
+    throw new ImportError(/^\s*[{[]/.test(text) ? "This file is not valid JSON." : "The board opens pictures, PDF, SVG, and the files of Liveboard, Excalidraw and tldraw.");
   }
 }
 

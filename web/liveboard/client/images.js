@@ -6,6 +6,7 @@ import { toHex } from "../core/bytes.js";
 import { sha256 } from "../core/sha256.js";
 
 const TIMEOUT_MS = 30_000;
+const PDF_TIMEOUT_MS = 130_000;
 
 /** What the host says of an image it keeps. @typedef {{sha256: string, bytes: number, type: string, url: string}} KeptImage */
 
@@ -15,7 +16,7 @@ export class Images {
 
   /** @param {string} room @param {Record<string, string>} headers of the room's key and password, if it has them */
   constructor(room, headers) {
-    this.#url = `/api/liveboard/rooms/${room}/images`;
+    this.#url = `/api/liveboard/rooms/${room}`;
     this.#headers = headers;
   }
 
@@ -26,14 +27,23 @@ export class Images {
    * @throws {Problem} 413: too large, or too many in this room; 415: none of png, jpeg, webp and gif
    */
   async put(file) {
-    const response = await this.#fetch(this.#url, { method: "POST", body: file, headers: { "content-type": file.type } });
+    const response = await this.#fetch(`${this.#url}/images`, { method: "POST", body: file, headers: { "content-type": file.type } });
+    return response.json();
+  }
+
+  /**
+   * Keeps the next pages of a PDF as images. @param {Blob} file @param {number} first counts from 1
+   * @returns {Promise<{total: number, pages: (KeptImage & {width: number, height: number})[]}>}
+   */
+  async putPdf(file, first) {
+    const response = await this.#fetch(`${this.#url}/pdf?first=${first}`, { method: "POST", body: file, headers: { "content-type": "application/pdf" } }, PDF_TIMEOUT_MS);
     return response.json();
   }
 
   /** An image's file; null when it is not there, or is not what its hash says. @param {string} hash @returns {Promise<Uint8Array<ArrayBuffer> | null>} */
   async file(hash) {
     try {
-      const response = await this.#fetch(`${this.#url}/${hash}`, { headers: {} });
+      const response = await this.#fetch(`${this.#url}/images/${hash}`, { headers: {} });
       const bytes = new Uint8Array(await response.arrayBuffer());
       return toHex(sha256(bytes)) === hash ? bytes : null;
     } catch {
@@ -42,8 +52,8 @@ export class Images {
   }
 
   /** @param {string} url @param {{method?: string, body?: Blob, headers: Record<string, string>}} options */
-  async #fetch(url, { headers, ...options }) {
-    const response = await reach(url, { ...options, headers: { ...this.#headers, ...headers }, signal: AbortSignal.timeout(TIMEOUT_MS) });
+  async #fetch(url, { headers, ...options }, timeoutMs = TIMEOUT_MS) {
+    const response = await reach(url, { ...options, headers: { ...this.#headers, ...headers }, signal: AbortSignal.timeout(timeoutMs) });
     if (!response.ok) throw problemFrom(response, await response.text());
     return response;
   }

@@ -3,6 +3,7 @@
 import { explain } from "/assets/fetch.js";
 import { Images } from "../client/images.js";
 import { shiftOffStack } from "../editor/sight.js";
+import { whyUnreadable } from "../formats/unreadable.js";
 import { ImageDetail } from "../render/image_detail.js";
 import { headersOf } from "./address.js";
 
@@ -57,9 +58,10 @@ export class BoardImages {
 
   /**
    * Puts files onto the board in rows, the first around a point. Returns the keys of their marks.
-   * @param {Blob[]} files @param {number} x @param {number} y in units @param {number} [below] they stay below this line
+   * @param {File[]} files @param {number} x @param {number} y in units @param {number} [below] they stay below this line
+   * @param {string[]} [reports] of the files that came with them
    */
-  async add(files, x, y, below = -Infinity) {
+  async add(files, x, y, below = -Infinity, reports = []) {
     const editor = this.#editor;
     const by = shiftOffStack(editor.stage.scene, x, y);
     // The person may scroll and zoom during the uploads.
@@ -67,7 +69,7 @@ export class BoardImages {
     const columns = Math.ceil(Math.sqrt(files.length));
     /** @type {string[]} */
     const keys = [];
-    const notes = new Set();
+    const notes = new Set(reports);
     let [start, left, top, bottom] = [0, 0, 0, -Infinity];
     for (const file of files) {
       try {
@@ -83,7 +85,7 @@ export class BoardImages {
         if (isReduced) notes.add("An image was reduced to fit 16 megapixels and 2 MiB. To keep all its detail, add it in parts.");
       } catch (error) {
         const { headline, detail } = explain(error);
-        notes.add(error instanceof DOMException ? "The browser cannot read this image." : `${headline}. ${detail}`);
+        notes.add(error instanceof DOMException ? whyUnreadable(file, "The browser cannot read this image.") : `${headline}. ${detail}`);
       }
     }
     const words = files.length > 1 ? [`Added ${keys.length} of ${files.length} images.`, ...notes] : [...notes];

@@ -8,7 +8,7 @@ const DRAWINGS = ".json,.excalidraw,.excalidrawlib,.tldr,application/json,";
 export function pickFiles(app, onlyImages) {
   if (!app.editor.canEdit) return;
   const field = fieldById("file");
-  field.accept = `${onlyImages ? "" : DRAWINGS}image/*`;
+  field.accept = `${onlyImages ? "" : DRAWINGS}application/pdf,image/*`;
   field.multiple = true;
   field.value = "";
   field.onchange = () => {

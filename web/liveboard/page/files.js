@@ -3,6 +3,7 @@
 import { ImportError } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";
 import { textInPicture } from "../formats/import.js";
+import { whyUnreadable } from "../formats/unreadable.js";
 import { centred, makingWay, middleOf, textOf } from "../editor/clipboard.js";
 import { revealSelection } from "../editor/sight.js";
 import { middleOf as middleOfBox } from "../geometry/boxes.js";
@@ -10,6 +11,7 @@ import { pollsFromFile } from "../meeting/results.js";
 import { pollOf } from "../meeting/state.js";
 import { imageFiles } from "./exports.js";
 import { marksIn } from "./importing.js";
+import { openPdf } from "./pdf_pages.js";
 
 export { exportNotes, fileNameOf, save, saveAs } from "./exports.js";
 
@@ -17,6 +19,7 @@ export { exportNotes, fileNameOf, save, saveAs } from "./exports.js";
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 const DECLARATION_BYTES_MAX = 100;
+const FILE_BYTES_MAX = 2 ** 29;
 /** Pictures that may hold the drawing that they show. */
 const SCENES = ["image/png", "image/svg+xml"];
 
@@ -31,7 +34,7 @@ export async function copyWithImages({ editor, images }, marks) {
 }
 
 /**
- * Takes files that were chosen or dropped: images and boards.
+ * Takes files that were chosen or dropped: images, PDFs and boards.
  * @param {App} app @param {File[]} files @param {{x: number, y: number}} [at] in units; the middle of the view
  */
 export async function take(app, files, at) {
@@ -41,24 +44,31 @@ export async function take(app, files, at) {
   const images = [];
   /** @type {string[]} */
   let keys = [];
+  /** One message covers all files, so that a success does not hide a failure. @type {string[]} */
+  const reports = [];
   // New marks are selected, and copying a selection needs the editing tools.
   await app.editing();
   for (const file of files) {
     try {
+      if (file.size > FILE_BYTES_MAX) throw new ImportError("This file is too large.");
       const bytes = new Uint8Array(await file.arrayBuffer());
+      const isPdf = file.type === "application/pdf" || decode(bytes.subarray(0, 5)) === "%PDF-";
       // A picture whose embedded scene is damaged still opens as a picture.
       const scene = SCENES.includes(file.type) ? await textInPicture(bytes).catch(() => null) : null;
-      if (!scene && /^image\/(?!svg)/.test(file.type)) images.push(file);
-      else keys = keys.concat(await open(app, scene ?? decode(bytes), place, Boolean(at) && !keys.length));
+      if (isPdf) reports.push(await openPdf(app, file, place));
+      else if (!scene && /^image\/(?!svg)/.test(file.type)) images.push(file);
+      else keys = keys.concat(await open(app, scene ?? decode(bytes), place, Boolean(at) && !keys.length, reports));
       if (keys.length) place = middleOfBox(editor.stage.around(keys) ?? editor.view.sight);
     } catch (error) {
-      if (!(error instanceof ImportError)) throw error;
-      editor.say(error.message);
+      if (error instanceof DOMException) reports.push(`${file.name} is a folder, or cannot be read.`);
+      else if (error instanceof ImportError) reports.push(whyUnreadable(file, error.message));
+      else throw error;
     }
   }
+  if (reports.length) editor.say(reports.join(" "));
   const [sight, drawings] = [JSON.stringify(editor.view), editor.stage.around(keys)];
   // Images go below the drawings that came with them.
-  if (images.length) keys = keys.concat(await (await app.images()).add(images, ...place, drawings?.y1));
+  if (images.length) keys = keys.concat(await (await app.images()).add(images, ...place, drawings?.y1, reports));
   if (!keys.length) return;
   editor.choose("select");
   editor.select(keys);
@@ -81,8 +91,9 @@ function decode(bytes) {
 /**
  * Adds a drawing, and returns the keys of its marks. On an empty board it keeps its coordinates, and the view comes to it.
  * @param {App} app @param {string} text of a file @param {[number, number]} place @param {boolean} isAimed the person chose that place
+ * @param {string[]} reports gets what was imported
  */
-async function open(app, text, [x, y], isAimed) {
+async function open(app, text, [x, y], isAimed, reports) {
   const { editor, editor: { board, stage, view } } = app;
   const { bodies, words, isLoose, polls } = await marksIn(app, text);
   const stays = !bodies.length || !(isLoose || stage.scene.size);
@@ -93,6 +104,6 @@ async function open(app, text, [x, y], isAimed) {
     app.look(true);
   }
   const votes = pollsFromFile(polls, marks, board.replica);
-  editor.say(votes.length && pollOf(board.replica.picture) ? `${words} The file's votes are under Vote, with the earlier ones.` : words);
+  reports.push(votes.length && pollOf(board.replica.picture) ? `${words} The file's votes are under Vote, with the earlier ones.` : words);
   return marks.length ? board.doAll([...withSettings(marks, board.replica), ...votes]).slice(0, marks.length) : [];
 }

@@ -1,0 +1,50 @@
+// Puts the pages of a PDF on the board, each as a locked image in a frame. The server renders them.
+
+import { explain } from "/assets/fetch.js";
+import { withSettings } from "../client/settings.js";
+import { UNITS_PER_PIXEL } from "../core/operations.js";
+import { makingWay } from "../editor/clipboard.js";
+
+/** @typedef {import("../core/types.d.ts").Mark} Mark */
+
+/** A page's image has two pixels for each one of the board. */
+const UNITS_PER_DOT = UNITS_PER_PIXEL / 2;
+const GAP_UNITS = 64 * UNITS_PER_PIXEL;
+const PROGRESS_MS = 3000;
+const FRAME = /** @type {const} */ ({ kind: "shape", form: "rectangle", color: 0x7a756b, size: 8, opacity: 100, fill: 0 });
+
+/** Adds the pages in one undo step, and returns a report. @param {import("./commands.js").App} app @param {File} file @param {number[]} place */
+export async function openPdf({ editor, images, look }, file, place) {
+  const { board, stage, view } = editor;
+  const pages = [];
+  let [total, failure] = [1, ""];
+  const sayProgress = () => editor.say(pages.length ? `Opening ${file.name}: ${pages.length} of ${total} pages …` : `Opening ${file.name} …`);
+  const progress = setInterval(sayProgress, PROGRESS_MS);
+  try {
+    while (pages.length < total) {
+      sayProgress();
+      const batch = await (await images()).images.putPdf(file, pages.length + 1);
+      pages.push(...batch.pages);
+      total = batch.total;
+    }
+  } catch (error) {
+    const { headline, detail } = explain(error);
+    failure = `${file.name}: ${headline}. ${detail}`;
+  }
+  clearInterval(progress);
+  if (!pages.length) return failure;
+  let [x = 0, y = 0] = place.map(Math.round);
+  /** @type {Mark[]} */
+  const marks = [];
+  for (const [at, page] of pages.entries()) {
+    const [width, height] = [page.width * UNITS_PER_DOT, page.height * UNITS_PER_DOT];
+    const set = { locked: 1, groupName: `Page ${at + 1}` };
+    marks.push({ kind: "image", type: "image/webp", sha256: page.sha256, fileBytes: page.bytes, x, y, width, height, set });
+    marks.push({ ...FRAME, x0: x, y0: y, x1: x + width, y1: y + height, set: { ...set, frame: 1, words: set.groupName } });
+    y += height + GAP_UNITS;
+  }
+  const keys = board.doAll(withSettings(makingWay(editor, marks), board.replica));
+  view.fit(stage.around(keys.slice(0, 2)) ?? view.sight);
+  look(true);
+  return failure ? `Only ${pages.length} of ${total} pages were added. ${failure}` : `Added ${total === 1 ? "1 locked page" : `${total} locked pages`} to write on.`;
+}
