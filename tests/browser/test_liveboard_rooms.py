@@ -240,7 +240,7 @@ def test_keys_are_on_a_sheet_and_letters_in_fields_are_letters(open_page: Open) 
 
 def test_board_gets_another_name(open_page: Open) -> None:
     page, other = enter(open_page, "renamed"), enter(open_page, "renamed")
-    page.get_by_role("button", name="Menu").click()
+    page.locator("#title").click()
     field = page.get_by_role("textbox", name="This board’s name")
     expect(field).to_have_value("renamed")
     field.fill("Plan for spring")

@@ -3,8 +3,8 @@
 import { button, html } from "/assets/dom.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { keyOf } from "../core/operations.js";
-import { askBoard } from "../page/address.js";
-import { byId } from "../page/elements.js";
+import { byId, showTitle } from "../page/elements.js";
+import { recordVisit } from "../page/visit.js";
 import { createComments } from "./comments.js";
 import { createTimer } from "./timer.js";
 import { createVoting } from "./voting.js";
@@ -79,7 +79,6 @@ export async function startMeeting(app) {
 
 /** @param {import("../page/commands.js").App} app */
 async function fetchTitle({ editor: { board } }) {
-  const { data } = await askBoard(board);
-  byId("title").textContent = board.title = data.title;
-  document.title = `${board.title} · Liveboard`;
+  board.title = (await recordVisit(board)).title;
+  showTitle(board.title);
 }

@@ -11,6 +11,12 @@ export const byId = (id) => one(`#${id}`, HTMLElement);
 /** A field to write in, to choose from, or to slide. @param {string} id */
 export const fieldById = (id) => one(`#${id}`, HTMLInputElement);
 
+/** Shows the board's name, on the board and on the browser's tab. @param {string} title */
+export function showTitle(title) {
+  byId("title").textContent = title;
+  document.title = `${title} · Liveboard`;
+}
+
 /** Opens a dialog. Its button, Escape or a click outside closes it. @param {string} id */
 export function showSheet(id) {
   const sheet = one(`#${id}`, HTMLDialogElement);

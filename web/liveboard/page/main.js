@@ -7,7 +7,7 @@ import { session } from "/assets/storage.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { Board } from "../client/board.js";
 import { commandsOf } from "./commands.js";
-import { byId, fieldById, panel, popup } from "./elements.js";
+import { byId, fieldById, panel, popup, showTitle } from "./elements.js";
 import { announceChanges } from "./announcements.js";
 import { keepContentInSight } from "./first_view.js";
 import { offerNaming } from "../panels/own_name.js";
@@ -135,8 +135,8 @@ function showState({ state, words }) {
   frame.dataset.state = state;
   // A team's board is offline until an attempt succeeds.
   if (isDemo || state !== "connecting" || status.state !== "offline") showStatus({ state, isViewer });
-  byId("title").textContent = board.title || (isAlwaysDemo ? "Board" : place.room);
-  if (state === "live" && board.title) document.title = `${board.title} · Liveboard`;
+  showTitle(board.title || (isAlwaysDemo ? "Board" : place.room));
+  byId("title").toggleAttribute("disabled", board.role === 0);
   if (state !== "connecting") trouble(state === "live" ? "" : words);
   if (state === "live" && !hasTwoScreens()) import("./visit.js").then(({ recordVisit, NOT_KEPT }) => (NOT_KEPT && !isViewer && showMessage(NOT_KEPT), recordVisit(board))).catch(() => {});
   // A first visitor who only looks does not download the offline copy.
@@ -228,16 +228,17 @@ byId("save-selection").addEventListener("change", () => chooseExport(fieldById("
 byId("menu").addEventListener("beforetoggle", () => {
   byId("save-choice").hidden = !editor.selected.size;
   chooseExport(false);
-  fieldById("board-title").value = board.title;
   const top = byId("open-menu").getBoundingClientRect().bottom + 8;
   Object.assign(byId("menu").style, { top: `${top}px`, maxHeight: `calc(100dvh - ${top + 8}px)` });
 });
+byId("title").addEventListener("click", () => {
+  byId("naming").style.top = `${byId("open-menu").getBoundingClientRect().top - 6}px`;
+  fieldById("board-title").value = board.title;
+  fieldById("board-title").select();
+});
 byId("naming").addEventListener("submit", (event) => {
   event.preventDefault();
-  // Before the menu closes: that writes the present name into the field.
-  const title = fieldById("board-title").value.trim();
-  byId("menu").hidePopover();
-  void import("../panels/boards.js").then(({ renameRoom }) => renameRoom(editor, place.room, title));
+  void import("../panels/boards.js").then(({ renameRoom }) => renameRoom(editor, place.room, fieldById("board-title").value.trim()));
 });
 
 board.addEventListener("picture", (event) => {

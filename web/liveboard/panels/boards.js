@@ -1,9 +1,9 @@
 // Boards: the lists of mine and of open ones, making one, and renaming this one.
 
 import { html, one } from "/assets/dom.js";
-import { explain, requestJson } from "/assets/fetch.js";
+import { explain, inWords, requestJson } from "/assets/fetch.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
-import { byId, fieldById, showSheet } from "../page/elements.js";
+import { byId, fieldById, showSheet, showTitle } from "../page/elements.js";
 import { askBoard } from "../page/address.js";
 import { listMyBoards } from "./my_boards.js";
 import { openSharing } from "./sharing.js";
@@ -45,22 +45,17 @@ export async function makeRoom(editor, wish) {
 export async function renameRoom(editor, room, title) {
   try {
     await askBoard(editor.board, "", { method: "PATCH", body: { title } });
-    byId("title").textContent = editor.board.title = title;
+    byId("naming").hidePopover();
+    showTitle((editor.board.title = title));
     rememberBoard(room, { title });
     editor.board.attach([], "renamed", {});
   } catch (error) {
-    editor.say(explain(error).headline);
+    editor.say(inWords(error));
   }
 }
 
 /** The links into this board. @param {EditorState} editor @param {string} _room that of the editor's board */
 export const showSharing = (editor, _room) => openSharing(editor.board);
-
-/** @param {unknown} error */
-function inWords(error) {
-  const { headline, detail } = explain(error);
-  return `${headline}. ${detail}`;
-}
 
 /** @param {object} wish */
 async function make(wish) {
