@@ -27,6 +27,8 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
  * @property {ReturnType<typeof import("./address.js").placeOf>} place
  * @property {(isByHand: boolean) => void} look the view has changed
  * @property {() => void} follow stops following
+ * @property {(go?: () => unknown, wish?: object) => void} leave every step that takes the drawing off the page goes through this
+ * @property {import("../client/board.js").Board} [secondBoard] that of the second screen
  */
 
 /** `isSelection`: the person chose to save only the selection. @param {App} app @returns {Record<string, (isSelection?: boolean) => void>} */
@@ -51,8 +53,9 @@ export function commandsOf(app) {
     "copy-md": notes("md", true),
     "copy-csv": notes("csv", true),
     "copy-png": () => void import("./files.js").then(({ saveAs }) => saveAs(app, "png", true, true)),
-    rooms: () => void panel(import("../panels/boards.js")).then(({ showRooms }) => showRooms(app.place.room)),
-    "new-board": () => void panel(import("../panels/boards.js")).then(({ makeRoom }) => makeRoom(editor, {})),
+    rooms: () => void panel(import("../panels/boards.js")).then(({ showRooms }) => showRooms(app)),
+    "new-board": () => app.leave(() => import("../panels/boards.js").then(({ makeRoom }) => makeRoom(editor, {}))),
+    keep: () => app.leave(),
     share: () => void panel(import("../panels/boards.js")).then(({ showSharing }) => showSharing(editor, app.place.room)),
     travel: () => void panel(import("../panels/history.js")).then(({ showHistory }) => showHistory(app)),
     present: () => void import("../panels/presentation.js").then(({ present }) => present(app)),

@@ -2,16 +2,17 @@
 
 import { button, html } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
+import { session } from "/assets/storage.js";
 import { BYE } from "../client/connection.js";
 import { landingRoom, recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
 const LAST_SHARED = "liveboard-shared";
+/** The board whose drawing this tab has shown. Back and a reload return to it, also when other visitors have a new one. */
+const DRAWN = "liveboard-drawn";
 const CHECK_EVERY_MS = 15_000;
 
-/** @typedef {{room: string, isShared: boolean, isReplaced?: boolean}} Landing `isReplaced`: the tab had another board. */
-
-/** @param {boolean} hostShares @returns {Promise<Landing>} */
+/** @param {boolean} hostShares @returns {Promise<{room: string, isShared: boolean}>} */
 export async function chooseLanding(hostShares) {
   const address = new URL(location.href);
   const invited = address.searchParams.get("board")?.match(/^landing-[0-9a-f]{32}$/)?.[0];
@@ -21,15 +22,16 @@ export async function chooseLanding(hostShares) {
     history.replaceState(history.state, "", address);
     return { room, isShared: false };
   }
-  const previous = history.state?.room;
+  const previous = recall(DRAWN, session) || history.state?.room;
   const last = recall(LAST_SHARED);
   // Without the host, the page shows its offline copy. `watchShared` offers the shared board later.
-  const room = await sharedRoom(previous).catch(() => previous || last || landingRoom());
+  const shared = await sharedRoom(previous).catch(() => previous || last || landingRoom());
+  const room = recall(DRAWN, session) || shared;
   history.replaceState({ room }, "");
   remember(LAST_SHARED, room);
   // Copies of past demo boards would push those of real boards out.
   if (last && last !== room) import("../client/my_boards.js").then((mine) => mine.forgetBoard(last)).catch(() => {});
-  return { room, isShared: true, isReplaced: Boolean(previous) && previous !== room };
+  return { room, isShared: true };
 }
 
 /** @param {string} [previous] @returns {Promise<string>} */
@@ -39,11 +41,12 @@ async function sharedRoom(previous) {
 
 /**
  * Offers the new shared board once visitors no longer come to this one. The drawing stays until the person accepts.
- * @param {import("../client/board.js").Board} board
+ * @param {import("./commands.js").App} app
  */
-export function watchShared(board) {
+export function watchShared({ editor: { board }, leave }) {
+  board.addEventListener("picture", () => remember(DRAWN, board.room, session), { once: true });
   let isStaying = false;
-  const join = button("Open the new board", rejoin);
+  const join = button("Open the new board", () => leave(rejoin));
   const stay = button("Stay here", () => {
     isStaying = true;
     notice.remove();
@@ -61,11 +64,13 @@ export function watchShared(board) {
   // A crowd can fill a board before the host has counted it.
   board.addEventListener("bye", async (event) => {
     if (/** @type {CustomEvent} */ (event).detail.reason !== BYE.full || board.replica.unsaved.length) return;
-    if ((await sharedRoom().catch(() => board.room)) !== board.room) rejoin();
+    if ((await sharedRoom().catch(() => board.room)) !== board.room) leave(rejoin);
   });
 }
 
-function rejoin() {
+/** Opens the demo board that new visitors get. */
+export function rejoin() {
+  remember(DRAWN, "", session);
   history.replaceState(null, "");
   location.reload();
 }

@@ -13,7 +13,7 @@ import { keepContentInSight } from "./first_view.js";
 import { offerNaming } from "../panels/own_name.js";
 import { People } from "../panels/people.js";
 import { credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
-import { chooseLanding, watchShared } from "./landing.js";
+import { chooseLanding, rejoin, watchShared } from "./landing.js";
 import { createScreen, lazy } from "./screen.js";
 import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
 import { statusOf } from "./status.js";
@@ -71,7 +71,7 @@ for (const [tool, { kind }] of Object.entries(TOOLS)) {
 const people = new People(editor, byId("people"), byId("follow"), () => look(false));
 const toolbar = new Toolbar(frame, editor);
 /** @type {import("./commands.js").App} */
-const app = { ...screen, toolbar, editing, meeting, place, follow: () => people.stop() };
+const app = { ...screen, toolbar, editing, meeting, place, leave, follow: () => people.stop() };
 const commands = commandsOf(app);
 let [sayTimer, stallTimer, isWatchingText, isPostponed] = [0, 0, false, false];
 const status = { state: "connecting", isDemo, isViewer: false, waiting: 0, isWriting: false, isStalled: false, isRefused: false };
@@ -85,6 +85,12 @@ function captureTyping() {
     // Once the tool has opened what it was used for.
     if (event.key === "Escape" && !isComposing(event)) void editing().then(({ textEditor }) => setTimeout(() => (textEditor.close(), above.focus({ preventScroll: true }))));
   };
+}
+
+/** Offers to keep a drawing that will not last, before `go` leaves it. Without `go`, keeps it. @type {typeof app.leave} */
+function leave(go, wish) {
+  if (go && !((isDemo || board.hasEnded) && (stage.scene.size || app.secondBoard?.replica.unsaved.length))) go();
+  else void panel(import("../panels/keeping.js")).then(({ offerKeeping }) => offerKeeping(app, go, wish));
 }
 
 /** Why there is no connection. A socket that is refused says nothing, so this asks. */
@@ -203,6 +209,12 @@ for (const button of frame.querySelectorAll("[data-command]")) {
 frame.addEventListener("click", ({ target, detail }) => {
   if (detail && /** @type {Element} */ (target).closest(".board-tools, #style, #arrange, .board-steps")) above.focus({ preventScroll: true });
 }, { capture: true });
+frame.addEventListener("click", (event) => {
+  const link = /** @type {Element} */ (event.target).closest("a");
+  if (!link || link.target || link.closest("#ended") || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  event.preventDefault();
+  leave(() => location.assign(link.href));
+});
 // A button that disappears hands the focus to its panel, or to the board.
 frame.addEventListener("focusout", ({ target }) => setTimeout(() => {
   if (!(target instanceof HTMLButtonElement) || document.activeElement !== document.body || target.offsetParent) return;
@@ -220,8 +232,9 @@ byId("open-proof").addEventListener("click", () => commands.proof?.());
 byId("share").addEventListener("click", () => commands.share?.());
 byId("add-image").addEventListener("click", () => commands.image?.());
 byId("trouble").querySelector("button")?.addEventListener("click", () => {
+  if (board.hasEnded) leave(rejoin);
   // Cut off by oneself, one comes back by healing.
-  if (board.link.faults.cut) byId("heal").click();
+  else if (board.link.faults.cut) byId("heal").click();
   else if (board.link.state !== "connecting") board.link.connect();
 });
 byId("save-selection").addEventListener("change", () => chooseExport(fieldById("save-selection").checked));
@@ -259,9 +272,10 @@ board.addEventListener("bye", async (event) => {
   const { passwordFor } = await panel(import("../panels/password.js"));
   passwordFor(board, place.room, /** @type {CustomEvent} */ (event).detail);
 });
-if (isDemo && isAlwaysDemo) above.addEventListener("pointerdown", () => editor.say(`${landing?.isShared ? "Other visitors see this demo board" : "The host empties this demo board after a while"}. To keep work, choose New board.`), { once: true });
-if (landing?.isShared) watchShared(board);
-if (landing?.isReplaced) showMessage("The demo board started afresh while you were away.");
+if (isDemo && isAlwaysDemo) above.addEventListener("pointerdown", () => editor.say(`${landing?.isShared ? "Other visitors see this demo board" : "The host empties this demo board after a while"}. “Keep this drawing” makes it yours.`), { once: true });
+if (landing?.isShared) watchShared(app);
+showMessage(recall("liveboard-greeting", session));
+remember("liveboard-greeting", "", session);
 board.addEventListener("saved", () => {
   status.isRefused = false;
   if (isPostponed) trouble("");
@@ -270,8 +284,14 @@ board.addEventListener("saved", () => {
 board.link.addEventListener("frame", async (event) => {
   const { type, reason, detail, site, seq } = /** @type {CustomEvent} */ (event).detail;
   if (type !== "refused") return;
-  // The server does not take back what it once saved: the demo board has started anew, and so does this page.
-  if (isDemo && reason === WRONG_SITE && board.replica.saved.get({ site, seq })) location.reload();
+  // The server does not take back what it once saved: the demo board has started anew.
+  if (isDemo && reason === WRONG_SITE && board.replica.saved.get({ site, seq })) {
+    board.hasEnded = true;
+    board.link.pause();
+    showState({ state: "error", words: "The host has emptied this demo board. Only this page still has the drawing." });
+    write(/** @type {Element} */ (byId("trouble").lastElementChild), "Open the new board");
+    if (!stage.scene.size) rejoin();
+  }
   if (reason !== NO_SPACE) return;
   isPostponed = true;
   const { noSpace } = await import("./no_space.js");
@@ -301,7 +321,8 @@ addEventListener("online", () => signedIn && board.link.state === "offline" && b
 addEventListener("hashchange", () => location.reload());
 addEventListener("beforeunload", (event) => {
   // What the browser keeps is sent by the next page.
-  if (board.replica.unsaved.length && !board.outbox?.isKept) event.preventDefault();
+  const isLastCopy = (board.replica.unsaved.length && !board.outbox?.isKept) || (board.hasEnded && stage.scene.size);
+  if (isLastCopy && /** @type {HTMLDialogElement} */ (byId("keeping")).returnValue !== "leave") event.preventDefault();
 });
 addEventListener("pagehide", () => {
   pointers.finish();

@@ -5,7 +5,7 @@ const CAUSES = [
   "The server has no memory left for your boards. Close boards that you do not need, or save this one as JSON and open that on a new board.",
   "The server’s storage for boards is full. Ask its administrator to make space.",
   "Your address has used its share of the storage. Delete a board that you own or its history, or ask the administrator.",
-  "Your address has used its share of the demo board. Choose New board in the menu.",
+  "Your address has used its share of the demo board. Choose “Keep this drawing”.",
 ];
 
 /** @param {number} cause @param {boolean} isKept whether the browser stores unsaved changes */

@@ -68,7 +68,7 @@ async function keepPage(board) {
 /** Loads all lazy modules now. Later the host may be away, or have those of another version. */
 async function loadTools() {
   await Promise.all([
-    import("./editing_tools.js"), import("./files.js"), import("../editor/arrange.js"), import("../panels/boards.js"),
+    import("./editing_tools.js"), import("./files.js"), import("../editor/arrange.js"), import("../panels/keeping.js"),
     import("../panels/certificates.js"), import("../panels/faults.js"), import("../panels/history.js"), import("../panels/object_list.js"),
     import("../panels/password.js"), import("../panels/presentation.js"), import("../panels/proof.js"), import("../panels/clear.js"),
     import("../panels/ended.js"), import("../editor/previewer.js"), import("../panels/context_menu.js"), import("../panels/help.js"),

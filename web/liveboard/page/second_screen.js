@@ -10,8 +10,10 @@ import { createScreen } from "./screen.js";
 const EXTRAS = ["Second screen", "Second client"];
 
 /** @param {import("./commands.js").App} app */
-export function showSecondScreen({ editor, place }) {
+export function showSecondScreen(app) {
+  const { editor, place } = app;
   const board = new Board(place.socket, async () => ({ state: "offline", words: "" }), { ...editor.board.person, name: "Second screen", color: 0xb97300 });
+  app.secondBoard = board;
   const second = createScreen(byId("second"), board, place.room, true);
   second.editor.style.color = 0xd27c00;
   editor.addEventListener("looked", () => {

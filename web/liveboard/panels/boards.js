@@ -10,8 +10,8 @@ import { openSharing } from "./sharing.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 
-/** @param {string} here the board that is open */
-export async function showRooms(here) {
+/** @param {import("../page/commands.js").App} app */
+export async function showRooms({ place: { room: here }, leave }) {
   showSheet("rooms");
   void listMyBoards(here);
   byId("rooms-note").textContent = "";
@@ -20,7 +20,7 @@ export async function showRooms(here) {
     event.preventDefault();
     const access = new FormData(form).get("access");
     const wish = { title: fieldById("room-title").value.trim(), access, others: fieldById("room-others").checked, password: fieldById("room-password").value };
-    void make(wish).catch((error) => (byId("rooms-note").textContent = inWords(error)));
+    leave(() => createRoom(wish).then(enterRoom, (error) => (byId("rooms-note").textContent = inWords(error))), wish);
   };
   try {
     const { data } = await requestJson("/api/liveboard/rooms");
@@ -33,13 +33,7 @@ export async function showRooms(here) {
 }
 
 /** Makes a board and goes there. @param {EditorState} editor @param {object} wish */
-export async function makeRoom(editor, wish) {
-  try {
-    await make(wish);
-  } catch (error) {
-    editor.say(inWords(error));
-  }
-}
+export const makeRoom = (editor, wish) => createRoom(wish).then(enterRoom, (error) => editor.say(inWords(error)));
 
 /** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} title */
 export async function renameRoom(editor, room, title) {
@@ -57,9 +51,11 @@ export async function renameRoom(editor, room, title) {
 /** The links into this board. @param {EditorState} editor @param {string} _room that of the editor's board */
 export const showSharing = (editor, _room) => openSharing(editor.board);
 
-/** @param {object} wish */
-async function make(wish) {
-  const { data } = await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } });
+/** Makes a board, and returns its name and links. Throws `Problem`. @param {object} wish */
+export const createRoom = async (wish) => (await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } })).data;
+
+/** Goes to a new board as its owner. @param {any} data from `createRoom` */
+export function enterRoom(data) {
   rememberBoard(data.room, { owner: data.owner_url, edit: data.edit_url, view: data.view_url, title: data.title, openedAt: Date.now() });
   // Without storage, the address is the only place that can hold the owner key.
   location.assign(keepsOwnerLink(data.room, data.owner_url) ? data.edit_url : data.owner_url);

@@ -12,8 +12,9 @@ import { byId, panelStyles, showSheet } from "../page/elements.js";
  * Takes the server's goodbye, and acts if it ends this page's access.
  * @param {import("../page/commands.js").App} app @param {{reason: number, retryMs: number, text: string}} bye
  */
-export async function showEnded({ editor, place, pointers, look }, { reason, retryMs, text }) {
+export async function showEnded(app, { reason, retryMs, text }) {
   if (retryMs || (reason !== BYE.noAccess && reason !== BYE.noRoom)) return;
+  const { editor, place, pointers, look, frame } = app;
   const { board, stage } = editor;
   const { room } = place;
   const isGone = reason === BYE.noRoom;
@@ -32,12 +33,14 @@ export async function showEnded({ editor, place, pointers, look }, { reason, ret
   // Of a board that has expired or that the server has lost, this page may hold the last copy.
   if (isGone && (await isDeleted(room))) {
     board.outbox?.close();
-    stage.become(new Picture());
+    // Only the owner who is deleting it has been asked. Other open pages show the drawing until they close.
+    if (byId("delete-board").offsetParent) stage.become(new Picture());
     look(false);
     await removeContent(room);
   } else if (!isGone) await removeCopies(room, key);
   await panelStyles();
-  for (const other of document.querySelectorAll("dialog")) other.close();
+  frame.toggleAttribute("data-keepable", stage.scene.size > 0);
+  for (const other of document.querySelectorAll("dialog")) if (other.id !== "keeping") other.close();
   const hasUnsaved = !isGone && board.replica.unsaved.length > 0 && board.outbox?.isKept;
   byId("ended-title").textContent = isGone ? "This board is not available" : "This link does not work";
   byId("ended-words").textContent = hasUnsaved
@@ -50,7 +53,7 @@ export async function showEnded({ editor, place, pointers, look }, { reason, ret
   const sheet = showSheet("ended");
   byId("ended-boards").onclick = async () => {
     sheet.close();
-    await (await import("./boards.js")).showRooms(room);
+    await (await import("./boards.js")).showRooms(app);
   };
   byId("trouble").querySelector("button")?.remove();
 }
