@@ -1,16 +1,23 @@
 // The eraser: whole marks, or the points of strokes that it passes over.
 
+import { compareRanks } from "../../core/features.js";
 import { keyOf, RANGES_MAX } from "../../core/operations.js";
 import { united } from "../../core/picture.js";
+import { boxOf, meets } from "../../geometry/boxes.js";
 import { marksAt, pointsNear } from "../../geometry/hit_test.js";
+import { LOCKED } from "../editor_state.js";
 
 /** @typedef {import("../editor_state.js").EditorState} EditorState */
 /** @typedef {import("../editor_state.js").Tool} Tool */
 /** @typedef {import("../editor_state.js").Spot} Spot */
 /** @typedef {import("../../core/types.d.ts").Range} Range */
+/** @typedef {import("../../core/types.d.ts").Shown} Shown */
 
 const REACH_PX = 9;
 const FADED = 0.22;
+
+/** Whether people draw on such a mark: a picture, a text, a note, a frame, or a filled or labelled shape. @param {Shown} shown */
+const isSurface = ({ operation: { kind }, fill, features }) => kind === "shape" ? Boolean(fill || features?.words || features?.values.frame) : kind !== "stroke";
 
 /** @implements {Tool} */
 export class EraserTool {
@@ -20,8 +27,10 @@ export class EraserTool {
   #touched = new Map();
   /** @type {Spot | null} */
   #last = null;
-  #isForbidden = false;
-  #hasSpared = false;
+  /** Every mark on its way, with the test whether another mark shields it. @type {Map<string, [Shown, (other: Shown) => boolean]>} */
+  #met = new Map();
+  /** Why a mark on its way stays. */
+  #excuse = "";
 
   /** @param {EditorState} editor */
   constructor(editor) {
@@ -31,7 +40,8 @@ export class EraserTool {
   /** @param {Spot} spot */
   press(spot) {
     this.#last = spot;
-    this.#isForbidden = this.#hasSpared = false;
+    this.#met.clear();
+    this.#excuse = "";
     this.#pass(spot);
   }
 
@@ -54,8 +64,7 @@ export class EraserTool {
     const touched = new Map(this.#touched);
     this.#touched.clear();
     this.#last = null;
-    if (this.#isForbidden) this.#editor.say("On this board you can only edit your own drawings.");
-    else if (this.#hasSpared && !touched.size) this.#editor.say("Parts erases only ink. Choose Whole to erase other objects.");
+    if (this.#excuse && !touched.size) this.#editor.say(this.#excuse);
     const ranges = (/** @type {import("../../core/types.d.ts").OpId} */ id) => (touched.get(keyOf(id)) ?? []).slice(0, RANGES_MAX);
     const erased = this.#editor.bodiesOf(touched.keys(), (targets) => ({ kind: "erase", targets: targets.map((id) => ({ ...id, ranges: ranges(id) })) }));
     const whole = [...touched].flatMap(([key, { length }]) => (length ? [] : key));
@@ -92,17 +101,33 @@ export class EraserTool {
     const reach = REACH_PX * this.#editor.pixel;
     for (const shown of marksAt(stage.scene, x, y, reach)) {
       const key = keyOf(shown.operation);
-      if (style.isPart && shown.operation.kind !== "stroke") this.#hasSpared = true;
-      else if (!this.#editor.mayChange(shown.operation)) this.#isForbidden = true;
+      if (style.isPart && shown.operation.kind !== "stroke") this.#excuse ||= "Parts erases only ink. Choose Whole to erase other objects.";
+      else if (!style.isPart && this.#met.has(key)) continue;
+      else if (!style.isPart && this.#meet(key, shown)) this.#excuse ||= "The eraser spares an object under ink. To remove it, select it and choose Delete.";
+      else if (!this.#editor.mayChange(shown.operation)) this.#excuse = this.#editor.isLocked(shown.operation) ? LOCKED : "On this board you can only edit your own drawings.";
       else if (style.isPart) this.#rub(key, shown, x, y, reach);
-      else if (!this.#touched.has(key)) {
+      else {
         this.#touched.set(key, []);
         stage.overrideAppearance([key], (mark) => ({ ...mark, opacity: Math.ceil(mark.opacity * FADED) }));
       }
     }
   }
 
-  /** @param {string} key @param {import("../../core/types.d.ts").Shown} shown @param {number} x @param {number} y @param {number} reach */
+  /**
+   * Spares each surface that has ink on it, or whose sweep also meets a mark on top of it or ink beside it.
+   * @param {string} key @param {Shown} shown a mark that is new to this sweep @returns {boolean} whether this mark is spared
+   */
+  #meet(key, shown) {
+    const { stage } = this.#editor;
+    const box = boxOf(shown, stage.measure);
+    const isInk = (/** @type {Shown} */ other) => other.operation.kind === "stroke";
+    const isShieldedBy = (/** @type {Shown} */ other) => isSurface(shown) && (meets(box, stage.scene.boxOf(keyOf(other.operation)) ?? box) ? compareRanks(other, shown) > 0 : isInk(other));
+    for (const [earlier, [, isShielded]] of this.#met) if (isShielded(shown) && this.#touched.delete(earlier)) stage.overrideAppearance([earlier], (mark) => mark);
+    this.#met.set(key, [shown, isShieldedBy]);
+    return [...this.#met.values()].some(([other]) => isShieldedBy(other)) || stage.scene.within(box).filter(isInk).some(isShieldedBy);
+  }
+
+  /** @param {string} key @param {Shown} shown @param {number} x @param {number} y @param {number} reach */
   #rub(key, shown, x, y, reach) {
     const near = pointsNear(shown, x, y, reach);
     if (near.length === 0 || shown.operation.kind !== "stroke") return;
