@@ -61,6 +61,17 @@ def choose(page: Page, command: str) -> None:
     page.locator(f".menu [data-command={command}]").click()
 
 
+def export(page: Page, command: str, *options: str) -> None:
+    """Use the export dialog as in "save-png" or "copy-md", and toggle these options. The pointer stays where it is."""
+    action, kind = command.split("-")
+    page.locator("#menu [data-command=export]").dispatch_event("click")
+    dialog = page.get_by_role("dialog", name="Export")
+    dialog.locator(f"[value={kind}]").press("Space")
+    for option in options:
+        dialog.get_by_label(option).press("Space")
+    dialog.get_by_role("button", name=action).press("Enter")
+
+
 def wait_until(page: Page, script: str, arg: object = None) -> None:
     """Wait until an asynchronous function says true: `wait_for_function` takes the promise itself for a yes."""
     for _ in range(POLLS_MAX):
@@ -73,7 +84,7 @@ def wait_until(page: Page, script: str, arg: object = None) -> None:
 def marks(page: Page, folder: Path) -> list[dict[str, Any]]:
     """What shows, as a file has it."""
     with page.expect_download() as download:
-        choose(page, "save-json")
+        export(page, "save-json")
     file = folder / "board.json"
     download.value.save_as(file)
     found: list[dict[str, Any]] = json.loads(file.read_text())["marks"]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from playwright.sync_api import Page, expect
 
-from tests.browser.liveboard import picture
+from tests.browser.liveboard import export, picture
 
 DROP = """([name, content]) => {
   document.getElementById("say").textContent = "";
@@ -25,11 +25,16 @@ def drop(page: Page, name: str, content: str | bytes) -> str:
     return said
 
 
-def exported(page: Page, command: str) -> str:
-    """The text of the file that a command of the menu saves."""
-    with page.expect_download() as download:
-        page.locator(f"#menu [data-command={command}]").dispatch_event("click")
-    return Path(download.value.path()).read_bytes().decode()
+def saved(page: Page, command: str, *options: str) -> Path:
+    """The file that the export dialog saves."""
+    with page.expect_download(timeout=60_000) as download:
+        export(page, command, *options)
+    return Path(download.value.path())
+
+
+def exported(page: Page, command: str, *options: str) -> str:
+    """The text of that file."""
+    return saved(page, command, *options).read_bytes().decode()
 
 
 PNG = base64.b64decode(

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, marks, picture, settle
+from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, export, marks, picture, settle
 
 pytestmark = pytest.mark.browser
 
@@ -133,7 +133,7 @@ def test_frames_take_along_what_lies_in_them_and_are_presented(open_page: Open, 
 
     page.keyboard.press("Escape")
     with page.expect_download() as download:
-        choose(page, "save-pdf")
+        export(page, "save-pdf")
     assert b"/Count 2" in download.value.path().read_bytes(), "the board, then the frame"
 
     choose(page, "present")
@@ -160,7 +160,7 @@ def test_board_is_saved_as_pdf(open_page: Open, tmp_path: Path) -> None:
     draw(page, (300, 300), (400, 360))
     expect_revision(page, 1)
     with page.expect_download() as download:
-        choose(page, "save-pdf")
+        export(page, "save-pdf")
     download.value.save_as(tmp_path / "board.pdf")
     data = (tmp_path / "board.pdf").read_bytes()
     assert data.startswith(b"%PDF-1.4")

@@ -148,9 +148,7 @@ def test_selected_frame_is_exported_with_its_contents(open_page: Open) -> None:
     page.locator("#listing-items button", has_text="Slide").click()
     expect(page.locator("#selected-count")).to_have_text("One selected")
     for command in ("save-svg", "save-excalidraw"):
-        page.get_by_role("button", name="Menu").click()
-        page.get_by_label("Save only the selection").check()
-        file = exported(page, command)
+        file = exported(page, command, "Only the selection")
         assert ("Slide" in file, "#200001" in file, "#200002" in file) == (True, True, False)
 
 

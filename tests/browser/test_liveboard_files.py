@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import choose, draw, enter, expect_revision, marks, picture, wait_until
+from tests.browser.liveboard import draw, enter, expect_revision, export, marks, picture, wait_until
 from tests.browser.liveboard_files import PNG
 
 pytestmark = pytest.mark.browser
@@ -52,7 +52,7 @@ def test_excalidraw_drawing_comes_in_whole_and_goes_out_again(open_page: Open, t
     expect(page.locator("#say")).to_have_text("Imported 3 objects. Not kept: links (1).")
     expect_revision(page, 3)
     with page.expect_download() as download:
-        choose(page, "save-excalidraw")
+        export(page, "save-excalidraw")
     download.value.save_as(tmp_path / "saved.excalidraw")
     saved = json.loads((tmp_path / "saved.excalidraw").read_text())
     assert [element["type"] for element in saved["elements"]] == ["rectangle", "text", "arrow"]

@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, choose, draw, enter, marks, picture, settle
+from tests.browser.liveboard import BOARD, choose, draw, enter, export, marks, picture, settle
 
 pytestmark = pytest.mark.browser
 
@@ -181,7 +181,7 @@ def test_exported_picture_leaves_out_a_colleagues_gesture(open_page: Open) -> No
 
     def exported() -> bytes:
         with you.expect_download() as download:
-            you.locator("#menu [data-command=save-png]").dispatch_event("click")
+            export(you, "save-png")
         return Path(download.value.path()).read_bytes()
 
     me.keyboard.press("r")

@@ -3,16 +3,15 @@
 import io
 import json
 import os
-from pathlib import Path
 
 import pytest
 from PIL import Image
-from playwright.sync_api import Page, expect
+from playwright.sync_api import expect
 from pypdf import PdfReader
 
 from tests.browser.conftest import Open
 from tests.browser.liveboard import add_note, draw, drop_images, enter, expect_revision, picture, settle
-from tests.browser.liveboard_files import drop
+from tests.browser.liveboard_files import drop, saved
 
 pytestmark = pytest.mark.browser
 
@@ -45,26 +44,17 @@ def contrast(image: Image.Image) -> int:
     return lightest - darkest
 
 
-def saved(page: Page, entry: str) -> Path:
-    page.get_by_role("button", name="Menu").click()
-    if "selection" in entry:
-        page.get_by_label("Save only the selection").check()
-    with page.expect_download(timeout=60_000) as download:
-        page.get_by_role("button", name=entry).click()
-    return Path(download.value.path())
-
-
 def test_export_holds_the_whole_board_unless_one_chooses_the_selection(open_page: Open) -> None:
     page = enter(open_page, "whole-export", color_scheme="dark")
     words = ["first", "second", "third"]
     for at, word in enumerate(words):
         add_note(page, word, 450 + 230 * at, 400)
-    for kind in ("as JSON", "for Excalidraw", "as SVG"):
-        part, whole = (saved(page, f"Save {what} {kind}").read_text() for what in ("selection", "board"))
+    for kind in ("json", "excalidraw", "svg"):
+        part, whole = (saved(page, f"save-{kind}", *what).read_text() for what in (["Only the selection"], []))
         assert [word for word in words if word in part] == ["third"]
         assert all(word in whole for word in words)
     expect(page.locator("#say")).to_have_text("Saved the whole board: 3 objects.")
-    with Image.open(saved(page, "Save board as PNG")) as image:
+    with Image.open(saved(page, "save-png")) as image:
         assert image.width > 2 * image.height
         assert image.convert("L").getpixel((0, 0)) == 255, "the theme changes no file"
 
@@ -81,7 +71,7 @@ def test_last_screenshot_is_sharp_and_deleted_ones_free_their_memory(open_page: 
     picture(page)
     assert contrast(Image.open(io.BytesIO(page.screenshot()))) > 200
     assert page.evaluate("decodedPixels()") < 8 * 2048 * 1280
-    with Image.open(saved(page, "Save selection as PNG")) as image:
+    with Image.open(saved(page, "save-png", "Only the selection")) as image:
         assert image.width > 2048
         assert contrast(image) > 200
     page.keyboard.press("Control+a")
@@ -93,12 +83,12 @@ def test_wide_board_is_sharp_as_pdf_and_its_png_says_that_it_is_not(open_page: O
     page = enter(open_page, "wide-export")
     drop_images(page, screenshot(0, (2048, 128)))
     expect_revision(page, 1)
-    file = json.loads(saved(page, "Save board as JSON").read_text())
+    file = json.loads(saved(page, "save-json").read_text())
     page.locator("#above").dispatch_event("wheel", {"deltaX": 100_000})
     drop(page, "far.json", json.dumps(file))
-    (sheet,) = PdfReader(saved(page, "Save board as PDF")).pages
+    (sheet,) = PdfReader(saved(page, "save-pdf")).pages
     assert [contrast(each.image) > 200 for each in sheet.images].count(True) == 2
-    saved(page, "Save board as PNG")
+    saved(page, "save-png")
     expect(page.locator("#say")).to_contain_text("of its detail. For all detail, save it as PDF")
 
 
@@ -106,7 +96,7 @@ def test_page_says_when_an_image_is_reduced_or_missing(open_page: Open) -> None:
     page = enter(open_page, "lost-image", allowed=("ERR_FAILED",))
     drop_images(page, screenshot(0, (64, 9000)))
     expect_revision(page, 1)
-    assert json.loads(saved(page, "Save board as JSON").read_text())["marks"][0]["type"] == "image/png"
+    assert json.loads(saved(page, "save-json").read_text())["marks"][0]["type"] == "image/png"
     drop_images(page, screenshot(0, (64, 20_000)))
     expect(page.locator("#say")).to_contain_text("An image was reduced")
     expect_revision(page, 2)
@@ -114,7 +104,7 @@ def test_page_says_when_an_image_is_reduced_or_missing(open_page: Open) -> None:
     page.reload()
     expect(page.locator("#say")).to_contain_text("An image shows as an empty frame")
     frames = picture(page)
-    saved(page, "Save board as SVG")
+    saved(page, "save-svg")
     expect(page.locator("#say")).to_contain_text("are missing (2)")
     page.unroute("**/images/*")
     page.wait_for_function("(old) => document.getElementById('marks').toDataURL() !== old", arg=frames, polling=500)

@@ -10,7 +10,7 @@ from playwright.sync_api import Page, expect
 from host.testing import host_process
 from tests.browser.conftest import KEEPING, Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, wait_until
+from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, wait_until
 from tests.plugins.liveboard.storage.kit import sql
 
 pytestmark = pytest.mark.browser
@@ -59,7 +59,7 @@ def wait_until_kept(page: Page) -> None:
 
 def marks_saved(page: Page, file: Path) -> int:
     with page.expect_download() as download:
-        choose(page, "save-json")
+        export(page, "save-json")
     download.value.save_as(file)
     return len(json.loads(file.read_text())["marks"])
 
@@ -116,7 +116,7 @@ def test_a_tool_that_fails_to_load_says_so_and_works_after_the_offered_reload(op
     page = enter(open_page, "failed-tool", allowed=(*CUT_OFF, "dynamically imported module"))
     draw(page, (300, 300), (400, 350))
     page.route("**/page/files.js", lambda route: route.fulfill(status=502), times=1)
-    choose(page, "save-json")
+    page.keyboard.press("Control+s")
     with page.expect_event("load"):
         page.locator("#reload").get_by_role("button", name="Reload").click()
     expect_revision(page, 1)

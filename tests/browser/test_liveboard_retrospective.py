@@ -15,7 +15,7 @@ from PIL import Image
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import add_note, choose, draw, enter, make_room, picture, settle
+from tests.browser.liveboard import add_note, choose, draw, enter, export, make_room, picture, settle
 
 pytestmark = pytest.mark.browser
 
@@ -43,7 +43,7 @@ def press(page: Page, *names: str) -> None:
 
 def saved(page: Page, kind: str, folder: Path) -> Path:
     with page.expect_download() as download:
-        choose(page, f"save-{kind}")
+        export(page, f"save-{kind}")
     download.value.save_as(file := folder / download.value.suggested_filename)
     return file
 
@@ -124,7 +124,7 @@ def test_retrospective_from_the_link_to_the_exported_notes(open_page: Open, host
             ["To improve", "Fewer meetings", "Bob", "2"],
             ["Actions", "Over the edge", "Ann", "0"],
         ]
-    choose(ann, "copy-md")
+    export(ann, "copy-md")
     expect(ann.locator("#say")).to_have_text("Copied 3 notes.")
     html = MarkdownIt().enable(["table", "strikethrough"]).render(ann.evaluate("navigator.clipboard.readText()"))
     assert [(each.name, each.text) for each in BeautifulSoup(html, "html.parser").select(":not(ul, br)")] == [

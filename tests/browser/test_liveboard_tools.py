@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, other_picture, picture
+from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, other_picture, picture
 
 pytestmark = pytest.mark.browser
 
@@ -240,7 +240,7 @@ def test_board_saved_as_json_opens_as_the_same_picture(open_page: Open, tmp_path
     for kind in ("json", "svg", "png"):
         page.keyboard.press("Escape")
         with page.expect_download() as download:
-            choose(page, f"save-{kind}")
+            export(page, f"save-{kind}")
         files[kind] = tmp_path / f"board.{kind}"
         download.value.save_as(files[kind])
     assert len(json.loads(files["json"].read_text())["marks"]) == 2

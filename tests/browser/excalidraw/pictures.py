@@ -9,6 +9,7 @@ from PIL import Image, ImageChops, ImageFilter
 from playwright.sync_api import Page
 
 from tests.browser.excalidraw.judge import Excalidraw
+from tests.browser.liveboard import export
 from tests.browser.liveboard_files import drop
 
 BORDER = "#fe01fd"
@@ -27,7 +28,7 @@ def both_pictures(excalidraw: Excalidraw, page: Page, drawing: dict[str, Any]) -
     file = json.dumps(drawing | {"elements": [*drawing["elements"], border]})
     said = drop(page, "drawing.excalidraw", file)
     with page.expect_download() as download:
-        page.locator("#menu [data-command=save-png]").dispatch_event("click")
+        export(page, "save-png")
     theirs = base64.b64decode(excalidraw.call("picture", file).partition(",")[2])
     return _within_border(theirs, size), _within_border(download.value.path().read_bytes(), size), said
 

@@ -29,7 +29,7 @@ export class ImportError extends Error {
 /**
  * A board's marks as they show, moved, restyled and erased as they are, as a value for `JSON.stringify`.
  * @param {{shown: () => Iterable<Shown>}} picture
- * @param {{title: string, rev: number, digest: string, polls?: {ballots: {of: string}[]}[]}} about
+ * @param {{title?: string, rev?: number, digest?: string, polls?: {ballots: {of: string}[]}[]}} about
  * @param {Map<string, Uint8Array>} [files] of the images that are to go along, by hash
  */
 export function exportBoard(picture, about, files = new Map()) {
@@ -144,14 +144,17 @@ function imagesOf(images, skip) {
 }
 
 /** @param {Uint8Array} bytes */
-export function toBase64(bytes) {
+export const toBase64 = (bytes) => btoa(stringOf(bytes));
+
+/** A letter for each byte. @param {Uint8Array} bytes */
+export function stringOf(bytes) {
   let text = "";
   for (let at = 0; at < bytes.length; at += BASE64_STEP) text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + BASE64_STEP));
-  return btoa(text);
+  return text;
 }
 
 /** @param {any} text @returns {Uint8Array | null} */
-function fromBase64(text) {
+export function fromBase64(text) {
   try {
     return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
   } catch {

@@ -1,6 +1,7 @@
 // Reads any supported drawing as marks: an exported board, Excalidraw, tldraw or SVG.
 
-import { bodiesOf, FORMAT, ImportError, importParsed, parsed } from "../client/board_file.js";
+import { bodiesOf, FILE_CHARACTERS_MAX, FORMAT, ImportError, importParsed, parsed } from "../client/board_file.js";
+import { fileInSvg } from "./embedded.js";
 import { marksOfScene } from "./excalidraw/elements.js";
 import { sceneOf, textInPicture } from "./excalidraw/scene.js";
 import { backdropOf, fitToFile } from "./placement.js";
@@ -22,7 +23,7 @@ export function importAny(text, measure) {
   /** @type {Map<string, number>} */
   const lost = new Map();
   const lose = (/** @type {string} */ what) => void lost.set(what, (lost.get(what) ?? 0) + 1);
-  const file = SVG_START.test(text) ? null : parsed(text);
+  const file = SVG_START.test(text) && text.length <= FILE_CHARACTERS_MAX ? fileInSvg(text, lose) : parsed(text);
   try {
     // A copied selection is in both formats.
     const scene = file?.format === FORMAT ? null : file ? (sceneOf(file) ?? sceneOfTldraw(file, lose)) : sceneOfSvg(text, lose);

@@ -10,7 +10,8 @@ const SIDE_MAX = 14_400;
 function objectsOf({ patches, ...page }, first) {
   const factor = Math.min(1, SIDE_MAX / Math.max(page.width, page.height));
   const lengths = (/** @type {number[]} */ ...values) => values.map((value) => (value * factor).toFixed(2)).join(" ");
-  const drawing = patches.map(({ x, y, width, height }, at) => `q ${lengths(width, 0, 0, height, x, page.height - y - height)} cm /P${at} Do Q`).join("\n");
+  const paper = `1 g 0 0 ${lengths(page.width, page.height)} re f\n`;
+  const drawing = paper + patches.map(({ x, y, width, height }, at) => `q ${lengths(width, 0, 0, height, x, page.height - y - height)} cm /P${at} Do Q`).join("\n");
   const names = patches.map((_, at) => `/P${at} ${first + 2 + at} 0 R`).join(" ");
   return [
     [`<< /Type /Page /Parent 2 0 R /MediaBox [0 0 ${lengths(page.width, page.height)}] /Contents ${first + 1} 0 R /Resources << /XObject << ${names} >> >> >>`],

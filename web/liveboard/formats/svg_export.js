@@ -13,7 +13,7 @@ import { escaped, escapedJson } from "./svg/xml.js";
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
 
-const FONT = "Geist, system-ui, sans-serif";
+const FONT = "'Quartet Board', Geist, system-ui, sans-serif";
 
 /** Writes a path as text. @implements {Sink} */
 class PathText {
@@ -45,12 +45,15 @@ class PathText {
  * @param {Box} box what of the board it shows, in units
  * @param {import("../geometry/text_layout.js").Measure} measure
  * @param {Map<string, Uint8Array>} files of the images, by hash; those that are missing are left out
+ * @param {string} [extras] elements with fonts and the scene
  */
-export function svgOf(marks, box, measure, files) {
+export function svgOf(marks, box, measure, files, extras = "") {
   const [width, height] = [box.x1 - box.x0, box.y1 - box.y0];
   const size = `width="${short(width / 8)}" height="${short(height / 8)}" viewBox="${short(box.x0)} ${short(box.y0)} ${short(width)} ${short(height)}"`;
   const body = marks.map((shown) => linked(turnedElement(shown, measure, files), linkOf(shown))).join("\n");
-  return `<svg xmlns="http://www.w3.org/2000/svg" ${size} stroke-linecap="round" stroke-linejoin="round">\n${body}\n</svg>\n`;
+  // Without its own paper, the ink would vanish on a dark page.
+  const paper = `<rect data-liveboard="paper" x="${short(box.x0)}" y="${short(box.y0)}" width="${short(width)}" height="${short(height)}" fill="#fff"/>`;
+  return `<svg xmlns="http://www.w3.org/2000/svg" ${size} stroke-linecap="round" stroke-linejoin="round">\n${paper}\n${body}\n${extras}</svg>\n`;
 }
 
 /** @param {string} element @param {string} url */

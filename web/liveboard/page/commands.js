@@ -10,7 +10,6 @@ import { lazy } from "./screen.js";
 
 /** Half the width of a shape that Enter puts into the middle. */
 const PLACED_PX = 80;
-const FORMATS = /** @type {const} */ (["json", "excalidraw", "svg", "png", "pdf"]);
 const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", "align-left", "align-centre", "align-right", "align-top", "align-middle", "align-bottom", "spread-across", "spread-down"];
 
 /**
@@ -31,12 +30,10 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
  * @property {import("../client/board.js").Board} [secondBoard] that of the second screen
  */
 
-/** `isSelection`: the person chose to save only the selection. @param {App} app @returns {Record<string, (isSelection?: boolean) => void>} */
+/** @param {App} app @returns {Record<string, () => void>} */
 export function commandsOf(app) {
   const { editor, toolbar } = app;
   const search = lazy(async () => new (await popup(import("../panels/search.js"))).Search(app));
-  /** @param {"md" | "csv"} format @param {boolean} isCopy */
-  const notes = (format, isCopy) => (isSelection = false) => void import("./files.js").then(({ exportNotes }) => exportNotes(app, format, isSelection, isCopy));
   return {
     ...viewing(app),
     ...editing(app),
@@ -47,11 +44,8 @@ export function commandsOf(app) {
     broader: () => toolbar.widthBy(1),
     image: () => void import("./file_picker.js").then(({ pickFiles }) => pickFiles(app, true)),
     "open-file": () => void import("./file_picker.js").then(({ pickFiles }) => pickFiles(app, false)),
-    ...Object.fromEntries(FORMATS.map((format) => [`save-${format}`, (isSelection = false) => void import("./files.js").then(({ saveAs }) => saveAs(app, format, isSelection))])),
-    "save-md": notes("md", false),
-    "save-csv": notes("csv", false),
-    "copy-md": notes("md", true),
-    "copy-csv": notes("csv", true),
+    export: () => void panel(import("../panels/export.js")).then(({ showExport }) => showExport(app)),
+    "save-json": () => void import("./files.js").then(({ saveAs }) => saveAs(app, "json", false)),
     "copy-png": () => void import("./files.js").then(({ saveAs }) => saveAs(app, "png", true, true)),
     rooms: () => void panel(import("../panels/boards.js")).then(({ showRooms }) => showRooms(app)),
     "new-board": () => app.leave(() => import("../panels/boards.js").then(({ makeRoom }) => makeRoom(editor, {}))),

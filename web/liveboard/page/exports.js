@@ -3,9 +3,11 @@
 import { exportBoard } from "../client/board_file.js";
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
+import { pngWithScene, sceneElements } from "../formats/embedded.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { csvOf, markdownOf, sectionsOf } from "../formats/notes_export.js";
 import { Raster } from "../formats/raster.js";
+import { fontElements } from "../formats/svg/fonts.js";
 import { svgOf } from "../formats/svg_export.js";
 import { boxOf, grown, united } from "../geometry/boxes.js";
 import { framesOf, withContents } from "../geometry/groups.js";
@@ -20,6 +22,7 @@ const MARGIN_UNITS = 320;
 const NOWHERE = { x0: 0, y0: 0, x1: 0, y1: 0 };
 /** File systems allow 255 bytes, and a letter takes up to four. */
 const NAME_LETTERS_MAX = 55;
+const NO_FONTS = "The server did not send the fonts, so the file has none. Try again later.";
 
 /** What an export holds, and sentences on what it lacks. A selected frame brings its contents along. @param {App["editor"]} editor @param {boolean} isSelection */
 function contentOf(editor, isSelection) {
@@ -69,8 +72,8 @@ async function copied(type, blob, notes) {
   }
 }
 
-/** @param {App} app @param {"json" | "excalidraw" | "svg" | "png" | "pdf"} format @param {boolean} isSelection @param {boolean} [isCopy] a PNG goes to the clipboard */
-export async function saveAs({ editor, images, frame }, format, isSelection, isCopy = false) {
+/** @param {App} app @param {"json" | "excalidraw" | "svg" | "png" | "pdf"} format @param {boolean} isSelection @param {boolean} [isCopy] a PNG, or the text of an SVG, goes to the clipboard @param {{hasFonts?: boolean, hasScene?: boolean}} [extras] of these two */
+export async function saveAs({ editor, images, frame }, format, isSelection, isCopy = false, extras = {}) {
   const { board, stage } = editor;
   const { scene, measure } = stage;
   const { marks, totals, notes, name } = contentOf(editor, isSelection);
@@ -101,12 +104,17 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
     const writers = {
       json: () => json(exportBoard({ shown: () => marks }, about, files), "application/json"),
       excalidraw: () => json(toExcalidraw(drawn, measure, files), "application/vnd.excalidraw+json"),
-      svg: () => new Blob([svgOf(drawn, box, measure, files)], { type: "image/svg+xml" }),
-      png: () => raster.png(box),
+      svg: async () => {
+        const fonts = extras.hasFonts ? await fontElements(drawn).catch(() => void notes.push(NO_FONTS)) : "";
+        const text = svgOf(drawn, box, measure, files, (fonts ?? "") + (extras.hasScene ? sceneElements(marks) : ""));
+        return new Blob([text], { type: isCopy ? "text/plain" : "image/svg+xml" });
+      },
+      png: () => raster.png(box).then((png) => (extras.hasScene ? pngWithScene(png, marks, files) : png)),
       pdf: () => raster.pdf([box, ...frames]),
     };
     const blob = writers[format]();
-    const isCopied = isCopy && (await copied("image/png", blob, notes));
+    const isCopied = isCopy && (await copied(format === "png" ? "image/png" : "text/plain", blob, notes));
+    if (isCopied && format === "png" && extras.hasScene) notes.push("Only a saved PNG stays editable.");
     if (!isCopied) save(await blob, `${name}.${format}`);
     notes.unshift(`${isCopied ? "Copied" : "Saved"} ${what}: ${counted(marks.length, "object")}.`);
     const missing = marks.filter(({ operation }) => operation.kind === "image" && !files.has(operation.sha256)).length;

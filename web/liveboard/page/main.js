@@ -176,12 +176,6 @@ function showMessage(words) {
   sayTimer = setTimeout(() => (document.hidden ? showMessage(words) : (byId("say").textContent = "")), SAID_MS + SAID_MS_A_LETTER * words.length);
 }
 
-/** The menu's entries say what they save. @param {boolean} isSelection */
-function chooseExport(isSelection) {
-  fieldById("save-selection").checked = isSelection;
-  for (const label of frame.querySelectorAll("[data-command^=save] span")) write(label, String(label.textContent).replace(/board|selection/, isSelection ? "selection" : "board"));
-}
-
 /** @param {KeyboardEvent} event */
 function shortcut(event) {
   // Escape closes an open menu first.
@@ -200,9 +194,8 @@ function shortcut(event) {
 
 for (const button of frame.querySelectorAll("[data-command]")) {
   button.addEventListener("click", () => {
-    const isSelection = fieldById("save-selection").checked;
     byId("menu").hidePopover();
-    commands[/** @type {HTMLElement} */ (button).dataset.command ?? ""]?.(isSelection);
+    commands[/** @type {HTMLElement} */ (button).dataset.command ?? ""]?.();
   });
 }
 // After a click on a control, Enter, Space and the arrow keys still act on the board. A click by keyboard keeps its focus.
@@ -237,10 +230,7 @@ byId("trouble").querySelector("button")?.addEventListener("click", () => {
   else if (board.link.faults.cut) byId("heal").click();
   else if (board.link.state !== "connecting") board.link.connect();
 });
-byId("save-selection").addEventListener("change", () => chooseExport(fieldById("save-selection").checked));
 byId("menu").addEventListener("beforetoggle", () => {
-  byId("save-choice").hidden = !editor.selected.size;
-  chooseExport(false);
   const top = byId("open-menu").getBoundingClientRect().bottom + 8;
   Object.assign(byId("menu").style, { top: `${top}px`, maxHeight: `calc(100dvh - ${top + 8}px)` });
 });

@@ -1,11 +1,11 @@
 // Loads the board's fonts when a text needs them, so that text looks the same everywhere.
 // In the page and in its worker. fonts/README.md says where they are from.
 
-const FAMILY = "Quartet Board";
+export const FAMILY = "Quartet Board";
 const FONT = `16px "${FAMILY}"`;
 const BOARD = "/liveboard/fonts/";
 /** Files by the characters that they are for. */
-const FILES = {
+export const FILES = {
   "/assets/fonts/text.woff2": "U+20-A0, U+A7, U+B0, U+B7, U+D7, U+2013-2014, U+2018-2019, U+201C-201D, U+2026, U+20AC, U+2212",
   [`${BOARD}latin.woff2`]: "U+A1-A6, U+A8-AF, U+B1-B6, U+B8-D6, U+D8-24F, U+300-36F, U+1E00-1EFF, U+2000-2012, U+2015-2017, U+201A-201B, U+201E-2025, U+2027-20AB, U+20AD-218F",
   [`${BOARD}greek.woff2`]: "U+370-3FF, U+1F00-1FFF",

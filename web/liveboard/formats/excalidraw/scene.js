@@ -1,5 +1,6 @@
 // The scene that a file of Excalidraw holds: a drawing, a library, the clipboard, and exported PNG and SVG pictures.
 
+import { FORMAT, stringOf } from "../../client/board_file.js";
 import { boxOfPoints } from "../../geometry/shapes.js";
 import { colorOf, opacityOf, tint, WHITE } from "./colours.js";
 import { placed } from "./points.js";
@@ -34,20 +35,20 @@ export async function textInPicture(bytes) {
   const text = PNG_START.every((byte, at) => bytes[at] === byte) ? textInPng(bytes) : textInSvg(new TextDecoder().decode(bytes));
   if (!text) return null;
   const packed = JSON.parse(text);
-  // The oldest pictures have the drawing as it is.
+  // Our pictures and Excalidraw's oldest have the drawing as it is.
   if (!("encoded" in packed)) return text;
   const content = bytesOf(packed.encoded);
   if (!packed.compressed) return new TextDecoder().decode(content);
   return new Response(new Blob([content]).stream().pipeThrough(new DecompressionStream("deflate"))).text();
 }
 
-/** Of the chunks of a PNG (its specification, §5.3) the text under Excalidraw's keyword. @param {Uint8Array} bytes */
+/** Of the chunks of a PNG (its specification, §5.3) the text under Excalidraw's keyword or ours. @param {Uint8Array} bytes */
 function textInPng(bytes) {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = PNG_START.length; at + 8 <= bytes.length; at += 12 + view.getUint32(at)) {
     const data = bytes.subarray(at + 8, at + 8 + view.getUint32(at));
-    if (stringOf(bytes.subarray(at + 4, at + 8)) !== "tEXt" || stringOf(data.subarray(0, KEYWORD.length)) !== KEYWORD) continue;
-    return stringOf(data.subarray(KEYWORD.length + 1));
+    const keyword = [KEYWORD, FORMAT].find((each) => stringOf(data.subarray(0, each.length)) === each);
+    if (keyword && stringOf(bytes.subarray(at + 4, at + 8)) === "tEXt") return stringOf(data.subarray(keyword.length + 1));
   }
   return null;
 }
@@ -82,10 +83,3 @@ function beside(items) {
 
 /** @param {string} text a letter for each byte */
 const bytesOf = (text) => Uint8Array.from(text, (letter) => letter.charCodeAt(0));
-
-/** @param {Uint8Array} bytes */
-function stringOf(bytes) {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return text;
-}

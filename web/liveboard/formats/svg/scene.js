@@ -42,7 +42,7 @@ export function withSvgImages(scene, lose) {
 export function sceneOfSvg(text, lose, image) {
   const { root, sheet, source } = safeCopy(text, lose);
   const holder = html("div");
-  holder.style.cssText = `all: initial; position: fixed; top: 0; left: 0; opacity: 0; color-scheme: light; font-family: "Quartet Board"`;
+  holder.style.cssText = `all: initial; position: fixed; top: 0; left: 0; opacity: 0; color-scheme: only light; forced-color-adjust: none; color: #000; font-family: "Quartet Board"`;
   holder.style.width = `${Math.max(root.viewBox.baseVal?.width || 800, WIDTH_MIN)}px`;
   const shadow = holder.attachShadow({ mode: "closed" });
   shadow.adoptedStyleSheets = [sheet];
@@ -68,7 +68,7 @@ function elementsOf(node, inherited, context) {
   const style = getComputedStyle(node);
   const opacity = inherited * Number(style.opacity);
   const matrix = node instanceof SVGGraphicsElement && node.getScreenCTM();
-  if (style.display === "none" || !opacity || !matrix) return [];
+  if (style.display === "none" || !opacity || !matrix || node.dataset.liveboard === "paper") return [];
   if ([style.clipPath, style.maskImage, style.filter].some((value) => value !== "none")) context.lose("clipping, masks and filters");
   const { localName } = node;
   const { a, b, c, d, e, f } = matrix;
