@@ -342,6 +342,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.providers.published_prices:Tier": "plugins.gateway.core.usage",
     "plugins.gateway.providers.published_prices:published_cost published_ceiling": "quartet.former.gateway",
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",
+    "plugins.gateway.realtime.reservations:SessionReservations.renew": "quartet.former.gateway",
     "plugins.gateway.request_log.routes:OPERATIONS": "quartet.former.gateway:REQUEST_LOG_OPERATIONS",
     "plugins.gateway.request_log.table:insert": "quartet.former.gateway",
     "plugins.gateway.responses.store:KEPT_DAYS ResponseStore.belong_to_others": "quartet.former.gateway",

@@ -12,8 +12,10 @@ from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.reading import Outgoing
 from plugins.gateway.core.usage import Price, Tier, Usage
+from plugins.gateway.keys.admission import Key
 from plugins.gateway.providers.price_list import INSTALLED
 from plugins.gateway.providers.tariffs import Tariff, cost_by_library
+from plugins.gateway.realtime.reservations import SessionReservations
 from plugins.gateway.request_log.entries import COLUMNS, Logged
 from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.request_log.table import insert_rows
@@ -35,6 +37,12 @@ is_filtered: Final = property(lambda self: self.stop == "filter")
 async def belong_to_others(self: store.ResponseStore, tenant: str, ids: Sequence[str]) -> bool:
     """Whether another tenant owns a response or an item with one of these ids."""
     return any(owner != tenant for owner in (await self.owners.of([*filter(store.is_id, ids)])).values())
+
+
+async def renew(self: SessionReservations, key: Key) -> None:
+    """A response was billed: give its reservation back, and keep one for the next if the session listens."""
+    self.end(None, 0)
+    await self.cover(key)
 
 
 def provider_p99_ms(self: Telemetry) -> float | None:

@@ -110,11 +110,6 @@ class SessionReservations:
         if len(self._responses) > self.open_count:
             self._responses.pop().release()
 
-    async def renew(self, key: Key) -> None:
-        """A response was billed: give its reservation back, and keep one for the next if the session listens."""
-        self.end(None, 0)
-        await self.cover(key)
-
     def close(self) -> None:
         """Give all back."""
         for reservation in (self._place, *self._responses):
