@@ -1,0 +1,110 @@
+"""A PDF becomes images of a board, through the same guards as an uploaded image."""
+
+import io
+
+import pytest
+from fpdf import FPDF
+from PIL import Image
+from pypdf import PdfWriter
+
+from host.api import HttpProblem, JobLimits
+from plugins.liveboard.pdf_pages import render_pages
+from tests.plugins.liveboard.api.kit import ROOMS, make
+from tests.plugins.liveboard.open_rooms import host, open_host
+
+__all__ = ["host"]
+
+
+def worksheet(pages=2, size="A4"):
+    """Each page has its number, and a black square in its upper left corner."""
+    pdf = FPDF(format=size)
+    pdf.set_font("Helvetica", size=24)
+    for number in range(1, pages + 1):
+        pdf.add_page()
+        pdf.rect(0, 0, 20, 20, style="F")
+        pdf.text(30, 30, f"Exercise {number}")
+    return bytes(pdf.output())
+
+
+def _changed(change):
+    writer = PdfWriter(clone_from=io.BytesIO(worksheet()))
+    change(writer)
+    writer.write(file := io.BytesIO())
+    return file.getvalue()
+
+
+async def _post(host, board, data, link="edit", **query):
+    headers = {"x-liveboard-key": board[f"{link}_key"], "content-type": "application/pdf"}
+    return await host.http.post(f"{ROOMS}/{board['room']}/pdf", content=data, headers=headers, params=query, timeout=60)
+
+
+async def test_pages_become_images_that_viewers_see(host):
+    board = await make(host)
+    # The attachment makes the file larger than an image may be.
+    data = _changed(lambda pdf: (pdf.pages[1].rotate(90), pdf.add_attachment("padding", bytes(3 << 20))))
+    assert (await _post(host, board, data, "view")).status_code == 403
+    answer = (await _post(host, board, data)).json()
+    seen = []
+    for page in answer["pages"]:
+        file = await host.http.get(page["url"], headers={"x-liveboard-key": board["view_key"]})
+        image = Image.open(io.BytesIO(file.content)).convert("L")
+        assert image.size == (page["width"], page["height"])
+        seen.append((image.width > image.height, *(image.getpixel((x, 50)) < 50 for x in (50, image.width - 50))))
+    assert (answer["total"], seen) == (2, [(False, True, False), (True, False, True)])
+    assert (await _post(host, board, data, first=2)).json()["pages"] == answer["pages"][1:]
+    assert (await _post(host, board, data, first=0)).status_code == 422
+
+
+@pytest.mark.parametrize(
+    ("settings", "status", "cause"),
+    [
+        ({"pdf_bytes_max": 0}, 403, "pdf_bytes_max"),
+        ({"pdf_bytes_max": 500}, 413, "500"),
+        ({"image_bytes_max": 500}, 413, "image_bytes_max"),
+        ({"images_bytes_max": 500}, 413, "images_bytes_max"),
+    ],
+)
+async def test_limits_of_the_host_apply(postgres_url, redis_url, tmp_path, settings, status, cause):
+    async with open_host(postgres_url, redis_url, tmp_path, **settings) as host:
+        answer = await _post(host, await make(host), worksheet())
+    assert answer.status_code == status
+    assert cause in answer.json()["detail"]
+
+
+async def test_file_that_needs_too_much_time_is_refused(postgres_url, redis_url, tmp_path, monkeypatch):
+    monkeypatch.setattr("plugins.liveboard.api.pdf_routes.PDF_LIMITS", JobLimits(processor_s=0.01))
+    async with open_host(postgres_url, redis_url, tmp_path) as host:
+        answer = await _post(host, await make(host), worksheet(100))
+    assert answer.status_code == 422
+    assert "too complex" in answer.json()["detail"]
+
+
+@pytest.mark.parametrize(
+    ("file", "cause"),
+    [
+        (bytes, "damaged"),
+        (lambda: worksheet()[:300], "damaged"),
+        (lambda: _changed(lambda pdf: pdf.encrypt("secret")), "needs a password"),
+        (lambda: worksheet(501), "has 501 pages"),
+    ],
+)
+def test_refusal_names_its_cause(file, cause):
+    with pytest.raises(HttpProblem, match=cause):
+        render_pages(file(), 1, 2**20)
+
+
+def test_file_with_only_an_owner_password_opens():
+    assert len(render_pages(_changed(lambda pdf: pdf.encrypt("", "secret")), 2, 2**20)[1]) == 1
+
+
+@pytest.mark.parametrize("size", [(2, 2), (5000, 5000), (10, 5000)])
+def test_page_of_any_size_fits_an_image(size):
+    _, [(_, width, height)] = render_pages(worksheet(1, size), 1, 2**20)
+    assert 2000 <= height <= 16_383
+    assert width * height < 4_100_000
+
+
+def test_batch_ends_with_its_time(monkeypatch):
+    monkeypatch.setattr("plugins.liveboard.pdf_pages._BATCH_S", 0)
+    total, pages = render_pages(worksheet(3), 1, 2**20)
+    assert (total, len(pages)) == (3, 1)
