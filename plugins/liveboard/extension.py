@@ -12,7 +12,7 @@ Kind = Literal["note", "text", "rectangle", "ellipse", "line", "arrow"]
 
 
 class BoardError(Exception):
-    """Liveboard refused a call, and changed nothing. `code` is "no_board", "no_object" or "full"."""
+    """Liveboard refused a call, and changed nothing. `code` is "no_board", "no_object", "full" or "frozen"."""
 
     def __init__(self, message: str, code: str) -> None:
         super().__init__(message)

@@ -194,6 +194,7 @@ GET /api/liveboard/rooms/{room}/digests/{rev}
 GET /api/liveboard/rooms/{room}/images/{sha256}
 GET /api/liveboard/rooms/{room}/times
 PATCH /api/liveboard/rooms/{room}
+PATCH /api/liveboard/rooms/{room}/rules
 POST /api/frontrow/bookings
 POST /api/frontrow/orders
 POST /api/frontrow/orders/{order_id}/payment

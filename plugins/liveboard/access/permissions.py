@@ -52,9 +52,14 @@ def role_of(row: RoomRow, key: str) -> int | None:
     return _ROLES.get(role_name(row, key))
 
 
+def is_sole_owner(row: RoomRow, key: str) -> bool:
+    """Whether the key's holder sets the board's rules, and is exempt. An edit key that owns a room is shared."""
+    return row.owned_by == "owner" and role_name(row, key) == "owner"
+
+
 def may_change_others(row: RoomRow, key: str) -> bool:
-    """Whether the key's holder may change everybody's marks. An edit key that owns a room is shared, so it may not."""
-    return row.others or (row.owned_by == "owner" and role_name(row, key) == "owner")
+    """Whether the key's holder may change everybody's marks."""
+    return row.others or is_sole_owner(row, key)
 
 
 def links_for(row: RoomRow, role: str | None) -> dict[str, str]:

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Set
 from typing import Final
 
 from plugins.liveboard.core import operations as o
+from plugins.liveboard.core.codec import decode_operation
 from plugins.liveboard.core.properties import Attach
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
@@ -23,6 +24,8 @@ class Author:
         self._store = store
         self._claimed = claimed
         self._other_sites: set[bytes] = set()
+        # The foreign sites that an undo (False) or a redo (True) of a saved operation changes.
+        self._turned: dict[tuple[bytes, int, bool], set[bytes]] = {}
 
     async def look_up(self, operations: Iterable[o.Operation]) -> None:
         """Find out which of the sites that these operations change are this author's.
@@ -30,7 +33,11 @@ class Author:
         Raises:
             ServiceUnavailable, OutcomeUnknown: the database does not answer.
         """
-        unknown = {site for operation in operations for site in self._foreign_sites(operation)}
+        unknown: set[bytes] = set()
+        for operation in operations:
+            if isinstance(operation.body, o.Visibility):
+                await self._read_turned(operation.site, operation.body)
+            unknown |= self._foreign_sites(operation)
         if unknown:
             self._other_sites |= await self._store.sites_of_author(self._room.id, list(self._claimed), list(unknown))
 
@@ -38,11 +45,23 @@ class Author:
         """Whether the operation leaves others' marks alone, as far as `look_up` has found."""
         return not self._foreign_sites(operation)
 
+    async def _read_turned(self, site: bytes, turn: o.Visibility) -> None:
+        """A step from before the limit may concern others' marks. Its author may still take back a deletion."""
+        for seq in turn.seqs:
+            await self._room.committer.slices.take()
+            if rev := self._room.log.board.rev_of(o.OpId(site, seq)):
+                step = decode_operation(self._room.log.data(rev), with_points=False)
+                brings_back = isinstance(step.body, (o.Erase, o.Clear)) and not turn.visible
+                if not brings_back and (sites := self._foreign_sites(step)):
+                    self._turned[site, seq, turn.visible] = sites
+
     def _foreign_sites(self, operation: o.Operation) -> set[bytes]:
         body = operation.body
         sites: set[bytes] = set()
         if isinstance(body, o.Clear):
             sites = {site for site, _ in body.seen}
+        elif isinstance(body, o.Visibility):
+            sites = {site for seq in body.seqs for site in self._turned.get((operation.site, seq, body.visible), ())}
         elif isinstance(body, o.CHANGES) and (not isinstance(body, Attach) or body.key in CHANGING_KEYS):
             # Clients of version 1 know some of their own marks by those that stand in for them.
             sites = {self._room.stand_in_writer.original_of(target).site for target in body.targets}

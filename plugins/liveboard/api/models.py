@@ -1,13 +1,17 @@
 """The bodies of Liveboard's HTTP API."""
 
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
+
+from plugins.liveboard.core.operations import COORDINATE_MAX
 
 PROOF_SEEDS_MAX = 500
 VISITOR_SEEDS_MAX = 100
 """About a second of work, and twice what the overview asks for."""
 LOOKUPS_MAX = 100
+_Coordinate = Annotated[int, Field(ge=-COORDINATE_MAX, le=COORDINATE_MAX)]
+_Length = Annotated[int, Field(ge=1, le=2 * COORDINATE_MAX)]
 
 
 class RoomRequest(BaseModel):
@@ -33,6 +37,18 @@ class RoomAnswer(BaseModel):
     view_key: str
     owner_url: str
     owner_key: str
+
+
+class RulesRequest(BaseModel):
+    """The owner's rules for everybody else. A missing field stays as it is."""
+
+    model_config = ConfigDict(extra="forbid")
+
+    frozen: bool | None = Field(None, description="Whether only the owner may change the board.")
+    others: bool | None = Field(None, description="Whether people may edit each other's drawings.")
+    view: tuple[_Coordinate, _Coordinate, _Length, _Length] | None = Field(
+        None, description="Brings all open pages to this x, y, width and height, in eighths of a pixel."
+    )
 
 
 class Lookup(BaseModel):

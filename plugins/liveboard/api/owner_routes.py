@@ -1,4 +1,4 @@
-"""The HTTP API of a board's owner: links, expiry and deletion. Also the look-up behind "My boards"."""
+"""The HTTP API of a board's owner: links, rules, expiry and deletion. Also the look-up behind "My boards"."""
 
 import re
 from collections.abc import Awaitable, Callable
@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from host.api import HttpProblem, Operation, Request, Response, json_response
 from plugins.liveboard.access import permissions
-from plugins.liveboard.api.models import LookupRequest
+from plugins.liveboard.api.models import LookupRequest, RulesRequest
 from plugins.liveboard.rooms.purge import purge
 from plugins.liveboard.rooms.registry import NoRoom, Rooms
 from plugins.liveboard.settings import Settings
@@ -80,6 +80,22 @@ class OwnerRoutes:
         await self._rooms.changed(row.id)
         await self._rooms.store.add_owner(renewed, request.person)
         return json_response(permissions.links_for(renewed, "owner"))
+
+    @Operation(
+        "PATCH",
+        "/api/liveboard/rooms/{room}/rules",
+        "Freeze a room, limit people to their own drawings, or bring everybody to a view.",
+        request=RulesRequest,
+        responses={204: "Changed.", **_OWNER, 409: "Everybody with the edit link owns the room."},
+    )
+    async def set_rules(self, request: Request) -> Response:
+        row = await self._owned(request)
+        if row.owned_by == "edit":
+            raise HttpProblem(409, "everybody with the edit link owns this board; renew that link first")
+        wish: RulesRequest = await request.json(RulesRequest)
+        await self._rooms.store.set_rules(row.id, wish.frozen, wish.others, list(wish.view) if wish.view else None)
+        await self._rooms.changed(row.id)
+        return Response(204, b"", [])
 
     @Operation("GET", "/api/liveboard/my-boards", "The signed-in person's rooms.", responses={200: "With their links."})
     async def list_own(self, request: Request) -> Response:

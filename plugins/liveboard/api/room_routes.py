@@ -7,7 +7,6 @@ from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from typing import Any, Final
 
 import trio
@@ -39,7 +38,7 @@ from plugins.liveboard.rooms.redactor import without_deleted
 from plugins.liveboard.rooms.registry import NoRoom, RoomEnded, Rooms
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.simulation.soak import play
-from plugins.liveboard.storage.quotas import WHY_FULL
+from plugins.liveboard.storage.quotas import WHY_FULL, Full
 from plugins.liveboard.storage.shared_demos import SharedDemos
 from plugins.liveboard.storage.store import LINKS, LOAD_ROWS, RoomRow
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES
@@ -88,7 +87,7 @@ class RoomRoutes:
         self._storing = trio.Lock()
 
     def add_to(self, router: Router) -> None:
-        rename = renamer(partial(self._enter, role=EDIT), self.rooms.store)
+        rename = renamer(self._enter_to_rename, self.rooms.store)
         router.include(self, rename, OwnerRoutes(self.rooms, self._admit))
 
     @Operation(
@@ -173,6 +172,7 @@ class RoomRoutes:
                 "title": row.title,
                 "access": room.row.access,
                 "others": room.row.others,
+                "frozen": room.row.frozen,
                 "rev": log.rev,
                 "digest": log.digest_at(log.rev).hex(),
                 "root": log.board.tree.root().hex(),
@@ -270,10 +270,11 @@ class RoomRoutes:
             **_ENTRY,
             413: "Too large, too many, or the storage or the address's share of it is full.",
             415: "The file does not match its content type.",
+            423: "The owner has frozen the room.",
         },
     )
     async def put_image(self, request: Request) -> Response:
-        row = await self._admit(request, role=EDIT)
+        row = await self._admit_writer(request)
         async with self.rooms.visitors.line(request.scope, "receive", TRANSFERS_AT_ONCE):
             return await self._receive_image(request, row)
 
@@ -372,8 +373,20 @@ class RoomRoutes:
         except ServiceError:
             return None
 
-    async def _enter(self, request: Request, role: int = VIEW) -> Room:
-        await self._admit(request, role)
+    async def _admit_writer(self, request: Request) -> RoomRow:
+        row = await self._admit(request, EDIT)
+        if row.frozen and not permissions.is_sole_owner(row, request.headers.get("x-liveboard-key", "")):
+            raise HttpProblem(423, WHY_FULL[Full.FROZEN])
+        return row
+
+    async def _enter_to_rename(self, request: Request) -> Room:
+        row, key = await self._admit_writer(request), request.headers.get("x-liveboard-key", "")
+        if row.owned_by == "owner" and not permissions.may_change_others(row, key):
+            raise HttpProblem(403, "only the owner can rename a board on which people edit only their own drawings")
+        return await self._open(request)
+
+    async def _enter(self, request: Request) -> Room:
+        await self._admit(request)
         return await self._open(request)
 
     async def _open(self, request: Request) -> Room:

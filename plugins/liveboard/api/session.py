@@ -42,6 +42,10 @@ from plugins.liveboard.storage.usage import OPERATION_ROW_BYTES
 SUBPROTOCOL: Final = "liveboard.v1"
 LEAN: Final = "lean"
 """A client offers this as a second subprotocol to do without spent operations. Older hosts ignore it."""
+_RULES: Final = "rules"
+"""A client offers this subprotocol to get the frame `OwnerRules`."""
+_POSTPONED_TOLD_MAX: Final = 16
+"""Refusals per offer that must wait. One for each operation of a long offline session would overrun the client."""
 BYE_S: Final = 5.0
 """How long the goodbye may take to be sent."""
 VISITOR_SOCKETS_MIN: Final = 2000
@@ -176,7 +180,8 @@ class Session:
         self.is_lean = LEAN in (socket.scope.get("subprotocols") or ())
         self._spent_told = 0
         self._author = Author(room, rooms.store, self.sites)
-        self._may_change_others = permissions.may_change_others(room.row, hello.key)
+        self._is_owner = permissions.is_sole_owner(room.row, hello.key)
+        self._rules_told: f.OwnerRules | None = None
         self._socket = socket
         self._operations = TokenBucket(settings.operations_per_s, settings.operations_burst, now)
         self._presence = TokenBucket(settings.presence_per_s, settings.presence_per_s, now)
@@ -187,6 +192,14 @@ class Session:
         self._postponed: dict[bytes, tuple[int, Full]] = {}
         # What this client must not get; None for an editor.
         self._redaction: Redaction | None = None
+
+    @property
+    def _may_change_others(self) -> bool:
+        return self.room.row.others or self._is_owner
+
+    @property
+    def _is_frozen(self) -> bool:
+        return self.room.row.frozen and not self._is_owner
 
     async def run(self) -> None:
         """Welcome the client and serve it. Raises `Goodbye` when it is sent away."""
@@ -207,7 +220,9 @@ class Session:
         color, name = hello.color, hello.name.strip() or "somebody"
         if person := person_of(self._socket.scope):
             name = person.name.encode()[: f.NAME_BYTES_MAX].decode(errors="ignore")
-        self._present = room.enter(self.subscriber, hello.site, self.role, color, name, trio.current_time())
+        self._present = room.enter(
+            self.subscriber, hello.site, self.role, color, name, trio.current_time(), is_owner=self._is_owner
+        )
         room.sessions.add(self)
         try:
             with self._scope:
@@ -228,9 +243,20 @@ class Session:
         self.subscriber.bye(goodbye)
 
     def check_access(self) -> None:
-        """Send this client away if its link was revoked."""
+        """Send this client away if its link was revoked, or else tell it the owner's new rules."""
         if permissions.role_of(self.room.row, self.hello.key) is None:
             self.bye(Goodbye(f.ByeReason.NO_ACCESS, permissions.why_refused(self.room.row, self.hello.key)))
+        else:
+            self._tell_rules()
+
+    def _tell_rules(self) -> None:
+        row, told = self.room.row, self._rules_told
+        self._rules_told = rules = f.OwnerRules(row.frozen, row.others, row.gatherings, tuple(row.gathered_view))
+        if rules != told and _RULES in (self._socket.scope.get("subprotocols") or ()):
+            self.subscriber.control(f.encode_frame(rules))
+        elif told and told.others != row.others and self.role == f.EDIT and not self._is_owner:
+            # An older client learns this only from a welcome.
+            self.bye(Goodbye(f.ByeReason.RESYNC, "the owner has changed who may edit what", 100))
 
     def watch(self, now: float) -> None:
         """Find out whether the client says or takes nothing any more; called now and then."""
@@ -271,6 +297,7 @@ class Session:
             versions,
         )
         self.subscriber.control(f.encode_frame(welcome))
+        self._tell_rules()
         if is_resync:
             self._awaits_known = True
         elif skips_spent:
@@ -332,7 +359,8 @@ class Session:
         room.presence.hear(self._present, now)
         if isinstance(data, str) or data[:1] != _PRESENCE or not self._presence.try_take(1, now):
             return False
-        room.presence.move(self._present, read(data))
+        frame = read(data)
+        room.presence.move(self._present, f.Presence(frame.state, b"") if self._is_frozen else frame)
         room.moved()
         return True
 
@@ -376,15 +404,14 @@ class Session:
                 continue
             may_change = None if self._may_change_others or receipt is not None else self._author.may_change
             offered.append(Offered(entry, self._known, self._refused, may_change))
-        if not self._may_change_others:
-            await self._author.look_up(each.entry.operation for each in offered if each.may_change)
+        await self._author.look_up(each.entry.operation for each in offered if each.may_change)
         wait_s = self._operations.take(len(operations), trio.current_time())
         await self.room.committer.offer(await self._with_space(offered, is_restore=is_restore))
         if wait_s:
             await trio.sleep(wait_s)
 
     async def _with_space(self, offered: list[Offered], *, is_restore: bool) -> list[Offered]:
-        """Return the operations that have space in memory and on disk. The client offers the others again later."""
+        """Return the operations that neither a freeze nor a lack of space delays. The client offers the rest again."""
         saved = self.room.log.board.versions
         fresh: list[Offered] = []
         old: list[Offered] = []
@@ -402,7 +429,9 @@ class Session:
             return offered
         site, seq = fresh[0].entry.operation.site, fresh[0].entry.operation.seq
         first, full = self._postponed.get(site, (seq, None))
-        if not saved.get(site, 0) < first < seq:
+        if self._is_frozen and not is_restore:
+            full = Full.FROZEN
+        elif not saved.get(site, 0) < first < seq:
             full = None if self.rooms.memory.grow(len(fresh), size, self._visitor) else Full.MEMORY
             # The server takes back what it once acknowledged, even when the disk limit is reached.
             if full is None and not is_restore:
@@ -411,7 +440,7 @@ class Session:
             self._postponed.pop(site, None)
             return offered
         self._postponed[site] = (min(first, seq), full)
-        for each in fresh:
+        for each in fresh[:_POSTPONED_TOLD_MAX]:
             self._refused(each.entry, Refused(Refusal.RATE, int(full)))
         return old
 

@@ -1,4 +1,4 @@
-"""Renames a board. Anybody who may edit it may rename it."""
+"""Renames a board. Anybody who may edit it may rename it, unless the owner has frozen or limited it."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import replace
@@ -24,7 +24,7 @@ RENAME: Final = Operation(
     "/api/liveboard/rooms/{room}",
     "Change a room's name. Clients see it when they next connect.",
     request=TitleRequest,
-    responses={200: "The name.", 403: "This needs the key to draw, or the password.", 404: "There is no such room."},
+    responses={200: "The name.", 403: "Key or password do not allow it.", 404: "No such room.", 423: "It is frozen."},
 )
 
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 from plugins.liveboard.core.codec import read_versions, write_versions
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.octets import Reader, Writer, varint_bytes
-from plugins.liveboard.core.operations import COLOR_MAX, HASH_BYTES, OPERATION_BYTES_MAX, SITE_BYTES
+from plugins.liveboard.core.operations import COLOR_MAX, COORDINATE_MAX, HASH_BYTES, OPERATION_BYTES_MAX, SITE_BYTES
 
 PROTOCOL_VERSION: Final = 3
 VERSIONS: Final = (1, 2, 3)
@@ -241,6 +241,16 @@ class Live:
     runs: tuple[tuple[bytes, int, int], ...]
 
 
+@dataclass(frozen=True, slots=True)
+class OwnerRules:
+    """What the owner has set. When `gatherings` grows, the client shows `view`: x, y, width and height."""
+
+    frozen: bool
+    others: bool
+    gatherings: int
+    view: tuple[int, ...]
+
+
 class ByeReason:
     """Why a socket is closed; 4000 + this is the close code."""
 
@@ -303,6 +313,7 @@ def _read_flag(r: Reader) -> bool:
 
 _INTEGER: Final[Pair] = (lambda w, value: w.varint(value), lambda r: r.varint())
 _COLOR: Final[Pair] = (lambda w, value: w.varint(value), lambda r: r.varint(0, COLOR_MAX, "a colour"))
+_COORDINATE: Final[Pair] = (Writer.signed, lambda r: r.signed(-COORDINATE_MAX, COORDINATE_MAX, "a coordinate"))
 _FLAG: Final[Pair] = (lambda w, value: w.varint(1 if value else 0), _read_flag)
 _SITE, _TOKEN, _HASH, _RECEIPT = (_fixed(n) for n in (SITE_BYTES, TOKEN_BYTES, HASH_BYTES, RECEIPT_BYTES))
 _OPERATION: Final = _block(OPERATION_BYTES_MAX)
@@ -324,6 +335,7 @@ MOVE: Final = _tuple(_INTEGER, _block(STATE_BYTES_MAX), _many(_block(INK_BYTES_M
 Frame = (
     Hello | Offer | Restore | Presence | Ping | Probe | Report | Claim | Known
     | Welcome | Committed | Synced | Have | Refused | People | Moves | Pong | Nodes | Reports | Bye | PrunedFrame | Live
+    | OwnerRules
 )  # fmt: skip
 
 _TYPES: Final[dict[int, tuple[type, tuple[Pair, ...]]]] = {
@@ -350,6 +362,7 @@ _TYPES: Final[dict[int, tuple[type, tuple[Pair, ...]]]] = {
     139: (Bye, (_INTEGER, _INTEGER, _text(KEY_BYTES_MAX * 2))),
     140: (PrunedFrame, (_INTEGER, _many(_OPERATION, FRAME_OPERATIONS_MAX))),
     141: (Live, (_HASH, _many(_tuple(_SITE, _INTEGER, _INTEGER), RUNS_MAX))),
+    142: (OwnerRules, (_FLAG, _FLAG, _INTEGER, _tuple(_COORDINATE, _COORDINATE, _INTEGER, _INTEGER))),
 }  # fmt: skip
 NUMBERS: Final = {kind: number for number, (kind, _) in _TYPES.items()}
 _FIRST_OF_SERVER: Final = 128

@@ -17,7 +17,7 @@ from plugins.liveboard.extension import BoardError
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.committer import RevisionRegressed, disk_bytes
-from plugins.liveboard.storage.quotas import WHY_FULL
+from plugins.liveboard.storage.quotas import WHY_FULL, Full
 
 NO_MEMORY: Final = "the open boards take all their memory (memory_bytes_max)"
 _LIMITS: Final = {Refusal.BOARD_FULL: "operations_max or board_bytes_max", Refusal.LIMIT: "sites_max"}
@@ -49,6 +49,8 @@ class Writer:
             if not (planned := self._stamped(room, bodies)):
                 return []
             await trio.sleep(self._rate.take(len(planned), trio.current_time()))
+            if room.row.frozen:
+                raise BoardError(WHY_FULL[Full.FROZEN], "frozen")
             if not self._rooms.memory.grow(len(planned), sum(len(entry.data) for entry in planned)):
                 raise BoardError(NO_MEMORY, "full")
             size = sum(map(disk_bytes, planned))

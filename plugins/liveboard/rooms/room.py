@@ -196,11 +196,21 @@ class Room:
         while not self.log.board.tree.settle(LEAVES_HASHED):
             await self._slices.take()
 
-    def enter(self, subscriber: Subscriber, site: bytes, role: int, color: int, name: str, now: float) -> Present:
-        """Let a client in."""
-        number = secrets.randbelow(PERSON_NUMBERS) + 1
-        while number in self.presence.here:
-            number = secrets.randbelow(PERSON_NUMBERS) + 1
+    def enter(
+        self,
+        subscriber: Subscriber,
+        site: bytes,
+        role: int,
+        color: int,
+        name: str,
+        now: float,
+        *,
+        is_owner: bool = False,
+    ) -> Present:
+        """Let a client in. A number above `PERSON_NUMBERS` marks the owner, in frames that every version reads."""
+        number = 0
+        while not number or number in self.presence.here:
+            number = secrets.randbelow(PERSON_NUMBERS) + 1 + is_owner * PERSON_NUMBERS
         self.fanout.subscribers.add(subscriber)
         self._versions[subscriber.version] += 1
         self._write_for_old_clients()

@@ -34,18 +34,20 @@ ACCOUNTS_MAX: Final = 10_000
 
 
 class Full(IntEnum):
-    """What has no space. The numbers are the `detail` of the refusal "rate"."""
+    """Why a write must wait. The numbers are the `detail` of the refusal "rate"."""
 
     MEMORY = 0
     STORE = 1
     SHARE = 2
     DEMO_SHARE = 3
+    FROZEN = 4
 
 
 WHY_FULL: Final = {
     Full.STORE: "the host's storage for boards is full (storage_bytes_max); ask its administrator to make space",
     Full.SHARE: "your address has used its share of the storage (visitor_bytes_max); delete a board or its history",
     Full.DEMO_SHARE: "your address has used its share of the demo boards; make a board of your own",
+    Full.FROZEN: "the owner has frozen this board; try again when it is unfrozen",
 }
 
 

@@ -1,7 +1,7 @@
 """Stores boards in Postgres. Memory, hints and caches are only copies of these tables."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from host.api import Person, Postgres
@@ -46,6 +46,9 @@ class RoomRow:
     demo: bool = False
     crashes: int = 0
     purges: int = 0
+    frozen: bool = False
+    gatherings: int = 0
+    gathered_view: Sequence[int] = field(default=(0, 0, 0, 0), hash=False)
 
     def renewals(self, link: str) -> int:
         """How often one of `LINKS` was renewed."""
@@ -54,7 +57,7 @@ class RoomRow:
 
 _ROOM_COLUMNS: Final = """id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
     edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes,
-    purges"""
+    purges, frozen, gatherings, gathered_view"""
 
 
 class Store:
@@ -180,6 +183,15 @@ class Store:
             {"room": row.id, "link": link, "owned_by": row.owned_by, "renewals": row.owner_renewals, "key": owner_key},
         )
         return None if found is None else RoomRow(*found)
+
+    async def set_rules(self, room: str, frozen: bool | None, others: bool | None, view: list[int] | None) -> None:
+        """Change those of the owner's rules that are not None. A view counts as one more gathering."""
+        await self._postgres.execute(
+            """UPDATE liveboard.rooms SET frozen = coalesce(%s, frozen), others = coalesce(%s, others),
+                   gathered_view = coalesce(%s::bigint[], gathered_view), gatherings = gatherings + %s,
+                   version = version + 1 WHERE id = %s""",
+            (frozen, others, view, int(view is not None), room),
+        )
 
     async def keep_room(
         self, room: str, is_kept: bool, kept_max: int, visitor: str = "", share: int = 0

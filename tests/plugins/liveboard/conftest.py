@@ -45,6 +45,7 @@ class Client:
         self.changed = trio.Event()
         self.socket: WebSocketConnection | None = None
         self.headers: list[tuple[bytes, bytes]] = []
+        self.subprotocols = ["liveboard.v1"]
 
     @asynccontextmanager
     async def connected(self, url: str, room: str, *, key: str = "", password: str = "") -> AsyncIterator["Client"]:
@@ -77,7 +78,7 @@ class Client:
                     stream,
                     address.netloc,
                     f"/api/liveboard/rooms/{room}/socket",
-                    subprotocols=["liveboard.v1"],
+                    subprotocols=self.subprotocols,
                     extra_headers=self.headers,
                     max_message_size=2**24,
                     message_queue_size=1000,
