@@ -78,7 +78,7 @@ def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Ope
         expect(other.locator(each)).to_be_hidden()
     other.mouse.move(400, 300)
     other.mouse.down()
-    expect(other.get_by_text("To keep work, choose New board").first).to_be_visible()
+    expect(other.get_by_text("makes it yours").first).to_be_visible()
     other.mouse.up()
     expect_revision(page, 2)
 
@@ -95,6 +95,8 @@ def test_page_starts_anew_with_the_demo_board(open_page: Open, host_url: str) ->
     draw(page, (400, 300), (500, 350))
     expect_revision(page, 1)
     httpx.delete(f"{host_url}/api/liveboard/storage/lobby", headers=ADMIN)
+    page.get_by_role("button", name="Open the new board").click()
+    page.get_by_role("button", name="Leave without it").click()
     expect(page.locator("#empty")).to_be_visible()
     expect(page.locator(BOARD)).to_have_attribute("data-digest", "0" * 64)
     draw(page, (400, 400), (500, 450))

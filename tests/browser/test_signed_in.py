@@ -78,6 +78,28 @@ def test_a_board_follows_its_owner_and_keeps_work_through_a_new_sign_in(open_pag
     expect(phone.locator("#my-boards-empty")).to_be_visible()
 
 
+def test_a_demo_drawing_is_kept_after_a_new_sign_in(open_page):
+    page = visit(open_page, "dee", "/team/liveboard/sketch?demo")
+    expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
+    draw(page, (300, 300), (400, 350))
+    choose(page, "new-board")
+    expect(page.locator("#keeping")).to_be_visible()
+    page.context.clear_cookies()
+    page.locator("#keeping-yes").click()
+    expect(page.locator("#keeping-note")).to_contain_text("Not saved. Your sign-in has ended.")
+    page.keyboard.press("Escape")
+    # The notice leaves the menu free.
+    expect(page.locator("#sign-in-ended")).to_be_in_viewport()
+    page.get_by_role("button", name="Menu").click()
+    expect(page.get_by_role("link", name="Quartet home")).to_have_attribute("href", "/team/")
+    page.keyboard.press("Escape")
+    sign_in(page, "dee")
+    expect(page.locator("#sign-in-ended")).to_be_hidden()
+    page.locator("#keep").click()
+    page.wait_for_url("**/team/liveboard/*?key=*")
+    expect(page.locator(BOARD)).to_have_attribute("data-rev", "1")
+
+
 def test_a_form_of_the_office_waits_for_a_new_sign_in(open_page):
     page = visit(open_page, "ada", "/team/frontrow/office/settings")
     name = page.locator("input[name=name]")

@@ -165,8 +165,9 @@ def test_liveboard_says_what_it_cannot_keep_and_loses_no_board(blocking: Browser
         page.reload()
         expect_revision(page, before + 1)
 
+        choose(page, "new-board")
         with page.expect_navigation():
-            choose(page, "new-board")
+            page.locator("#keeping-yes").click()
         for _ in range(2):
             page.reload()
             expect(page.locator(BOARD)).to_have_attribute("data-state", "live")

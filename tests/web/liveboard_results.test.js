@@ -74,6 +74,30 @@ test("the eraser for parts takes only ink", () => {
   assert.deepEqual([desk.scene.size, desk.scene.get(line).removed], [3, [[1, 1]]]);
 });
 
+test("the eraser spares the surface beneath ink, and takes a bare one", () => {
+  const file = { type: "image/png", sha256: "a".repeat(64), fileBytes: 9 };
+  const picture = { kind: "image", ...file, x: 0, y: 0, width: 2000, height: 2000 };
+  const filled = { ...shape(0, 0, 2000, 2000), fill: 9 };
+  const [line, across] = [ink(900, 400, 900, 600), ink(900, -900, 900, 600)];
+  for (const surface of [picture, filled, note(0, 0, "note", { width: 2000 }), frame(0, 0, 2000, 2000)]) {
+    for (const [name, marks, from, to, left] of [
+      ["from the ink", [surface, across], 900, 0, [0]],
+      ["from beside the ink", [surface, across], 0, 900, [0]],
+      ["just missing the ink", [surface, line], 0, 600, [0, 1]],
+      ["past ink beside it", [ink(-500, 400, -500, 600), surface], -500, 300, [1]],
+      ["at an arrow on it", [surface, shape(900, 400, 900, 600, {}, "arrow")], 0, 900, [0]],
+      ["bare", [surface], 0, 900, []],
+      ["with ink beneath it", [line, surface], 0, 900, []],
+    ]) {
+      const desk = new Desk("a");
+      const keys = desk.add(...marks);
+      desk.hold([from, 500], [to, 500], {}, new EraserTool(desk.editor))();
+      const found = keys.flatMap((key, at) => (desk.scene.get(key) ? at : []));
+      assert.deepEqual(found, left, `${surface.kind}, ${name}`);
+    }
+  }
+});
+
 test("the view finds the content between far strays, and none inside an empty frame", () => {
   const desk = new Desk("a");
   desk.add(frame(-90_000, -90_000, 90_000, 90_000), note(-900_000, 0), note(900_000, 900_000));

@@ -274,11 +274,12 @@ board.addEventListener("saved", () => {
 board.link.addEventListener("frame", async (event) => {
   const { type, reason, detail, site, seq } = /** @type {CustomEvent} */ (event).detail;
   if (type !== "refused") return;
-  // The server does not take back what it once saved: the demo board has started anew.
-  if (isDemo && reason === WRONG_SITE && board.replica.saved.get({ site, seq })) {
+  // The server does not take back what it once saved: a new board has taken this name.
+  if (reason === WRONG_SITE && board.replica.saved.get({ site, seq })) {
     board.hasEnded = true;
+    frame.dataset.keepable = "last-copy";
     board.link.pause();
-    showState({ state: "error", words: "The host has emptied this demo board. Only this page still has the drawing." });
+    showState({ state: "error", words: "The host has emptied this board. Only this page still has the drawing." });
     write(/** @type {Element} */ (byId("trouble").lastElementChild), "Open the new board");
     if (!stage.scene.size) rejoin();
   }
@@ -311,7 +312,7 @@ addEventListener("online", () => signedIn && board.link.state === "offline" && b
 addEventListener("hashchange", () => location.reload());
 addEventListener("beforeunload", (event) => {
   // What the browser keeps is sent by the next page.
-  const isLastCopy = (board.replica.unsaved.length && !board.outbox?.isKept) || (board.hasEnded && stage.scene.size);
+  const isLastCopy = (board.replica.unsaved.length && !board.outbox?.isKept) || (frame.dataset.keepable === "last-copy" && stage.scene.size);
   if (isLastCopy && /** @type {HTMLDialogElement} */ (byId("keeping")).returnValue !== "leave") event.preventDefault();
 });
 addEventListener("pagehide", () => {

@@ -39,7 +39,7 @@ export async function showEnded(app, { reason, retryMs, text }) {
     await removeContent(room);
   } else if (!isGone) await removeCopies(room, key);
   await panelStyles();
-  frame.toggleAttribute("data-keepable", stage.scene.size > 0);
+  if (stage.scene.size) frame.dataset.keepable = isGone ? "last-copy" : "";
   for (const other of document.querySelectorAll("dialog")) if (other.id !== "keeping") other.close();
   const hasUnsaved = !isGone && board.replica.unsaved.length > 0 && board.outbox?.isKept;
   byId("ended-title").textContent = isGone ? "This board is not available" : "This link does not work";

@@ -47,14 +47,14 @@ export function offerKeeping(app, leave, wish) {
   if (!leave) yes.click();
 }
 
-/** Returns the new board once the server has saved all of it. @param {App} app @param {AbortSignal} signal @param {{title?: string}} [wish] */
+/** Returns the new board once the server has saved all of it. @param {App} app @param {AbortSignal} signal @param {{title?: string, password?: string}} [wish] */
 async function copyToNewBoard(app, signal, wish) {
   const { board, stage } = app.editor;
   const title = wish?.title || (board.title === "Demo" ? "" : board.title) || "My drawing";
   const made = await createRoom({ ...wish, title });
   const place = placeOf(new URL(made.owner_url, location.href));
   // A client of its own is free of the faults that this page has switched on.
-  const person = { ...board.person, ...credentialsOf(place) };
+  const person = { ...board.person, ...credentialsOf(place), password: wish?.password ?? "" };
   const copy = new Board(place.socket, async () => ({ state: "offline", words: "" }), person);
   try {
     const picture = pictureOf(app);
