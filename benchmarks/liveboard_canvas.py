@@ -6,7 +6,7 @@ A host of its own, a board of random strokes opened from a file, and the system'
 graphics processor. Each gesture is one event a frame, dispatched to the board, which does the rest as for a hand.
 The gestures take turns, and each gets `--seconds` in all.
 Prints one JSON object: per gesture `frames`, `fps`, and `p50_ms`, `p99_ms`, `max_ms` between frames; `redraw_ms` is how
-long all tiles take to be drawn anew, off the page's thread; `idle` the same clock with nothing to do, the floor.
+long all tiles take to be drawn after a zoom, off the page's thread; `idle` the same clock with nothing to do, the floor.
 
 A new browser then opens a board of `--large` strokes, in turns with the last release. `large.open_ms` is the wait until
 the board is fully painted. `large.cpu_s` is the processor time of all the browser's processes until they are quiet
@@ -143,8 +143,7 @@ def measure(page: Page, seconds: float, strokes: int, rounds: Rounds | None = No
     result: dict[str, Any] = {name: figures(each) for name, each in spans.items()}
     painted(page)
     started = page.evaluate("performance.now()")
-    page.evaluate("document.documentElement.dataset.theme = 'dark'")
-    page.wait_for_function("() => document.querySelector('.board').dataset.painted === ''", timeout=TIMEOUT_MS)
+    page.keyboard.press("-")
     painted(page)
     result["redraw_ms"] = round(page.evaluate("performance.now()") - started)
     return {"strokes": strokes, **result}

@@ -1,6 +1,7 @@
 // Reads any supported drawing as marks: an exported board, Excalidraw, tldraw or SVG.
 
 import { bodiesOf, FILE_CHARACTERS_MAX, FORMAT, ImportError, importParsed, parsed } from "../client/board_file.js";
+import { DARK_PAPER, isPale } from "../render/colours.js";
 import { fileInSvg } from "./embedded.js";
 import { marksOfScene } from "./excalidraw/elements.js";
 import { sceneOf, textInPicture } from "./excalidraw/scene.js";
@@ -31,8 +32,11 @@ export function importAny(text, measure) {
     const { marks, images, hints } = marksOfScene(withSvgImages(scene, lose), measure, lose);
     const bodies = bodiesOf(marks, lose);
     fitToFile(bodies, hints, measure, lose);
-    if (scene.paper !== undefined && bodies.length) {
-      bodies.unshift(...bodiesOf([backdropOf(bodies, scene.paper, measure)], lose));
+    // A drawing for dark pages often has no background of its own.
+    const isWhite = (/** @type {any} */ { color, fill }) => isPale(fill ? fill - 1 : color) && isPale(color);
+    const paper = scene.paper ?? (bodies.every(isWhite) ? DARK_PAPER : undefined);
+    if (paper !== undefined && bodies.length) {
+      bodies.unshift(...bodiesOf([backdropOf(bodies, paper, measure)], lose));
       lose("the background as a locked rectangle");
     }
     return { bodies, images, skipped: [...lost].map(([what, count]) => ({ what, count })), isLoose: !file || file.type === "excalidrawlib" };

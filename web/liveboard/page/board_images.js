@@ -4,6 +4,7 @@ import { explain } from "/assets/fetch.js";
 import { Images } from "../client/images.js";
 import { shiftOffStack } from "../editor/sight.js";
 import { whyUnreadable } from "../formats/unreadable.js";
+import { DARK_PAPER, hexOf, isPale } from "../render/colours.js";
 import { ImageDetail } from "../render/image_detail.js";
 import { headersOf } from "./address.js";
 
@@ -14,6 +15,8 @@ import { headersOf } from "./address.js";
 const SHARE_MAX = 0.6;
 /** Between images that come together. */
 const GAP_PX = 24;
+/** The side of the sample that tells whether a picture is white, and the share that a drawing covers of it. */
+const [SAMPLE_PX, COVER_MAX] = [256, 0.9];
 /** Larger images are reduced before they are sent. WebP allows no longer side. */
 const [PIXELS_MAX, SIDE_MAX] = [2 ** 24, 16_383];
 const BYTES_MAX = 2 * 2 ** 20;
@@ -73,7 +76,9 @@ export class BoardImages {
     let [start, left, top, bottom] = [0, 0, 0, -Infinity];
     for (const file of files) {
       try {
-        const { blob, width, height, isReduced } = await bounded(file);
+        const dark = await onDarkPaper(file);
+        if (dark) notes.add("A white image with transparency got a dark background, so that it shows.");
+        const { blob, width, height, isReduced } = await bounded(dark ?? file);
         const { sha256, bytes, type } = await this.images.put(blob);
         const factor = Math.min(1, (SHARE_MAX * viewWidth) / width, (SHARE_MAX * viewHeight) / height) / scale;
         const [w, h] = [Math.max(1, Math.round(width * factor)), Math.max(1, Math.round(height * factor))];
@@ -92,6 +97,24 @@ export class BoardImages {
     if (words.length) editor.say(words.join(" "));
     return keys;
   }
+}
+
+/** A picture that is white on nothing, on a dark ground; null for any other. @param {Blob} file */
+async function onDarkPaper(file) {
+  const bitmap = await createImageBitmap(file);
+  const canvas = new OffscreenCanvas(SAMPLE_PX, SAMPLE_PX);
+  const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
+  context.drawImage(bitmap, 0, 0, SAMPLE_PX, SAMPLE_PX);
+  const visible = new Uint32Array(context.getImageData(0, 0, SAMPLE_PX, SAMPLE_PX).data.buffer).filter((abgr) => abgr >>> 24);
+  const isWhite = visible.length > 0 && visible.length < COVER_MAX * SAMPLE_PX ** 2 && visible.every(isPale) && bitmap.width * bitmap.height <= PIXELS_MAX;
+  if (isWhite) {
+    Object.assign(canvas, { width: bitmap.width, height: bitmap.height });
+    context.fillStyle = hexOf(DARK_PAPER);
+    context.fillRect(0, 0, bitmap.width, bitmap.height);
+    context.drawImage(bitmap, 0, 0);
+  }
+  bitmap.close();
+  return isWhite ? canvas.convertToBlob() : null;
 }
 
 /** The file, or a smaller picture of it when it is too large. Throws when it is no image. @param {Blob} file */

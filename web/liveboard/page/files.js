@@ -13,7 +13,7 @@ import { imageFiles } from "./exports.js";
 import { marksIn } from "./importing.js";
 import { openPdf } from "./pdf_pages.js";
 
-export { exportNotes, fileNameOf, save, saveAs } from "./exports.js";
+export { fileNameOf, save, saveAs } from "./exports.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -53,8 +53,7 @@ export async function take(app, files, at) {
       if (file.size > FILE_BYTES_MAX) throw new ImportError("This file is too large.");
       const bytes = new Uint8Array(await file.arrayBuffer());
       const isPdf = file.type === "application/pdf" || decode(bytes.subarray(0, 5)) === "%PDF-";
-      // A picture whose embedded scene is damaged still opens as a picture.
-      const scene = SCENES.includes(file.type) ? await textInPicture(bytes).catch(() => null) : null;
+      const scene = SCENES.includes(file.type) ? await textInPicture(bytes).catch(() => void reports.push(`The editing data in ${file.name} is damaged.`)) : null;
       if (isPdf) reports.push(await openPdf(app, file, place));
       else if (!scene && /^image\/(?!svg)/.test(file.type)) images.push(file);
       else keys = keys.concat(await open(app, scene ?? decode(bytes), place, Boolean(at) && !keys.length, reports));

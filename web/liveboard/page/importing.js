@@ -4,6 +4,7 @@ import { explain, Problem } from "/assets/fetch.js";
 import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
 import { importAny } from "../formats/import.js";
 import { add, centred } from "../editor/clipboard.js";
+import { readableColor } from "../editor/contrast.js";
 import { texts } from "../geometry/long_text.js";
 import { bounded } from "./board_images.js";
 import { fontSizeOf } from "../editor/restyle.js";
@@ -54,12 +55,13 @@ function pasteWords(editor, text, at) {
   const { stage, view, style } = editor;
   if (text.length > TEXT_CHARACTERS_MAX) return editor.say(`This text is too long for a board: it has ${text.length.toLocaleString("en")} letters.`);
   const size = style.letters || fontSizeOf(style.width);
+  const readable = (/** @type {Mark} */ body) => ({ ...body, color: readableColor(editor, body) });
   const rows = rowsOf(text);
-  if (rows) return add(editor, centred(editor, tableOf(rows, { color: style.color, size }, stage.measure), at));
+  if (rows) return add(editor, centred(editor, tableOf(rows, { color: style.color, size }, stage.measure), at).map(readable));
   if (text.includes("\t") && text.split(/[\t\n]/).length > CELLS_MAX) editor.say(`Pasted as text. A table can have at most ${CELLS_MAX.toLocaleString("en")} cells.`);
   const room = Math.round((LINE_SHARE_MAX * view.width) / view.scale);
   const width = text.split("\n").some((line) => stage.measure(line, size) > room) ? room : 0;
-  add(editor, texts({ kind: "text", form: "text", color: style.color, size, opacity: 100, fill: 0, ...at, width, text }, stage.measure));
+  add(editor, texts({ kind: "text", form: "text", color: style.color, size, opacity: 100, fill: 0, ...at, width, text }, stage.measure).map(readable));
 }
 
 /**

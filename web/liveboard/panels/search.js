@@ -207,7 +207,7 @@ export class Search {
       context.fillStyle = key === this.#current ? CURRENT : HIGHLIGHT;
       context.fill();
     }
-    context.strokeStyle = stage.ink;
+    context.strokeStyle = stage.voice;
     context.lineWidth = 1.5;
     context.stroke();
   };

@@ -1,5 +1,11 @@
 // Colours for canvas and CSS. They are the same in every theme, because pictures cannot follow a theme.
 
+/** The ground for an import that would not show on the board's paper. */
+export const DARK_PAPER = 0x191b20;
+
+/** Whether a colour is nearly white. @param {number} color */
+export const isPale = (color) => (color & 0xc0c0c0) === 0xc0c0c0;
+
 /** @param {number} value `#rrggbb` */
 export const hexOf = (value) => `#${value.toString(16).padStart(6, "0")}`;
 

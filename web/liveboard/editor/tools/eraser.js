@@ -87,7 +87,7 @@ export class EraserTool {
   /** @param {CanvasRenderingContext2D} context */
   draw(context) {
     if (!this.#last) return false;
-    context.strokeStyle = this.#editor.stage.ink;
+    context.strokeStyle = this.#editor.stage.voice;
     context.lineWidth = 1.5;
     context.beginPath();
     context.arc(this.#last.left, this.#last.top, REACH_PX, 0, 2 * Math.PI);

@@ -1,6 +1,7 @@
 // The pen and the highlighter.
 
 import { POINTS_MAX } from "../../core/operations.js";
+import { readableColor } from "../contrast.js";
 import { draftOf } from "../editor_state.js";
 import { Smoother } from "../../geometry/smoothing.js";
 
@@ -24,6 +25,8 @@ export class InkTool {
   #editor;
   #tool;
   #lamport = 0;
+  /** Suits the ground where the stroke began. */
+  #color = 0;
 
   /** @param {EditorState} editor @param {"pen" | "highlighter"} tool */
   constructor(editor, tool) {
@@ -37,6 +40,8 @@ export class InkTool {
     // Reserved now: it does not come to lie above what others draw while it is drawn.
     this.#lamport = this.#editor.board.replica.nextLamport;
     this.strokes += 1;
+    const { size, style: { color } } = this.#editor;
+    this.#color = readableColor(this.#editor, { kind: "stroke", color, size, points: [spot.x, spot.y], pressures: null });
     this.drag([spot]);
   }
 
@@ -66,16 +71,18 @@ export class InkTool {
     const body = this.body();
     this.line = null;
     this.#editor.draft = [];
-    if (body) this.#editor.board.do(body, this.#lamport);
+    if (!body) return;
+    const color = readableColor(this.#editor, { ...body, color: this.#editor.style.color });
+    this.#editor.board.do({ ...body, color }, this.#lamport);
   }
 
   /** The stroke as it stands. @returns {import("../../core/types.d.ts").Stroke | null} */
   body() {
     if (!this.line?.count) return null;
     const { points, pressures } = this.line;
-    const { size, style } = this.#editor;
-    if (this.#tool === "pen") return { kind: "stroke", tool: "pen", color: style.color, size, opacity: 100, points, pressures };
-    const look = { color: style.color, size: HIGHLIGHTER_WIDTHS * size, opacity: HIGHLIGHTER_OPACITY };
+    const { size } = this.#editor;
+    if (this.#tool === "pen") return { kind: "stroke", tool: "pen", color: this.#color, size, opacity: 100, points, pressures };
+    const look = { color: this.#color, size: HIGHLIGHTER_WIDTHS * size, opacity: HIGHLIGHTER_OPACITY };
     return { kind: "stroke", tool: "highlighter", ...look, points, pressures: null };
   }
 

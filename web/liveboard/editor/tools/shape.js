@@ -3,6 +3,7 @@
 import { keyOf } from "../../core/operations.js";
 import { boxBetween, middleOf } from "../../geometry/boxes.js";
 import { anchorFor, highlight } from "../anchoring.js";
+import { readableColor } from "../contrast.js";
 import { commit, propose } from "../proposals.js";
 import { routing, settled } from "../routes.js";
 import { Snapping } from "../snapping.js";
@@ -145,6 +146,7 @@ export class ShapeTool {
     const form = this.#form === "diamond" ? "line" : this.#form;
     /** @type {Body} */
     const shape = { kind: "shape", form, color, size, opacity: 100, fill: this.#isLine ? 0 : fill, x0, y0, x1, y1 };
+    shape.color = readableColor(this.#editor, shape);
     const values = { ...(dash ? { dash } : {}), ...(letters ? { letters } : {}), ...(form === "arrow" && heads !== HEAD_AT_END ? { heads } : {}) };
     return Object.keys(values).length ? [shape, { kind: "arrange", targets: [this.#id], ...values }] : [shape];
   }

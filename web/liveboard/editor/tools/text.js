@@ -8,7 +8,11 @@ import { encodeCaret, NO_ID } from "../caret_bytes.js";
 import { caretsOf } from "../carets.js";
 import { draftOf, LOCKED } from "../editor_state.js";
 import { boxFor, fitted } from "../fit_text.js";
+import { readableColor } from "../contrast.js";
 import { addTexts, emptyText } from "../notes.js";
+import { restyled } from "../restyle.js";
+import { marksOf } from "../../client/board_file.js";
+import { labelOf } from "../../geometry/labels.js";
 import { SharedText } from "../shared_text.js";
 import { panToField, placeField, textBoxOf, zoomToText } from "../text_box.js";
 import { commonEnds } from "../text_diff.js";
@@ -111,7 +115,8 @@ export class TextEditor {
 
   /** Begins a new text at a point of the board. @param {{x: number, y: number}} point @param {Text["form"]} [form] */
   openAt(point, form = "text") {
-    if (this.#editor.canEdit) this.open(emptyText(this.#editor, form, point), null);
+    const body = emptyText(this.#editor, form, point);
+    if (this.#editor.canEdit) this.open({ ...body, color: readableColor(this.#editor, { ...body, text: "A word" }) }, null);
   }
 
   /** @param {Text | null} body of a new text @param {Shown | null} mark whose text is edited instead */
@@ -194,7 +199,12 @@ export class TextEditor {
   #fit(key, opened) {
     const { stage, board } = this.#editor;
     const isOwnSize = stage.scene.get(key)?.features?.by.box?.site === board.replica.identity.site;
-    return fitted(this.#editor, [key], isOwnSize ? opened : undefined);
+    const bodies = fitted(this.#editor, [key], isOwnSize ? opened : undefined);
+    // A shape's first label takes the colour of its outline, which may be as dark as its fill.
+    const label = !wordsOf(opened) && labelOf(stage.scene.get(key) ?? opened, stage.measure);
+    if (!label) return bodies;
+    const color = readableColor(this.#editor, marksOf(label)[0]);
+    return color === label.color ? bodies : [...bodies, ...restyled([opened], { color })];
   }
 
   #typed() {
