@@ -21,7 +21,7 @@ from host.asgi import RawHeaders, Request, Response, problem_response
 from host.base.errors import HttpProblem
 from host.descriptors import Receive, Scope, Send
 from host.http.pages.cached_document import knows_tag
-from host.http.pages.compression import COMPRESSED_BYTES_MIN, accepts_gzip, gzipped
+from host.http.pages.compression import COMPRESSED_BYTES_MIN, ENCODED, VARY, accepts_gzip, gzipped
 from host.http.pages.own_scripts import as_served, is_for_outdated_board
 from host.http.server.limits import KIB, MIB
 
@@ -63,15 +63,6 @@ PART_BYTES = 256 * KIB
 
 
 @dataclass(frozen=True, slots=True)
-class _Gzipped:
-    """A file's compressed copy: a representation of its own, with a tag of its own (RFC 9110 §8.8.3)."""
-
-    content: bytes
-    headers: RawHeaders
-    etag: bytes
-
-
-@dataclass(frozen=True, slots=True)
 class _File:
     real_path: str
     mtime_ns: int
@@ -79,12 +70,13 @@ class _File:
     headers: RawHeaders
     etag: bytes
     content: bytes | None
-    gzipped: _Gzipped | None
+    gzipped: "_File | None" = None
+    """The compressed copy: a representation of its own, with a tag of its own (RFC 9110 §8.8.3)."""
 
     @property
     def kept_bytes(self) -> int:
         """The space it occupies, in bytes."""
-        return self.size + (len(self.gzipped.content) if self.gzipped is not None else 0)
+        return self.size + (self.gzipped.size if self.gzipped is not None else 0)
 
 
 class StaticFolder:
@@ -122,11 +114,10 @@ class StaticFolder:
         if is_for_outdated_board(file.real_path, request.headers):
             # Browsers take this redirect for a network error. A proxy would turn a closed connection into a 502.
             return Response(307, b"", [(b"location", b"about:blank"), (b"cache-control", b"no-store")])
-        copy = file.gzipped if file.gzipped is not None and accepts_gzip(request) else None
-        if _is_current(request, file, copy.etag if copy is not None else file.etag):
-            return Response(304, b"", copy.headers if copy is not None else file.headers)
-        if copy is not None:
-            return Response(200, copy.content, copy.headers)
+        if file.gzipped is not None and accepts_gzip(request):
+            file = file.gzipped
+        if _is_current(request, file):
+            return Response(304, b"", file.headers)
         if file.content is not None:
             return Response(200, file.content, file.headers)
         await self._stream(request, file)
@@ -176,11 +167,9 @@ class StaticFolder:
             headers.append((b"service-worker-allowed", self._prefix.rstrip("/").encode() or b"/"))
         copy = None
         if content is not None and suffix in TEXT_SUFFIXES and COMPRESSED_BYTES_MIN <= size <= COMPRESSED_BYTES_MAX:
-            headers.append((b"vary", b"accept-encoding"))
-            gzip_etag = f'"{tag}-gzip"'.encode()
-            copy = _Gzipped(
-                gzipped(content), [*headers, (b"content-encoding", b"gzip"), (b"etag", gzip_etag)], gzip_etag
-            )
+            headers.append(VARY)
+            packed, its_etag = gzipped(content), f'"{tag}-gzip"'.encode()
+            copy = _File(real_path, mtime_ns, len(packed), [*headers, ENCODED, (b"etag", its_etag)], its_etag, packed)
         file = _File(real_path, mtime_ns, size, [*headers, (b"etag", etag)], etag, content, copy)
         if content is not None and file.kept_bytes <= self._kept.maxsize:
             self._kept[relative] = file
@@ -219,10 +208,10 @@ def _stamp(path: str) -> tuple[int, int] | None:
     return (found.st_mtime_ns, found.st_size) if stat.S_ISREG(found.st_mode) else None
 
 
-def _is_current(request: Request, file: _File, etag: bytes) -> bool:
+def _is_current(request: Request, file: _File) -> bool:
     """Whether the client's copy still holds (RFC 9110 §13.2.2: the tag decides when there is one)."""
     if "if-none-match" in request.headers:
-        return knows_tag(request, etag.decode())
+        return knows_tag(request, file.etag.decode())
     since = request.headers.get("if-modified-since")
     if since is None:
         return False
