@@ -197,15 +197,7 @@ class Room:
             await self._slices.take()
 
     def enter(
-        self,
-        subscriber: Subscriber,
-        site: bytes,
-        role: int,
-        color: int,
-        name: str,
-        now: float,
-        *,
-        is_owner: bool = False,
+        self, subscriber: Subscriber, site: bytes, role: int, color: int, name: str, now: float, is_owner: bool = False
     ) -> Present:
         """Let a client in. A number above `PERSON_NUMBERS` marks the owner, in frames that every version reads."""
         number = 0

@@ -5,7 +5,7 @@ import { Author } from "./authors.js";
 import { openOutbox } from "./outbox.js";
 import { offersOf, Replica } from "./replica.js";
 import { BYE, Connection } from "./connection.js";
-import { Others } from "./presence.js";
+import { isOwner, Others } from "./presence.js";
 import { UndoHistory } from "./undo_history.js";
 import { Viewing } from "./viewing.js";
 
@@ -22,7 +22,8 @@ const TAKE_OVER_EVERY_MS = 5000;
 /**
  * Dispatches `picture` (detail: keys) when marks look different, `people` when somebody came, moved or reported, `change`
  * for anything else that shows in words, `fresh` (detail: others' operations that came), `saved` (detail: keys), `lost`
- * (detail: reasons), `arrived` (detail: any operations since the board was loaded), `renamed` (detail: new ids by key), `state` (detail as of the link), `bye` (detail: the frame).
+ * (detail: reasons), `arrived` (detail: any operations since the board was loaded), `renamed` (detail: new ids by key), `state` (detail as of the link), `bye` (detail: the frame),
+ * `joined` when somebody came, `rules` (detail: the rules before).
  */
 export class Board extends EventTarget {
   others = new Others();
@@ -36,6 +37,8 @@ export class Board extends EventTarget {
   me = 0;
   role = 1;
   mayChangeOthers = true;
+  /** The owner's rules, as the server told them last. @type {import("./connection.js").Frame | null} */
+  rules = null;
   title = "";
   /** The board was deleted, or this page's link was revoked. */
   hasEnded = false;
@@ -93,6 +96,11 @@ export class Board extends EventTarget {
   continueAs({ identity, seq, steps }) {
     this.replica.continueAs(identity, seq);
     this.undoHistory.continueAs(steps);
+  }
+
+  /** Whether this page's changes must wait until the owner unfreezes the board. */
+  get isFrozen() {
+    return Boolean(this.rules?.frozen) && !isOwner(this.me);
   }
 
   /** Whether this person made the operations of a site. @param {string} site */
@@ -195,6 +203,7 @@ export class Board extends EventTarget {
 
   /** @param {import("./connection.js").Frame} frame */
   #send(frame) {
+    if (this.isFrozen && frame.type === "offer") return;
     if (!this.link.send(frame) || frame.type !== "offer") return;
     const bytes = new Set(frame.operations);
     for (const each of this.replica.unsaved) if (bytes.has(each.bytes)) this.sent.add(keyOf(each.operation));
@@ -203,6 +212,7 @@ export class Board extends EventTarget {
   /** @param {import("./connection.js").Frame} frame */
   #take(frame) {
     if (frame.type === "welcome") this.#welcome(frame);
+    else if (frame.type === "rules") this.#takeRules(frame);
     else if (frame.type === "people") this.#people(frame);
     else if (frame.type === "moves") this.others.moved(frame, this.me);
     else if (frame.type === "reports") {
@@ -232,7 +242,7 @@ export class Board extends EventTarget {
       this.#noteLateImages();
       this.link.settled();
     }
-    for (const key of effects.saved) this.sent.delete(key);
+    for (const key of [...effects.saved, ...effects.names.keys()]) this.sent.delete(key);
     this.savedCount += effects.saved.length;
     if (effects.saved.length) this.#tell("saved", effects.saved);
     if (effects.names.size) this.undoHistory.rename(effects.names);
@@ -260,6 +270,8 @@ export class Board extends EventTarget {
     this.me = frame.person;
     this.role = frame.role;
     this.mayChangeOthers = frame.others;
+    // The rules follow, except from a host up to 0.1.4, which would never announce the end of a freeze.
+    if (this.rules) this.rules.frozen = false;
     this.title = frame.title;
     this.reports.clear();
     this.sent.clear();
@@ -267,6 +279,15 @@ export class Board extends EventTarget {
     // The server would refuse what an edit link left unsaved in this browser. It waits for the next edit link.
     this.outbox?.close();
     if (this.replica.unsaved.length) this.#tell("picture", this.replica.dropUnsaved());
+  }
+
+  /** @param {import("./connection.js").Frame} frame */
+  #takeRules(frame) {
+    const before = this.rules;
+    this.rules = frame;
+    this.mayChangeOthers = frame.others || isOwner(this.me);
+    if (before?.frozen && !frame.frozen) this.#offerAll();
+    this.#tell("rules", before);
   }
 
   /** @param {import("./connection.js").Frame} frame */
@@ -278,6 +299,7 @@ export class Board extends EventTarget {
   /** @param {import("./connection.js").Frame} frame */
   #people(frame) {
     this.others.listed(frame);
+    if (frame.people.length) this.#tell("joined");
     for (const number of [...this.reports.keys()]) if (!this.others.people.has(number)) this.reports.delete(number);
   }
 

@@ -58,7 +58,7 @@ export class Connection extends EventTarget {
     if (this.faults.cut) return;
     if (signIn.isOut) return void this.#lost();
     this.#tell("connecting", this.#attempt ? `Connecting again (${this.#attempt}) …` : "Connecting …");
-    const socket = new WebSocket(this.#url, ["liveboard.v1", "lean"]);
+    const socket = new WebSocket(this.#url, ["liveboard.v1", "lean", "rules"]);
     socket.binaryType = "arraybuffer";
     this.#socket = socket;
     this.#heardAt = performance.now();

@@ -55,6 +55,8 @@ function record(parts) {
   ];
 }
 
+/** @type {Part<number>} */
+const coordinate = [(writer, value) => writer.signed(value), (reader) => reader.signed()];
 const int = integer();
 const site = hex(SITE_BYTES);
 const hash = hex(HASH_BYTES);
@@ -91,6 +93,7 @@ const FRAMES = {
   139: ["bye", { reason: int, retryMs: int, text: text(256) }],
   140: ["pruned", { floor: int, operations: many(operation, FRAME_OPERATIONS_MAX) }],
   141: ["live", { digest: hash, runs: many(record({ site, first: int, last: int }), INTEGER_MAX) }],
+  142: ["rules", { frozen: flag, others: flag, gatherings: int, view: record({ x: coordinate, y: coordinate, width: int, height: int }) }],
 };
 
 /**

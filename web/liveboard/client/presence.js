@@ -9,21 +9,27 @@ import { decodePreview } from "./previews.js";
 const BODY = [oneOf("tool", PENS), integer("color", 0, COLOR_MAX), integer("size", 1, SIZE_MAX), integer("opacity", 1, 100), points];
 const PEN_DOWN = 1;
 const LASER_ON = 2;
+const IDLE = 4;
+/** A screen has room for one name tag per so many pixels: six on a laptop, two on a phone. */
+const TAG_AREA_PX = 150_000;
 const INK_LEFT_MS = 5000;
 const CURSOR_LEFT_MS = 10_000;
 export const TRAIL_MS = 900;
+
+/** The server gives these numbers only to the holder of the owner key. @param {number} number of a person */
+export const isOwner = (number) => number > 2 ** 28;
 
 /** @typedef {{x: number, y: number, width: number, height: number}} Sight what somebody sees, in units */
 /** @typedef {{x: number, y: number, at: number}} Spot */
 /** @typedef {{tool: "pen" | "highlighter", color: number, size: number, opacity: number, points: number[], pressures: number[] | null, next: number, at: number}} Ink */
 
-/** @param {{x: number, y: number, tool: string, isDown: boolean, isLaser: boolean, view: Sight, caret?: Uint8Array}} about */
-export function stateBytes({ x, y, tool, isDown, isLaser, view, caret }) {
+/** @param {{x: number, y: number, tool: string, isDown: boolean, isLaser: boolean, isIdle?: boolean, view: Sight, caret?: Uint8Array}} about */
+export function stateBytes({ x, y, tool, isDown, isLaser, isIdle, view, caret }) {
   const writer = new Writer();
   writer.signed(x);
   writer.signed(y);
   writer.varint(TOOLS[tool]?.number ?? 0);
-  writer.varint((isDown ? PEN_DOWN : 0) + (isLaser ? LASER_ON : 0));
+  writer.varint((isDown ? PEN_DOWN : 0) + (isLaser ? LASER_ON : 0) + (isIdle ? IDLE : 0));
   writer.signed(view.x);
   writer.signed(view.y);
   writer.varint(view.width);
@@ -37,7 +43,7 @@ export function readState(bytes) {
   const reader = new Reader(bytes);
   const [x, y, , flags] = [reader.signed(), reader.signed(), reader.varint(), reader.varint()];
   const view = { x: reader.signed(), y: reader.signed(), width: reader.varint(), height: reader.varint() };
-  return { x, y, isLaser: (flags & LASER_ON) !== 0, view, ...(reader.at < bytes.length && { caret: reader.block(bytes.length) }) };
+  return { x, y, isLaser: (flags & LASER_ON) !== 0, view, ...(flags & IDLE && { isIdle: true }), ...(reader.at < bytes.length && { caret: reader.block(bytes.length) }) };
 }
 
 /** @param {number} stroke @param {number} first @param {any} body of a stroke, with the new points only */
@@ -67,6 +73,13 @@ export class Others {
   previews = new Map();
   /** Names by site, of everybody who was ever here while this page was. @type {Map<string, string>} */
   names = new Map();
+  /** The number of the person whom this page follows. @type {number | null} */
+  followed = null;
+
+  /** In a crowd, only the owner and the followed person have a name tag. @param {number} number @param {{width: number, height: number}} view */
+  hasTag(number, { width, height }) {
+    return isOwner(number) || number === this.followed || this.cursors.size + this.carets.size <= Math.max(2, (width * height) / TAG_AREA_PX);
+  }
 
   /** @param {any} frame of type people */
   listed(frame) {
@@ -128,11 +141,12 @@ export class Others {
   }
 
   /** @param {number} person @param {ReturnType<typeof readState>} state @param {number} at */
-  #state(person, { x, y, isLaser, view, caret }, at) {
+  #state(person, { x, y, isLaser, isIdle, view, caret }, at) {
     // A typist's pointer would cover the text.
     (caret ? this.cursors : this.carets).delete(person);
     if (caret) this.carets.set(person, { bytes: caret, at });
-    else this.cursors.set(person, { x, y, at });
+    else if (!isIdle) this.cursors.set(person, { x, y, at });
+    else Object.assign(this.cursors.get(person) ?? {}, { x, y });
     this.sights.set(person, view);
     if (!isLaser) return;
     const trail = this.trails.get(person) ?? [];

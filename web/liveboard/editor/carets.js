@@ -91,6 +91,10 @@ class Carets {
       context.globalAlpha = 1;
       context.translate(caret.x * scale - CARET_PX / 2, caret.y * scale);
       context.fillRect(0, 0, CARET_PX, height);
+      if (!board.others.hasTag(number, view)) {
+        context.restore();
+        continue;
+      }
       if (caret.y * scale < FLAG_DISTANCE_PX_MAX) {
         const row = rows.get(box.corner.join()) ?? 0;
         rows.set(box.corner.join(), row + 1);

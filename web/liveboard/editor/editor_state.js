@@ -88,13 +88,15 @@ export class EditorState extends EventTarget {
 
   /** Whether one may change anything here, now. */
   get canEdit() {
-    return this.board.role !== 0 && !this.isReadOnly;
+    return this.board.role !== 0 && !this.board.isFrozen && !this.isReadOnly;
   }
 
   /** @param {OpId} id whether one may change it: the room may keep others' marks, and somebody may have locked it */
   mayChange(id) {
-    return this.canEdit && !this.isLocked(id) && (this.board.mayChangeOthers || this.board.isMine(id.site));
+    return this.canEdit && !this.isLocked(id) && this.#isAllowed(id);
   }
+
+  #isAllowed = (/** @type {OpId} */ { site }) => this.board.mayChangeOthers || this.board.isMine(site);
 
   /** @param {OpId} id */
   isLocked(id) {
@@ -149,7 +151,7 @@ export class EditorState extends EventTarget {
   movable(keys) {
     const all = this.marksOf(keys);
     const marks = this.stillChangeable(all);
-    if (all[0] && !marks.length) this.say(this.isLocked(all[0].operation) ? LOCKED : NOT_YOURS);
+    if (all[0] && !marks.length && !this.board.isFrozen) this.say(this.isLocked(all[0].operation) ? LOCKED : NOT_YOURS);
     return marks;
   }
 
@@ -172,7 +174,7 @@ export class EditorState extends EventTarget {
   bodiesOf(keys, bodyOf) {
     const all = this.idsOf(keys);
     const isArranged = all.length > 0 && bodyOf(all.slice(0, 1)).kind === "arrange";
-    const own = all.filter(({ site }) => this.board.mayChangeOthers || this.board.isMine(site));
+    const own = all.filter(this.#isAllowed);
     const ids = isArranged ? own : own.filter((id) => !this.isLocked(id));
     if (ids.length < all.length) this.say(ids.length < own.length ? LOCKED : NOT_YOURS);
     return partsOf(ids).map(bodyOf);
@@ -215,14 +217,13 @@ export class EditorState extends EventTarget {
   releasing(keys) {
     const { scene, bindings } = this.stage;
     const gone = new Set(this.idsOf(keys).filter((id) => this.mayChange(id)).map(keyOf));
-    const isOwn = (/** @type {OpId} */ { site }) => this.board.mayChangeOthers || this.board.isMine(site);
-    return bindings.released(gone, scene).filter((body) => "targets" in body && body.targets.every(isOwn));
+    return bindings.released(gone, scene).filter((body) => "targets" in body && body.targets.every(this.#isAllowed));
   }
 
   /** Those of the marks that this page may change; says so when some are not among them. @param {Shown[]} marks */
   changeable(marks) {
-    const mine = marks.filter(({ operation }) => this.mayChange(operation) || (this.isLocked(operation) && marks.length === 1));
-    if (mine.length < marks.length) this.say(this.board.mayChangeOthers ? LOCKED : NOT_YOURS);
+    const mine = marks.filter(({ operation }) => this.mayChange(operation) || (this.isLocked(operation) && this.#isAllowed(operation) && marks.length === 1));
+    if (mine.length < marks.length && !this.board.isFrozen) this.say(this.board.mayChangeOthers ? LOCKED : NOT_YOURS);
     return mine.map(({ operation }) => keyOf(operation));
   }
 }

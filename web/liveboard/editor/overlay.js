@@ -126,9 +126,11 @@ export class Overlay {
     context.fillStyle = colour;
     context.strokeStyle = paper;
     context.lineWidth = 1.5;
-    const arrow = new Path2D(`M${x} ${y}l4.2 15 3.4-6.3 7-1.8z`);
+    const hasTag = this.#board.others.hasTag(person.number, this.#view);
+    const arrow = new Path2D(`M${x} ${y}${hasTag ? "l4.2 15 3.4-6.3 7-1.8z" : "l2.1 7.5 1.7-3.1 3.5-.9z"}`);
     context.stroke(arrow);
     context.fill(arrow);
+    if (!hasTag) return;
     context.font = `600 12px ${font}`;
     const width = context.measureText(person.name).width + 12;
     // At the right edge the name stands left of the pointer.

@@ -93,8 +93,8 @@ export class Pointers {
   }
 
   get #mayUseTool() {
-    const { tool, board, isReadOnly } = this.#editor;
-    return !isReadOnly && (board.role !== 0 || tool === "laser");
+    const { tool, canEdit, isReadOnly } = this.#editor;
+    return canEdit || (!isReadOnly && tool === "laser");
   }
 
   #end() {

@@ -4,6 +4,8 @@ import { encodePreview } from "../client/previews.js";
 import { inkBytes, stateBytes } from "../client/presence.js";
 
 const TELL_EVERY_MS = 40;
+/** After this rest, the page tells its view without showing its cursor anew. */
+const IDLE_MS = 2000;
 const INK_POINTS_MAX = 400;
 
 export class PresenceSender {
@@ -13,6 +15,7 @@ export class PresenceSender {
   #told = 0;
   #stroke = 0;
   #toldAt = 0;
+  #movedAt = -Infinity;
   #timer = 0;
   #hadPreview = false;
   #caret = new Uint8Array();
@@ -29,6 +32,9 @@ export class PresenceSender {
       this.#caret = /** @type {CustomEvent} */ (event).detail;
       this.tell();
     });
+    editor.addEventListener("moved", () => (this.#movedAt = performance.now()));
+    // A person who never moves can be followed too, also from a host that has only just opened the board.
+    for (const name of ["state", "joined"]) editor.board.addEventListener(name, () => this.tell());
     editor.board.addEventListener("moves", () => {
       if (editor.board.others.carets.size) import("./carets.js").then(({ caretsOf }) => caretsOf(editor), () => {});
     });
@@ -51,7 +57,8 @@ export class PresenceSender {
     this.#toldAt = performance.now();
     const { board, tool, isDown, isLaser, view, preview } = this.#editor;
     if (!board.replica.isSynced) return;
-    const state = stateBytes({ ...this.#pointers.place, tool, isDown, isLaser, view: view.box, caret: this.#caret });
+    const isIdle = this.#toldAt - this.#movedAt > IDLE_MS;
+    const state = stateBytes({ ...this.#pointers.place, tool, isDown, isLaser, isIdle, view: view.box, caret: this.#caret });
     const { strokes, body } = this.#inkOf();
     if (strokes !== this.#stroke) [this.#stroke, this.#told] = [strokes, 0];
     let ink = new Uint8Array();

@@ -55,7 +55,7 @@ export function createComments(app) {
     const order = (/** @type {import("./state.js").Thread} */ { key, isResolved }) => (key === current ? -1 : Number(isResolved));
     const threads = threadsOf(board.replica.picture).sort((one, other) => order(one) - order(other));
     composer.hidden = !current || !editor.canEdit;
-    write(hint, !editor.canEdit ? "This link is view-only." : current ? `About: ${captionOf(app, current)}` : "Select an object to comment on it.");
+    write(hint, !editor.canEdit ? "You can only view this board now." : current ? `About: ${captionOf(app, current)}` : "Select an object to comment on it.");
     render(list, [threads, threads.map(({ key }) => captionOf(app, key)), editor.canEdit], () => threads.map(threadElement));
     return threads.flatMap(({ key, comments, isResolved }) => (isResolved ? [] : { key, kind: /** @type {const} */ ("comment"), count: comments.length }));
   }

@@ -63,7 +63,7 @@ export async function startMeeting(app) {
     const { picture } = board.replica;
     // Undo can take back the vote of a restored revision or of a file.
     const undone = attachmentsOf(picture, "poll").map((each) => picture.isHidden(keyOf(each)));
-    const now = [board.role, undone, ...KEYS.map((key) => attachmentsOf(picture, key).length)].join();
+    const now = [editor.canEdit, undone, ...KEYS.map((key) => attachmentsOf(picture, key).length)].join();
     if (now !== counts) updateSoon();
     counts = now;
   });

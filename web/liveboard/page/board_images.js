@@ -39,8 +39,8 @@ export class BoardImages {
 
   /** Compaction may have dropped a file while its new mark waited. This browser has the file if it showed the image. */
   #resend() {
-    const { lateImages, replica } = this.#editor.board;
-    for (const [hash, type] of replica.isSynced ? lateImages : []) {
+    const { lateImages, replica, isFrozen } = this.#editor.board;
+    for (const [hash, type] of replica.isSynced && !isFrozen ? lateImages : []) {
       lateImages.delete(hash);
       this.resending = this.resending.then(async () => {
         try {

@@ -30,8 +30,8 @@ const SAID_MS_A_LETTER = 40;
 const KEEP_AFTER_MS = 3000;
 /** A save takes milliseconds. After this time the status also counts the waiting changes. */
 const STALLED_MS = 3000;
-/** Reasons of refusals. */
-const [WRONG_SITE, NO_SPACE] = [2, 11];
+/** Two reasons of refusals, and a detail of the second. */
+const [WRONG_SITE, NO_SPACE, FROZEN] = [2, 11, 4];
 /** The server gives another colour to whoever asks for one that is taken. */
 const COLOURS = [0x2468cf, 0x0c8577, 0x7247d6, 0xb97300, 0xc2417c];
 
@@ -68,7 +68,7 @@ Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor) 
 for (const [tool, { kind }] of Object.entries(TOOLS)) {
   tools[tool] ??= new LazyTool(async () => /** @type {import("../editor/editor_state.js").Tool} */ ((await editing()).tools[tool]), kind === "text" ? captureTyping : undefined);
 }
-const people = new People(editor, byId("people"), byId("follow"), () => look(false));
+const people = new People(editor, byId("people"), byId("follow"), look, byId("open-class"));
 const toolbar = new Toolbar(frame, editor);
 /** @type {import("./commands.js").App} */
 const app = { ...screen, toolbar, editing, meeting, place, leave, follow: () => people.stop() };
@@ -110,7 +110,7 @@ async function explainDisconnect() {
 function showStatus(news) {
   // Screen readers hear of trouble and its end, not of every save.
   byId("status").ariaLive = status.state === "live" && !status.isStalled && !news?.isStalled && (news?.state ?? "live") === "live" ? "off" : "polite";
-  Object.assign(status, news, { waiting: board.replica.unsaved.length });
+  Object.assign(status, news, { waiting: board.replica.unsaved.length, isFrozen: board.isFrozen });
   if (status.waiting) stallTimer ||= setTimeout(showStatus, STALLED_MS, { isStalled: true });
   else {
     clearTimeout(stallTimer);
@@ -126,23 +126,22 @@ function showCounts() {
   for (const each of frame.querySelectorAll("[data-light]")) {
     write(each, String(counts[/** @type {HTMLElement} */ (each).dataset.light ?? ""] ?? 0));
   }
-  setDisabled(/** @type {HTMLButtonElement} */ (byId("undo")), !board.undoHistory.canUndo);
-  setDisabled(/** @type {HTMLButtonElement} */ (byId("redo")), !board.undoHistory.canRedo);
+  setDisabled(/** @type {HTMLButtonElement} */ (byId("undo")), !board.undoHistory.canUndo || board.isFrozen);
+  setDisabled(/** @type {HTMLButtonElement} */ (byId("redo")), !board.undoHistory.canRedo || board.isFrozen);
   frame.dataset.rev = String(board.replica.rev);
   frame.dataset.digest = board.replica.saved.digest;
-  byId("empty").hidden = stage.scene.size > 0 || board.replica.rev > 0 || editor.draft.length > 0 || !board.replica.isSynced;
+  byId("empty").hidden = stage.scene.size > 0 || board.replica.rev > 0 || editor.draft.length > 0 || !board.replica.isSynced || board.isFrozen;
 }
 
 /** @param {{state: string, words: string}} detail */
 function showState({ state, words }) {
   const isViewer = state === "live" && board.role === 0;
-  frame.dataset.role = board.role === 0 ? "view" : "edit";
+  showRights();
   if (isViewer && !TOOLS[editor.tool]?.isForViewers) editor.choose("hand");
   frame.dataset.state = state;
   // A team's board is offline until an attempt succeeds.
   if (isDemo || state !== "connecting" || status.state !== "offline") showStatus({ state, isViewer });
   showTitle(board.title || (isAlwaysDemo ? "Board" : place.room));
-  byId("title").toggleAttribute("disabled", board.role === 0);
   if (state !== "connecting") trouble(state === "live" ? "" : words);
   if (state === "live" && !hasTwoScreens()) import("./visit.js").then(({ recordVisit, NOT_KEPT }) => (NOT_KEPT && !isViewer && showMessage(NOT_KEPT), recordVisit(board))).catch(() => {});
   // A first visitor who only looks does not download the offline copy.
@@ -150,6 +149,14 @@ function showState({ state, words }) {
   else if (state === "live") cacheSoon();
   else if (["offline", "off"].includes(state) && board.replica.rev === 0) void import("./offline.js").then(({ showCopy }) => showCopy(board, place), () => {});
   showCounts();
+}
+
+function showRights() {
+  const isViewing = board.role === 0 || board.isFrozen;
+  frame.dataset.role = isViewing ? "view" : "edit";
+  byId("title").toggleAttribute("disabled", isViewing);
+  const words = board.isFrozen ? "The owner has frozen the board. Your work is kept." : "Frozen: only you can draw.";
+  write(byId("frozen"), board.rules?.frozen && board.role !== 0 ? words : "");
 }
 
 function cacheSoon() {
@@ -223,6 +230,7 @@ byId("undo").addEventListener("click", () => commands.undo?.());
 byId("redo").addEventListener("click", () => commands.redo?.());
 byId("open-proof").addEventListener("click", () => commands.proof?.());
 byId("share").addEventListener("click", () => commands.share?.());
+byId("open-class").addEventListener("click", async () => (await panel(import("../panels/class.js"))).showClass(app, people));
 byId("add-image").addEventListener("click", () => commands.image?.());
 byId("trouble").querySelector("button")?.addEventListener("click", () => {
   if (board.hasEnded) leave(rejoin);
@@ -257,6 +265,11 @@ board.addEventListener("change", () => {
   showCounts();
 });
 board.addEventListener("state", (event) => showState(/** @type {CustomEvent} */ (event).detail));
+board.addEventListener("rules", async (event) => {
+  const [before, now] = [/** @type {CustomEvent} */ (event).detail, board.rules];
+  showRights();
+  if (before && JSON.stringify(before) !== JSON.stringify(now)) (await import("../panels/class.js")).applyRules(app, people, before, now);
+});
 board.addEventListener("bye", async (event) => {
   void import("../panels/ended.js").then(({ showEnded }) => showEnded(app, /** @type {CustomEvent} */ (event).detail), () => {});
   const { passwordFor } = await panel(import("../panels/password.js"));
@@ -283,7 +296,7 @@ board.link.addEventListener("frame", async (event) => {
     write(/** @type {Element} */ (byId("trouble").lastElementChild), "Open the new board");
     if (!stage.scene.size) rejoin();
   }
-  if (reason !== NO_SPACE) return;
+  if (reason !== NO_SPACE || detail === FROZEN) return;
   isPostponed = true;
   const { noSpace } = await import("./no_space.js");
   if (isPostponed) trouble(noSpace(detail, Boolean(board.outbox?.isKept)));
@@ -291,6 +304,7 @@ board.link.addEventListener("frame", async (event) => {
 board.addEventListener("lost", (event) => {
   status.isRefused = true;
   const reasons = new Set(/** @type {CustomEvent} */ (event).detail.map((/** @type {{reason: string}} */ each) => each.reason));
+  if (reasons.has("forbidden")) return showMessage("Your change was not saved. On this board you can only edit your own drawings.");
   const isFull = reasons.has("board-full") || reasons.has("limit");
   trouble(isFull ? "This board is full: your last change was not saved. You can still undo and delete. Then the owner can make space with Delete history under Share." : `The server refused some of what you drew: ${[...reasons].join(", ")}.`);
 });

@@ -178,6 +178,7 @@ class HistoryBar {
     const { board } = editor;
     const { rev, picture, isPartial } = this.#history.at(this.#rev);
     this.#close();
+    if (board.isFrozen) return editor.say("Nothing was restored, because the board is frozen.");
     const marks = restoringAllowed(board, picture.shown());
     const bodies = [...marks, ...restoringVote(picture, board.replica.picture, marks)];
     // It would delete today's objects and bring nothing back.

@@ -1,25 +1,33 @@
 // Lists the people on the board, and follows one person's view.
 
 import { html, svg } from "../../assets/dom.js";
+import { isOwner } from "../client/presence.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { hexOf } from "../render/colours.js";
 import { ZOOM_MAX, ZOOM_MIN } from "../geometry/view.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
+/** @typedef {import("../client/presence.js").Sight} Sight */
 
 const SHOWN_MAX = 5;
+/** Two views that differ by less than this share of their size differ only by rounding. */
+const ROUNDING = 0.003;
 
 export class People {
-  /** The number of the person one follows. @type {number | null} */
-  #followed = null;
+  /** Runs when the list has changed. */
+  onList = () => {};
+  #others;
+  #opener;
   #listed = "";
   #editor;
   #list;
   #banner;
   #viewChanged;
 
-  /** @param {EditorState} editor @param {HTMLElement} list @param {HTMLElement} banner @param {() => void} viewChanged */
-  constructor(editor, list, banner, viewChanged) {
+  /** @param {EditorState} editor @param {HTMLElement} list @param {HTMLElement} banner @param {(isByHand: boolean) => void} viewChanged @param {HTMLElement} opener of the whole list */
+  constructor(editor, list, banner, viewChanged, opener) {
+    this.#others = editor.board.others;
+    this.#opener = opener;
     this.#editor = editor;
     this.#list = list;
     this.#banner = banner;
@@ -28,52 +36,66 @@ export class People {
     editor.board.addEventListener("moves", () => this.#see());
   }
 
+  /** Oneself, the owner, and then the others by name. */
+  get all() {
+    const rank = (/** @type {{number: number}} */ { number }) => (number === this.#editor.board.me ? 2 : Number(isOwner(number)));
+    return [...this.#others.people.values()].sort((one, other) => rank(other) - rank(one) || one.name.localeCompare(other.name));
+  }
+
   /** Lists them anew. */
   list() {
     const { board } = this.#editor;
-    const people = [...board.others.people.values()].sort((one, other) => Number(other.number === board.me) - Number(one.number === board.me));
+    const people = this.all;
     // Their digests come several times a second, and change nothing here.
-    const listed = JSON.stringify([people, board.me, this.#followed]);
+    const listed = JSON.stringify([people, board.me, this.#others.followed]);
     if (listed === this.#listed) return;
     this.#listed = listed;
-    const items = people.slice(0, SHOWN_MAX).map((person) => this.#item(person));
-    if (people.length > SHOWN_MAX) {
-      const more = people.slice(SHOWN_MAX);
-      items.push(html("li", { class: "people-more", title: more.map(({ name }) => name).join(", ") }, `+${more.length}`));
-    }
-    const focused = this.#list.contains(document.activeElement) ? document.activeElement?.getAttribute("data-person") : null;
-    this.#list.replaceChildren(...items);
-    if (focused) /** @type {HTMLElement | null} */ (this.#list.querySelector(`[data-person="${focused}"]`))?.focus();
-    if (this.#followed !== null && !board.others.people.has(this.#followed)) this.stop();
+    this.fill(this.#list, people.slice(0, SHOWN_MAX).map((person) => this.#item(person)));
+    // A phone has space for two people.
+    this.#opener.hidden = people.length <= 2 && !isOwner(board.me);
+    this.#opener.textContent = `${isOwner(board.me) ? "Class" : "People"} ${people.length > 1 ? people.length : ""}`;
+    this.onList();
+    if (this.#others.followed !== null && !board.others.people.has(this.#others.followed)) this.stop();
+  }
+
+  /** Replaces a list's items, and keeps the focus on its person. @param {HTMLElement} list @param {HTMLElement[]} items */
+  fill(list, items) {
+    const focused = list.contains(document.activeElement) ? document.activeElement?.getAttribute("data-person") : null;
+    list.replaceChildren(...items);
+    if (focused) /** @type {HTMLElement | null} */ (list.querySelector(`[data-person="${focused}"]`))?.focus();
   }
 
   /** @param {number} number */
   follow(number) {
-    const person = this.#editor.board.others.people.get(number);
+    const person = this.#others.people.get(number);
     if (!person || number === this.#editor.board.me) return;
-    this.#followed = number;
+    this.#others.followed = number;
     this.#banner.hidden = false;
     /** @type {HTMLElement} */ (this.#banner.firstElementChild).textContent = `You see what ${person.name} sees`;
     this.list();
-    this.#see();
+    this.#see(true);
   }
 
   /** One looks by oneself again. */
   stop() {
-    if (this.#followed === null) return;
-    this.#followed = null;
+    if (this.#others.followed === null) return;
+    this.#others.followed = null;
     this.#banner.hidden = true;
     this.list();
   }
 
-  #see() {
-    const sight = this.#followed === null ? undefined : this.#editor.board.others.sights.get(this.#followed);
-    if (!sight) return;
+  #see(isFirst = false) {
+    const sight = this.#others.followed === null ? undefined : this.#others.sights.get(this.#others.followed);
+    if (sight && (isFirst || !isFitted(sight, this.#editor.view.box))) this.show(sight);
+  }
+
+  /** Fits somebody's view into this one. @param {Sight} sight @param {boolean} [isByHand] ends following, as a move of one's own does */
+  show(sight, isByHand = false) {
     const { view } = this.#editor;
     const zoom = Math.min(view.width / Math.max(sight.width, 1), view.height / Math.max(sight.height, 1)) * UNITS_PER_PIXEL;
     view.zoom = Math.min(Math.max(zoom, ZOOM_MIN), ZOOM_MAX);
     view.goTo(sight.x + sight.width / 2, sight.y + sight.height / 2);
-    this.#viewChanged();
+    this.#viewChanged(isByHand);
   }
 
   /** @param {{number: number, name: string, color: number, role: number}} person */
@@ -82,14 +104,24 @@ export class People {
     const button = html("button", { type: "button", class: "person", "data-person": number });
     const what = isMe ? `${name} (you)` : `${name}: see what they see`;
     button.title = role === 0 ? `${what}; view only` : what;
-    if (!isMe) button.setAttribute("aria-pressed", String(number === this.#followed));
-    const circle = svg("circle", { cx: 16, cy: 16, r: 15, fill: hexOf(color) });
-    const letters = svg("text", { x: 16, y: 20.5 }, initials(name));
-    const picture = svg("svg", { viewBox: "0 0 32 32", "aria-hidden": "true" }, circle, letters);
-    button.append(picture, html("span", { class: "visually-hidden" }, button.title));
-    button.addEventListener("click", () => (this.#followed === number ? this.stop() : this.follow(number)));
+    if (!isMe) button.setAttribute("aria-pressed", String(number === this.#others.followed));
+    button.append(avatarOf({ name, color }), html("span", { class: "visually-hidden" }, button.title));
+    button.addEventListener("click", () => (this.#others.followed === number ? this.stop() : this.follow(number)));
     return html("li", {}, button);
   }
+}
+
+/** Whether one view is fitted into the other. Two people who follow each other would otherwise zoom out for ever. @param {Sight} one @param {Sight} other */
+function isFitted(one, other) {
+  const [wider, taller] = [one.width - other.width, one.height - other.height];
+  const shift = Math.hypot(one.x - other.x + wider / 2, one.y - other.y + taller / 2);
+  return Math.max(shift, Math.min(Math.abs(wider), Math.abs(taller))) < ROUNDING * Math.max(one.width, other.width);
+}
+
+/** @param {{name: string, color: number}} person */
+export function avatarOf({ name, color }) {
+  const circle = svg("circle", { cx: 16, cy: 16, r: 15, fill: hexOf(color) });
+  return svg("svg", { class: "avatar", viewBox: "0 0 32 32", "aria-hidden": "true" }, circle, svg("text", { x: 16, y: 20.5 }, initials(name)));
 }
 
 /** Two letters for a name: Ada Lovelace is AL, Guest 1234 is G4. @param {string} name */

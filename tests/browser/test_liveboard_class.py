@@ -1,0 +1,95 @@
+"""A teacher freezes the board, limits the pupils, brings them to a view and follows one."""
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from tests.browser.conftest import Open
+from tests.browser.liveboard import draw, enter, expect_revision, make_room, marks, settle
+
+pytestmark = pytest.mark.browser
+
+PHONE = {"width": 390, "height": 800, "has_touch": True, "is_mobile": True}
+FREEZE, LIMIT = "Freeze the board", "Limit people"
+
+
+@pytest.fixture
+def join(open_page: Open, host_url: str):
+    room = make_room(host_url)
+    return lambda link, **options: enter(open_page, room[f"{link}_url"].partition("/liveboard/")[2], **options)
+
+
+def switch(teacher: Page, label: str) -> None:
+    teacher.get_by_role("button", name="Class").click()
+    with teacher.expect_response("**/rules"):
+        teacher.get_by_label(label).click()
+    teacher.keyboard.press("Escape")
+
+
+def test_work_in_progress_is_saved_after_the_freeze(join, tmp_path) -> None:
+    teacher, drawing, writing = join("owner"), join("edit"), join("edit")
+    drawing.mouse.move(500, 300)
+    drawing.mouse.down()
+    writing.keyboard.press("t")
+    writing.mouse.click(600, 500)
+    writing.keyboard.type("forty")
+    expect(writing.locator("#state")).to_have_text("Saving …")
+    switch(teacher, FREEZE)
+    for pupil in (drawing, writing):
+        expect(pupil.locator("#frozen")).to_contain_text("The owner has frozen the board")
+    drawing.mouse.move(600, 350)
+    drawing.mouse.up()
+    draw(drawing, (500, 400), (520, 420))
+    writing.keyboard.type("-two")
+    writing.reload()
+    draw(teacher, (700, 300), (800, 400))
+    for pupil in (drawing, writing):
+        expect_revision(pupil, 1)
+        expect(pupil.locator("#state")).to_have_text("Frozen · 1 waiting")
+    switch(teacher, FREEZE)
+    assert settle(teacher, drawing, writing) == 3
+    assert sorted(mark.get("text", "") for mark in marks(teacher, tmp_path)) == ["", "", "forty-two"]
+    draw(drawing, (500, 400), (520, 420))
+    expect_revision(teacher, 4)
+
+
+def test_limited_pupil_deletes_only_their_own_work_also_by_redo(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+
+    def left_after(*keys: str) -> int:
+        for key in keys:
+            pupil.keyboard.press(key)
+        settle(teacher, pupil)
+        return len(marks(teacher, tmp_path))
+
+    draw(teacher, (700, 300), (800, 400))
+    draw(pupil, (500, 400), (520, 420))
+    expect_revision(pupil, 2)
+    assert left_after("Control+a", "Delete") == 0
+    switch(teacher, LIMIT)
+    expect(pupil.locator("#say")).to_contain_text("only your own")
+    assert left_after("Control+z") == 2
+    assert left_after("Control+Shift+z") == 2
+    assert left_after("Control+a", "Delete") == 1
+    switch(teacher, LIMIT)
+    expect(pupil.locator("#say")).to_contain_text("all drawings")
+    assert left_after("Control+a", "Delete") == 0
+
+
+def test_teacher_finds_an_idle_phone_and_brings_it_along(join) -> None:
+    phone = join("view", **PHONE)
+    phone.evaluate("localStorage.setItem('liveboard-name', 'Zoë')")
+    phone.reload()
+    teacher, pupil = join("owner"), join("edit")
+    teacher.keyboard.press("+")
+    teacher.get_by_role("button", name="Class 3").click()
+    teacher.get_by_label("Follow a person").fill("zoe")
+    teacher.locator("#class-people button").click()
+    expect(teacher.locator("#zoom-reset")).to_have_text("100%")
+    teacher.keyboard.press("+")
+    teacher.get_by_role("button", name="Class").click()
+    teacher.get_by_role("button", name="Bring everybody").click()
+    expect(pupil.locator("#zoom-reset")).to_have_text("125%")
+    expect(phone.locator("#zoom-reset")).to_have_text("38%")
+    phone.get_by_role("button", name="People 3").tap()
+    expect(phone.locator("#class-people b")).to_have_text("Owner")
+    expect(phone.get_by_label(FREEZE)).to_be_hidden()
