@@ -359,6 +359,7 @@ MOVED_NAMES: Final = {
     "plugins.liveboard.api.titles:refresh_title": "quartet.former.liveboard",
     "plugins.liveboard.rooms.registry:DOWN": "quartet.former.liveboard",
     "plugins.liveboard.rooms.registry:NEW_ROOMS": "plugins.liveboard.access.visitor_limits",
+    "plugins.liveboard.rooms.room:COMMIT_AT": "quartet.former.liveboard",
     "plugins.liveboard.service:DOWN": "quartet.former.liveboard",
     "plugins.liveboard.storage.board_log:BoardLog.frame_for_version_1": "quartet.former.liveboard",
     "plugins.liveboard.storage.store:Store.claim_site": "quartet.former.liveboard",

@@ -31,7 +31,7 @@ LIVEBOARD: Final = (
         "liveboard",
         "One board, many screens",
         "Each person sends 30 moves and one pen stroke per second. Liveboard commits each stroke to Postgres before "
-        "anybody sees it. A busy room sends in batches, which trades delay for processor time. Hocuspocus stores Yjs "
+        "anybody sees it. Hocuspocus stores Yjs "
         "documents in the same Postgres up to ten seconds later, and that work is not counted. Unlike Liveboard, it "
         "merges any nested data and rich text. It and Node's ws fill their core, so the ratios depend on the machine.",
         (
@@ -40,7 +40,7 @@ LIVEBOARD: Final = (
                     "processor time with storage, 100 people",
                     "busy.{}.with_storage_cpu_ms",
                     "A board with 100 people who move and draw takes {}, storage included",
-                    replace(_YJS, times=2),
+                    replace(_YJS, times=1.43),
                     _YJS_TICK,
                     unit=_CORE,
                 ),

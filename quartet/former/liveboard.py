@@ -14,6 +14,7 @@ from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.board_log import BoardLog
 from plugins.liveboard.storage.store import RoomRow, Store
 
+COMMIT_AT: Final = 0.8
 DOWN: Final = (ServiceUnavailable, OutcomeUnknown)
 
 

@@ -95,7 +95,7 @@ class Fanout:
         self._frames_kept = frames_kept
         # The last revision that a shared frame covers, or that was saved while nobody was here.
         self._framed_rev = log.rev
-        # While it is set, commits wait for the room's next `wake_all`.
+        # While it is set, a host that is short of processor time reads the room's sockets on a tick.
         self.is_busy = False
         self._told: Position = (log.rev, self.numbers())
 
@@ -110,8 +110,7 @@ class Fanout:
             first = next(iter(self._frames))
             del self._frames[first]
             self._old_frames.pop(first, None)
-        if not self.is_busy:
-            self.wake_all()
+        self.wake_all()
 
     def numbers(self) -> dict[str, int]:
         """How often each latest value was told."""

@@ -45,11 +45,9 @@ LEAVES_HASHED: Final = 512
 COPY_FACTOR: Final = 3
 """A plugin's copy of a board is decoded, and takes about so many times the memory of the log."""
 BUSY_MOVERS: Final = 20
-"""A room is busy while so many move within one tick. It then reads, commits and sends on a tick."""
+"""A room is busy while so many move within one tick. An overloaded host then reads its sockets in batches."""
 BUSY_TICK_S_MAX: Final = 0.1
-"""No operation waits for a longer tick, as that of a very large room."""
-COMMIT_AT: Final = 0.8
-"""A busy room commits after this share of its tick, so that the operations leave at the tick's end."""
+"""A room with a longer tick is never busy, because its movers are spread over more time."""
 REV, MOVES, WHO = b"r", b"p", b"w"
 """The kinds of message that hosts exchange about a room."""
 
@@ -308,8 +306,6 @@ class Room:
             self.fanout.wake_all()
             tick_s = settings.presence_interval * self._interval_factor()
             self.fanout.is_busy = len(parts) + len(elsewhere) >= BUSY_MOVERS and tick_s <= BUSY_TICK_S_MAX
-            if self.fanout.is_busy:
-                self.committer.not_before = began + COMMIT_AT * tick_s
             await trio.sleep_until(began + tick_s)
 
     async def _tell_people(self) -> None:

@@ -80,7 +80,7 @@ class Committer:
     failing_since: float | None = None
     # Gets saved operations before the log does.
     on_arriving: Callable[[Sequence[bytes]], None] = field(default=lambda datas: None, kw_only=True)
-    # A busy room sets this time, to commit once per tick.
+    # Only a full batch is committed before this time.
     not_before: float = field(default=-math.inf, kw_only=True)
     _saving: Sequence[Offered] = ()
     _wanted: trio.Event = field(default_factory=trio.Event)

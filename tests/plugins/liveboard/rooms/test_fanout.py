@@ -118,17 +118,17 @@ async def test_frames_are_shared_when_subscribers_wake_in_the_middle_of_a_commit
     assert fanout.deliveries.pages == 0
 
 
-async def test_a_busy_room_sends_strokes_and_cursors_in_one_write_to_those_who_lack_both(fanout, room) -> None:
+async def test_a_busy_room_sends_each_commit_at_once(fanout, room) -> None:
     (_, usual), (pinging, ahead), (_, slow) = room.join(), room.join(), room.join()
     fanout.is_busy, usual.writes, slow.gate = True, 0, trio.Event()
     for tick, start in enumerate((0, 4)):
         save(fanout, start, start + 2)
         pinging.control(f.encode_frame(f.Pong(1)))
         save(fanout, start + 2, start + 4)
-        assert usual.writes == tick
+        assert usual.writes == 3 * tick + 2
         fanout.latest["moves"].tell(moves_bytes([]))
         fanout.wake_all()
-        assert usual.writes == tick + 1
+        assert usual.writes == 3 * tick + 3
     slow.gate.set()
     await trio.testing.wait_all_tasks_blocked()
     for socket in (usual, ahead, slow):

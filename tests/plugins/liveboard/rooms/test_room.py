@@ -26,7 +26,7 @@ async def test_strokes_of_several_come_out_equal_everywhere(host, monkeypatch) -
     async with contextlib.AsyncExitStack() as stack:
         for person in people:
             await stack.enter_async_context(person.connected(host.url, "studio"))
-        # This move makes the room busy. The strokes wait for its next tick, although nobody moves again.
+        # This move makes the room busy.
         await people[0].send(f.Presence(b"here", b""))
         await people[3].expect(f.Moves)
         async with trio.open_nursery() as nursery:
