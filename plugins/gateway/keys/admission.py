@@ -19,7 +19,7 @@ from plugins.gateway.config.settings import KeySettings, LimitedSettings, Requir
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.translation.namespaces import all_tools
-from plugins.gateway.core.usage import NANO
+from plugins.gateway.core.usage import NANO, nested
 from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.targets import Route
@@ -40,6 +40,8 @@ NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
 """OpenRouter and other gateways take further models in these parameters."""
 _TOOLS_WITH_MODELS: Final = tuple(f"openrouter:{it}" for it in ("advisor", "subagent", "fusion", "image_generation"))
+_PLAIN_PLUGINS: Final = ("web", "web-fetch", "file-parser", "response-healing", "context-compression", "moderation")
+"""OpenRouter's other plugins, such as `fusion` and its routers, choose models, even if the request names none."""
 
 
 @dataclass(slots=True)
@@ -313,6 +315,11 @@ class Admission:
             if tool.get("type") in _TOOLS_WITH_MODELS:
                 message = f"This key may use only some models, and '{tool['type']}' calls others."
                 raise ApiError(403, "model_not_allowed", message, param="tools")
+        if has_list and (plugins := body.get("plugins")):
+            for plugin in plugins if isinstance(plugins, list) else [plugins]:
+                if nested(plugin, "id") not in _PLAIN_PLUGINS and nested(plugin, "enabled") is not False:
+                    message = f"This key may use only some models. Use only these plugins: {', '.join(_PLAIN_PLUGINS)}."
+                    raise ApiError(403, "model_not_allowed", message, param="plugins")
 
     def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
         """Whether an open gateway lets this request reach real providers."""

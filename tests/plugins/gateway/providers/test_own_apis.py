@@ -113,6 +113,30 @@ async def test_a_list_of_models_excludes_the_tools_that_call_other_models(tmp_pa
             assert answered.status_code == status
 
 
+async def test_a_list_of_models_excludes_the_plugins_that_call_other_models(tmp_path):
+    fusion = {"id": "fusion", "model": "dear", "analysis_models": ["dearer"]}
+    router = {"id": "auto-router", "allowed_models": ["dear"]}
+    ordinary = [{"id": "web"}, {"id": "file-parser"}, fusion | {"enabled": False}]
+    async with open_scripted(tmp_path, PROVIDERS) as (house, providers):
+        providers.scripts["b"] = answer
+        await house.http.put("/api/gateway/teams/few", json={"models": ["b/m"]})
+        keys = {}
+        for name, limits in {"own": {"models": ["b/m"]}, "team": {"team": "few"}, "free": {}}.items():
+            keys[name] = (await house.http.post("/api/gateway/keys", json={"name": name} | limits)).json()["key"]
+
+        async def ask(name, path, plugins):
+            body = {"model": "b/m", "messages": HELLO, "max_tokens": 9, "plugins": plugins}
+            return await house.http.post(f"/v1/{path}", json=body, headers={"x-api-key": keys[name]})
+
+        for name, path in (("own", "chat/completions"), ("team", "messages"), ("own", "responses")):
+            for plugins in ([*ordinary, fusion], [router], [{"id": "fusion"}], [{"id": ["new"]}], ["fusion"], fusion):
+                assert (await ask(name, path, plugins)).status_code == 403
+        assert not providers.asked
+        for name, plugins in (("own", ordinary), ("team", []), ("own", None), ("free", [fusion])):
+            assert (await ask(name, "chat/completions", plugins)).status_code == 200
+            assert providers.asked[-1].body["plugins"] == plugins
+
+
 async def test_a_text_document_and_a_proxy_without_the_path_get_a_translation(site):
     ask, providers = site
     document = {"type": "document", "source": {"type": "text", "data": "Notes"}}
