@@ -6,6 +6,7 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.api.sending import list_document
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.providers.targets import Offer, Targets
 
@@ -24,9 +25,8 @@ def models_document(
         name = next((name for name in names if name and key.may_use(name)), None)
         if name is not None and (spends or offer.is_simulated) and (not key.has_budget or targets.is_priced(offer)):
             data.append(_model(name, offer.owner, exchange))
-    first, last = (data[0]["id"], data[-1]["id"]) if data else (None, None)
-    page = {"has_more": False, "first_id": first, "last_id": last} if _ANTHROPIC in exchange.headers else {}
-    return to_json({"object": "list", "data": data, **page})
+    is_paged = _ANTHROPIC in exchange.headers
+    return to_json(list_document(data, has_more=False) if is_paged else {"object": "list", "data": data})
 
 
 def model_document(

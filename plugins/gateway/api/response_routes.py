@@ -9,7 +9,7 @@ from pydantic_core import from_json, to_json
 
 from plugins.gateway.api.background_responses import UNDER_WAY, Background, failed
 from plugins.gateway.api.exchange import Exchange
-from plugins.gateway.api.sending import send_whole
+from plugins.gateway.api.sending import list_document, send_whole
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt, media_parts
 from plugins.gateway.core.provider_state import MADE, api_of
@@ -121,7 +121,7 @@ def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str,
     """Items of a request as a list. They have no ids of their own, and get some by their places."""
     asked = dict(parse_qsl(query.decode("latin-1")))
     limit = asked.get("limit", "20")
-    if not limit.isdecimal() or not 1 <= int(limit) <= PAGE_MAX:
+    if not limit.isdecimal() or len(limit) > len(str(PAGE_MAX)) or not 1 <= int(limit) <= PAGE_MAX:
         raise ApiError(400, "invalid_value", f"limit must be from 1 to {PAGE_MAX}", param="limit")
     shown = [{"type": "message", "id": f"{response}_{at}", **_spelled_out(item)} for at, item in enumerate(items)]
     if asked.get("order") != "asc":
@@ -130,13 +130,7 @@ def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str,
     after = asked.get("after")
     start = places.index(after) + 1 if after in places else 0
     page = shown[start : start + int(limit)]
-    return {
-        "object": "list",
-        "data": page,
-        "first_id": page[0]["id"] if page else None,
-        "last_id": page[-1]["id"] if page else None,
-        "has_more": start + len(page) < len(shown),
-    }
+    return list_document(page, has_more=start + len(page) < len(shown))
 
 
 def _spelled_out(item: dict[str, Any]) -> dict[str, Any]:

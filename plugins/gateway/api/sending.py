@@ -5,7 +5,7 @@ connection.
 """
 
 from collections.abc import Awaitable, Sequence
-from typing import Final
+from typing import Any, Final
 
 from pydantic_core import to_json
 
@@ -98,6 +98,12 @@ async def send_error(send: Send, error: ApiError, endpoint: str, request_id: str
     is_messages = endpoint.startswith("messages")
     document = error.anthropic_document(request_id) if is_messages else error.document()
     await send_whole(send, to_json(document), error.headers(), error.status)
+
+
+def list_document(data: Sequence[dict[str, Any]], *, has_more: bool) -> dict[str, Any]:
+    """One page of a list, with the ids that clients send as cursors."""
+    first_id, last_id = (data[0]["id"], data[-1]["id"]) if data else (None, None)
+    return {"object": "list", "data": data, "first_id": first_id, "last_id": last_id, "has_more": has_more}
 
 
 def error_frame(error: ApiError, endpoint: str, request_id: str) -> bytes:

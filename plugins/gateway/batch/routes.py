@@ -12,6 +12,7 @@ from plugins.gateway.api.forms import parts_of
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import ERRORS
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
+from plugins.gateway.api.sending import list_document
 from plugins.gateway.batch.records import Batch, Expiry, File, new_id
 from plugins.gateway.batch.store import BatchStore
 from plugins.gateway.budgets.refusals import check_budgets
@@ -212,13 +213,7 @@ def _page(items: Sequence[File] | Sequence[Batch], request: Request, *, limit: i
     given = query.get("limit", "")[:LIMIT_DIGITS_MAX]
     limit = min(int(given), limit_max) if given.isdecimal() and int(given) else limit
     data = [item.document() for item in found[begin : begin + limit]]
-    return {
-        "object": "list",
-        "data": data,
-        "first_id": data[0]["id"] if data else None,
-        "last_id": data[-1]["id"] if data else None,
-        "has_more": begin + limit < len(found),
-    }
+    return list_document(data, has_more=begin + limit < len(found))
 
 
 def _no_such(kind: str, name: str, param: str = "id") -> ApiError:

@@ -103,6 +103,17 @@ async def test_a_response_is_found_until_it_is_deleted(house: House) -> None:
     assert (lost.status_code, lost.json()["error"]["code"]) == (400, "previous_response_not_found")
 
 
+async def test_input_items_come_in_pages_of_a_valid_size(house: House) -> None:
+    made = (await create(house, [{"role": "user", "content": text} for text in "abc"])).json()
+    path = f"/v1/responses/{made['id']}/input_items"
+    first = (await house.http.get(path, params={"limit": 2})).json()
+    rest = (await house.http.get(path, params={"after": first["last_id"]})).json()
+    assert [item["content"][0]["text"] for item in first["data"] + rest["data"]] == ["c", "b", "a"]
+    assert (first["has_more"], rest["has_more"]) == (True, False)
+    for limit in ("0", "101", "x", "9" * 4301):
+        assert (await house.http.get(path, params={"limit": limit})).status_code == 400
+
+
 async def test_what_is_not_to_be_stored_is_not_there(house: House) -> None:
     made = (await create(house, "hello", store=False)).json()
     assert (await house.http.get(f"/v1/responses/{made['id']}")).status_code == 404
