@@ -3,9 +3,10 @@
 from typing import Any, Final
 
 import trio
-from pydantic_core import from_json, to_json
+from pydantic_core import to_json
 
 from host.api import ASGIApp, Message
+from plugins.gateway.core.reading import object_in
 from plugins.gateway.keys.admission import TENANT, WAIT_S
 
 CHAT: Final = "/v1/chat/completions"
@@ -63,11 +64,7 @@ class InnerClient:
     def last_document(self) -> dict[str, Any]:
         """The JSON object of the body, or of a stream's last event. Empty if there is none."""
         text = self.answer.rpartition(b"data: ")[2] if self._is_stream else self.answer
-        try:
-            document = from_json(text)
-        except ValueError:
-            return {}
-        return document if isinstance(document, dict) else {}
+        return object_in(text)
 
     async def _receive(self) -> Message:
         if self._request is None:

@@ -8,7 +8,6 @@ import time
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, Final, Literal
 
-import orjson
 import structlog
 import trio
 
@@ -18,6 +17,8 @@ from plugins.gateway.batch.lines import Line, answered, read_lines, unanswered
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
 from plugins.gateway.batch.store import BatchStore
 from plugins.gateway.config.settings import BatchSettings
+from plugins.gateway.core.reading import object_in
+from plugins.gateway.core.usage import nested
 
 ATTEMPTS_MAX: Final = 5
 """At a line whose upstreams fail. Limits that refill are waited for until the batch expires."""
@@ -127,13 +128,14 @@ class BatchRun:
                     log.exception("a request of a batch failed", batch=self.batch.id, line=line.number)
                     answer = Answer(500, {}, b'{"error": {"message": "the gateway failed at this request"}}')
             failed += answer.status != 429
-            is_final = answer.headers.get(b"x-should-retry") == b"false" or _code_of(answer) == "insufficient_quota"
+            code = nested(object_in(answer.body), "error", "code")
+            is_final = answer.headers.get(b"x-should-retry") == b"false" or code == "insufficient_quota"
             if answer.status not in _PASSING or failed == ATTEMPTS_MAX or is_final:
                 return answer
             told_s = float(answer.headers.get(b"retry-after-ms", b"0")) / 1000
             with trio.move_on_after(max(wait_s, told_s)):
                 await self._stopped.wait()
-            if _code_of(answer) != "budget_reserved":
+            if code != "budget_reserved":
                 wait_s = min(wait_s * 2, WAIT_S_MAX)
 
     async def _keep(self, line: Line, succeeded: bool, output: bytes) -> None:
@@ -189,13 +191,6 @@ class BatchRun:
 
     def _request_id(self, line: Line) -> str:
         return f"{self.batch.id.removeprefix('batch_')}-{line.number}"
-
-
-def _code_of(answer: Answer) -> object:
-    try:
-        return orjson.loads(answer.body)["error"]["code"]
-    except (ValueError, LookupError, TypeError):
-        return None
 
 
 def _now() -> int:

@@ -220,6 +220,14 @@ def parse_object(data: bytes) -> dict[str, Any]:
     return document
 
 
+def object_in(data: bytes) -> dict[str, Any]:
+    """A JSON object, or an empty one for anything else."""
+    try:
+        return parse_object(data)
+    except Malformed:
+        return {}
+
+
 def parse_with_list(content: bytes, member: str, complaint: str) -> dict[str, Any]:
     """A whole answer whose `member` is a list. Raises `UpstreamError`, or `Malformed` with the complaint."""
     document = parse_object(content)

@@ -6,12 +6,12 @@ the clients of one key apart: the gateway stores nothing under it, and it stays 
 
 import secrets
 from collections.abc import Awaitable, Callable
-from typing import Any, Final
+from typing import Final
 
-import orjson
 import trio
 
 from host.api import Message, Receive, Request, Scope, Send
+from plugins.gateway.core.reading import object_in
 
 _SESSION: Final = b"mcp-session-id"
 _EMPTY_STREAM: Final = {
@@ -31,7 +31,7 @@ class Cancellable:
     async def serve(self, request: Request, scope: Scope, tenant: str) -> None:
         """Serve a request of this key. A cancelled call's stream ends without an answer."""
         body = await request.body()
-        message = _object_in(body)
+        message = object_in(body)
         method, params = message.get("method"), message.get("params")
         session = dict(scope["headers"]).get(_SESSION, b"")
         if method == "notifications/cancelled" and isinstance(params, dict):
@@ -70,12 +70,3 @@ class Cancellable:
             if not has_begun:
                 await request.send(dict(_EMPTY_STREAM))
             await request.send({"type": "http.response.body", "body": b""})
-
-
-def _object_in(body: bytes) -> dict[str, Any]:
-    """The message, or nothing for a body that the app will refuse."""
-    try:
-        message = orjson.loads(body)
-    except orjson.JSONDecodeError:
-        return {}
-    return message if isinstance(message, dict) else {}

@@ -12,7 +12,7 @@ from plugins.gateway.core.dialects.bedrock_errors import error_of_answer
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.provider_errors import retry_delay_s
-from plugins.gateway.core.reading import Malformed, parse_object
+from plugins.gateway.core.reading import Malformed, object_in
 from plugins.gateway.core.retry import parse_retry_after
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.upstream.response import passed_on_of, read_body
@@ -49,10 +49,7 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
 
 def _details_of(content: bytes) -> dict[str, Any]:
     """The error's further members, such as Groq's `failed_generation` or Azure's `innererror`."""
-    try:
-        error = parse_object(content).get("error")
-    except Malformed:
-        return {}
+    error = object_in(content).get("error")
     return {name: error[name] for name in error if name not in _OWN_MEMBERS} if isinstance(error, dict) else {}
 
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from plugins.gateway.core.eventstream import EXCEPTION
-from plugins.gateway.core.reading import Malformed, UpstreamError, parse_object
+from plugins.gateway.core.reading import UpstreamError, object_in, parse_object
 
 _KINDS: Final[Mapping[str, tuple[int, str | None]]] = {
     "validation": (400, None),
@@ -39,10 +39,7 @@ _NO_MODEL: Final = ("model identifier is invalid", "on-demand throughput isn")
 
 def error_of_answer(status: int, kind: bytes, content: bytes) -> UpstreamError:
     """The error of an answer other than 2xx; `kind` is its header x-amzn-errortype, b"" without one."""
-    try:
-        document = parse_object(content)
-    except Malformed:
-        document = {}
+    document = object_in(content)
     name = kind.decode("latin-1") or str(document.get("__type") or "")
     message = str(document.get("message") or document.get("Message") or "")
     # As headers it may be followed by a URL, in bodies preceded by a namespace.
