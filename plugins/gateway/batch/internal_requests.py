@@ -19,7 +19,7 @@ class Answer:
     body: bytes = b""
 
 
-async def ask(app: ASGIApp, path: str, body: bytes, *, tenant: str, request_id: str) -> Answer:
+async def ask(app: ASGIApp, path: str, body: bytes, tenant: str, request_id: str) -> Answer:
     """POST a JSON body as this key, with all of its limits. A cancellation ends the request like a client's leaving."""
     client = InnerClient(body, request_id, tenant, path, uses_cache=True, wait_s=WAIT_S)
     await client.ask(app)

@@ -1,11 +1,11 @@
 """Connects the store, the runner and the routes of files and batches."""
 
 from collections.abc import Callable
+from functools import partial
 
 from host.api import ASGIApp, PluginContext, ServiceError
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.batch import internal_requests
-from plugins.gateway.batch.internal_requests import Answer
 from plugins.gateway.batch.memory_store import MemoryBatchStore
 from plugins.gateway.batch.postgres_store import PostgresBatchStore
 from plugins.gateway.batch.routes import BatchRoutes
@@ -23,10 +23,7 @@ class Batches:
     ) -> None:
         settings: Settings = ctx.config
         self.store: BatchStore = PostgresBatchStore(ctx.postgres) if settings.use_postgres else MemoryBatchStore()
-
-        async def ask(path: str, body: bytes, tenant: str, request_id: str) -> Answer:
-            return await internal_requests.ask(app, path, body, tenant=tenant, request_id=request_id)
-
+        ask = partial(internal_requests.ask, app)
         self.runner = Runner(self.store, ask, settings.batches, ctx.draining, has_keys)
         BatchRoutes(keyed, self.store, settings.batches, self.runner.wake)
 

@@ -1,6 +1,7 @@
 """Cache entries: complete answers that can be served whole or as a stream."""
 
 from dataclasses import dataclass, field
+from io import BytesIO
 from typing import Final
 
 from pydantic_core import from_json, to_json
@@ -61,7 +62,6 @@ class Entry:
         """The entry as a complete stream, with its original chunks."""
         made = self._streams.get(include_usage)
         if made is None:
-            self._frames()
             made = b"".join(self.stream_parts(include_usage=include_usage))
             if len(self._streams) < 1 or len(made) < ENTRY_OVERHEAD_BYTES:
                 self._streams[include_usage] = made
@@ -91,20 +91,13 @@ class Entry:
     @classmethod
     def unpack(cls, data: bytes) -> "Entry":
         """Deserialize the output of `pack`. Raises `ValueError` for any other data."""
-        line, _, tail = data.partition(b"\n")
+        packed = BytesIO(data)
         try:
-            head = from_json(line)
-            position = 0
-
-            def take(size: int) -> bytes:
-                nonlocal position
-                position += size
-                return tail[position - size : position]
-
-            usage_frame, trailer = (take(size) for size in head["sizes"])
-            frames = None if head["frames"] is None else [take(size) for size in head["frames"]]
+            head = from_json(packed.readline())
+            usage_frame, trailer = (packed.read(size) for size in head["sizes"])
+            frames = None if head["frames"] is None else [packed.read(size) for size in head["frames"]]
             tokens = Usage(*head["usage"])
-            body = tail[position:] or None
+            body = packed.read() or None
             return cls(
                 head["surface"],
                 head["provider"],
@@ -116,7 +109,7 @@ class Entry:
                 usage_frame,
                 trailer,
             )
-        except (KeyError, TypeError) as error:
+        except (KeyError, TypeError, OverflowError) as error:
             raise ValueError(f"not an entry of the cache: {error!r}") from error
 
     def _frames(self) -> list[bytes]:

@@ -9,9 +9,10 @@ from dataclasses import dataclass
 from typing import Final
 
 import httpx
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from host.api import Secret
+from plugins.gateway.config.part import Part
 from plugins.gateway.core.sigv4 import Field as HeaderField
 from plugins.gateway.core.sigv4 import authorization
 
@@ -52,10 +53,8 @@ class Signer:
         return (*made, (b"authorization", value))
 
 
-class AwsSettings(BaseModel):
+class AwsSettings(Part):
     """The region, and the credentials that requests are signed with when no key is given; else the environment's."""
-
-    model_config = ConfigDict(extra="forbid", frozen=True)
 
     region: str = Field(default="", pattern=r"^[a-z0-9-]*$", description="Else that of AWS_REGION.")
     access_key_id: Secret | None = Field(default=None, description="Defaults to the environment, like the next two.")

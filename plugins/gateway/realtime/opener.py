@@ -1,7 +1,7 @@
 """Opens a Realtime session at the first target that accepts it."""
 
-import ssl
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from functools import cache
 from typing import Final
 from urllib.parse import urlencode, urlsplit
 
@@ -41,7 +41,7 @@ class SessionOpener:
         self._connect = connect
         self._connect_s = connect_s
         self._on_failure = on_failure
-        self._context: ssl.SSLContext | None = None
+        self._tls = cache(httpx.create_ssl_context)
 
     async def open(
         self,
@@ -115,11 +115,6 @@ class SessionOpener:
                 raise
         finally:
             socket.socket.close()
-
-    def _tls(self) -> ssl.SSLContext:
-        if self._context is None:
-            self._context = httpx.create_ssl_context()
-        return self._context
 
 
 def _failure_of(target: Target, errors: BaseExceptionGroup[Exception]) -> Failure:

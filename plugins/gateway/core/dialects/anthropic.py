@@ -6,7 +6,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.accepted import is_claude
 from plugins.gateway.core.chunk_shape import ShapeReader
-from plugins.gateway.core.dialects.foreign_history import for_claude
+from plugins.gateway.core.dialects.foreign_history import blocks_of, for_claude
 from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.dialects.plain_messages import for_older_claude
 from plugins.gateway.core.reading import (
@@ -118,8 +118,7 @@ def left_out_of(body: dict[str, Any], sent: dict[str, Any]) -> tuple[str, ...]:
 
 
 def _thoughts_in(body: dict[str, Any]) -> int:
-    contents = [message["content"] for message in body["messages"] if isinstance(message.get("content"), list)]
-    return sum(block.get("type") == "thinking" for content in contents for block in content)
+    return sum(block.get("type") == "thinking" for message in body["messages"] for block in blocks_of(message))
 
 
 def check_message(message: dict[str, Any]) -> None:
@@ -144,5 +143,4 @@ def raise_if_message_error(document: dict[str, Any]) -> None:
 def usage_in(event: dict[str, Any]) -> dict[str, Any]:
     """The usage reported in an event."""
     holder = event.get("message") if event.get("type") == "message_start" else event
-    usage = holder.get("usage") if isinstance(holder, dict) else None
-    return {name: value for name, value in (usage or {}).items() if value is not None}
+    return {name: value for name, value in (nested(holder, "usage") or {}).items() if value is not None}
