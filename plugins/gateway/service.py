@@ -38,6 +38,7 @@ from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import MCP_OPERATION
 from plugins.gateway.api.response_routes import VISITORS, Responses
 from plugins.gateway.api.shared_state import SharedState
+from plugins.gateway.api.spans import Spans
 from plugins.gateway.batch.service import Batches
 from plugins.gateway.budgets.books import Book
 from plugins.gateway.budgets.postgres_book import PostgresBook
@@ -75,7 +76,6 @@ from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
     from host.api import Postgres
-    from plugins.gateway.api.spans import Spans
     from plugins.gateway.mcp.endpoint import McpEndpoint
 
 SWEEP_INTERVAL_S: Final = 1.0
@@ -150,7 +150,7 @@ class Gateway:
             self.request_log,
             self.batches.read_file,
             self._semantic,
-            _spans(settings, self._dialect_of),
+            Spans(settings.traces, self._dialect_of) if settings.traces.endpoint else None,
             filters=self.filters,
             lease_of=cache(partial(Lease, self._suppliers)),
         )
@@ -382,15 +382,6 @@ class Gateway:
             "semantic_hits_total": self._semantic.hit_count if self._semantic is not None else 0,
             "semantic_failures_total": self._semantic.failure_count if self._semantic is not None else 0,
         }
-
-
-def _spans(settings: Settings, dialect_of: Callable[[str], str]) -> "Spans | None":
-    if not settings.traces.endpoint:
-        return None
-    # OpenTelemetry is large, and loaded only where it is wanted.
-    from plugins.gateway.api.spans import Spans
-
-    return Spans(settings.traces, dialect_of)
 
 
 def _mcp(ctx: PluginContext, request_log: RequestLog) -> "McpEndpoint | None":

@@ -391,7 +391,8 @@ class Api:
                 await self.delivery.hit(exchange, parsed, *hit)
                 return
             if self._semantic is not None:
-                probe = await self._probe(self._semantic, call)
+                question = question_of(call.endpoint, call.tenant, call.route.meaning, call.body)
+                probe = None if question is None else await self._semantic.probe(question)
                 if probe is not None and await self._answered_alike(self._semantic, probe, exchange, parsed, controls):
                     return
         if controls.only_if_cached:
@@ -400,10 +401,6 @@ class Api:
         await self.delivery.shared(exchange, key, call, parsed, single_flight=single_flight)
         if self._semantic is not None and probe is not None and self._store.get(key, now_ms(), None) is not None:
             self._semantic.remember(probe, key)
-
-    async def _probe(self, semantic: SemanticCache, call: Call) -> Probe | None:
-        question = question_of(call.endpoint, call.tenant, call.route.meaning, call.body)
-        return None if question is None else await semantic.probe(question)
 
     async def _answered_alike(
         self, semantic: SemanticCache, probe: Probe, exchange: Exchange, parsed: ParsedRequest, controls: Controls

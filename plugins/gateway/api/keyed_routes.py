@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable
 
-from host.api import ClientDisconnected, Receive, Request, Response, Router, Scope, Send, problem_from
+from host.api import Receive, Request, Response, Router, Scope, Send, problem_from
 from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
@@ -46,8 +46,6 @@ class KeyedRoutes:
                 await answer.send(send, head=method == "HEAD")
         except ApiError as error:
             await send_error(send, error, "", scope.get("quartet.request_id") or "")
-        except ClientDisconnected:
-            raise
         except Exception as error:
             problem = problem_from(error)
             if problem is None:

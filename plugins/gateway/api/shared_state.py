@@ -2,13 +2,14 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from host.api import TrioTransport
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.file_references import ReadFile
 from plugins.gateway.api.response_routes import Responses
+from plugins.gateway.api.spans import Spans
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.filters.chain import Filters
@@ -18,9 +19,6 @@ from plugins.gateway.providers.credentials import Lease
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.telemetry.counters import Telemetry
-
-if TYPE_CHECKING:
-    from plugins.gateway.api.spans import Spans
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +36,7 @@ class SharedState:
     request_log: RequestLog
     read_file: ReadFile
     semantic: SemanticCache | None = None
-    spans: "Spans | None" = None
+    spans: Spans | None = None
     check_body: Callable[[Exchange, dict[str, Any]], None] | None = None
     """Raises `ApiError` to refuse a parsed request before it is routed."""
     filters: Filters | None = None

@@ -45,6 +45,7 @@ class Spans:
     """
 
     def __init__(self, settings: TracesSettings, dialect_of: Callable[[str], str]) -> None:
+        # OpenTelemetry is large, and loaded only where it is wanted.
         try:
             from opentelemetry.trace import SpanKind, Status, StatusCode
             from opentelemetry.trace.propagation.tracecontext import TraceContextTextMapPropagator

@@ -1,6 +1,5 @@
 """Parses the input lines of a batch and formats its output lines."""
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -24,7 +23,9 @@ def read_lines(content: bytes, endpoint: str, requests_max: int) -> tuple[list[L
     lines: list[Line] = []
     faults: list[dict[str, Any]] = []
     seen: set[str] = set()
-    for number, text in _numbered(content):
+    for number, text in enumerate(content.splitlines()):
+        if not text.strip():
+            continue
         if len(lines) == requests_max:
             faults.append(_fault("too_many_tasks", f"a batch has at most {requests_max} requests", number))
             break
@@ -65,12 +66,6 @@ def unanswered(line: Line, code: str, message: str) -> bytes:
 def _output(line: Line, name: str, response: Any, error: Any) -> bytes:
     document = {"id": f"batch_req_{name}", "custom_id": line.custom_id, "response": response, "error": error}
     return orjson.dumps(document)
-
-
-def _numbered(content: bytes) -> Iterator[tuple[int, bytes]]:
-    for number, text in enumerate(content.splitlines()):
-        if text.strip():
-            yield number, text
 
 
 def _line(number: int, document: Any, endpoint: str) -> Line:

@@ -38,7 +38,6 @@ class Store:
         self.memory: LruCache[Entry] = LruCache(settings.bytes_max)
         self._redis = redis
         self._simulated = simulated
-        self._ttl_ms = 0
         self.configure(settings)
         self._to_write, self._writes = trio.open_memory_channel[tuple[bytes, bytes]](WRITES_WAITING_MAX)
 

@@ -23,8 +23,10 @@ def whole_of_frames(frames: Iterable[bytes], usage: Usage | None, usage_frame: b
     """The completion that a complete stream amounts to."""
     completion: dict[str, Any] = {}
     choices: dict[int, dict[str, Any]] = {}
-    for data in _documents(frames):
-        chunk = from_json(data)
+    for data in frames:
+        if data == DONE:
+            continue
+        chunk = from_json(data.removeprefix(b"data: "))
         for name, value in chunk.items():
             if name not in ("choices", "usage", "obfuscation") and value is not None:
                 completion[name] = value or completion.get(name, value)
@@ -149,12 +151,6 @@ def _regulate_call(call: dict[str, Any], spare_id: str) -> bool:
     if function is not None and not isinstance(function.get("arguments"), str):
         function["arguments"], is_changed = to_json(function.get("arguments") or {}).decode(), True
     return is_changed
-
-
-def _documents(frames: Iterable[bytes]) -> Iterable[bytes]:
-    for data in frames:
-        if data != DONE:
-            yield data.removeprefix(b"data: ")
 
 
 def _add(choice: dict[str, Any], part: dict[str, Any]) -> None:

@@ -21,6 +21,8 @@ from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
 _STATEFUL: Final = ("openai", "azure", "xai")
+_KEY_HEADERS: Final = {"azure": b"api-key", "anthropic": b"x-api-key", "gemini": b"x-goog-api-key"}
+"""The other dialects take their key as a bearer token."""
 
 
 class Account(NamedTuple):
@@ -129,15 +131,8 @@ class Provider:
                 made.append((b"authorization", f"Bearer {supplied.bearer_token}".encode()))
         if key is not None:
             value = key.reveal().encode("latin-1", "replace")
-            if self.dialect in ("openai", "bedrock"):
-                made.append((b"authorization", b"Bearer " + value))
-            else:
-                names: dict[Dialect, bytes] = {
-                    "azure": b"api-key",
-                    "anthropic": b"x-api-key",
-                    "gemini": b"x-goog-api-key",
-                }
-                made.append((names[self.dialect], value))
+            header = _KEY_HEADERS.get(self.dialect)
+            made.append((header, value) if header else (b"authorization", b"Bearer " + value))
         return made
 
 

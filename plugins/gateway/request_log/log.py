@@ -90,7 +90,7 @@ class RequestLog:
     """`run` must run when there is a Postgres."""
 
     def __init__(self, settings: RequestLogSettings, postgres: "Postgres | None") -> None:
-        self._settings = settings
+        self.settings = settings
         self._postgres = postgres
         self.observers: Observers | None = None
         """They learn of each request but a stranger's, also while the log is off."""
@@ -107,16 +107,11 @@ class RequestLog:
 
     def configure(self, settings: RequestLogSettings) -> None:
         """Go by these settings from now on."""
-        self._settings = settings
-
-    @property
-    def settings(self) -> RequestLogSettings:
-        """How it is kept."""
-        return self._settings
+        self.settings = settings
 
     def capture(self, send: Send) -> Capture | None:
         """A wrapper for `send` that captures the response, or None if nobody reads bodies."""
-        settings = self._settings
+        settings = self.settings
         if self.observers is not None and self.observers.want_texts():
             return Capture(send, max(BODY_BYTES_MAX, settings.body_bytes_max))
         return Capture(send, settings.body_bytes_max) if settings.enabled and settings.bodies else None
@@ -135,7 +130,7 @@ class RequestLog:
             self.observers.finished(
                 record, (raw if _is_text(headers) else b"", capture.body) if capture else (), person
             )
-        settings = self._settings
+        settings = self.settings
         if not settings.enabled:
             return
         prompt = answer = None
@@ -153,7 +148,7 @@ class RequestLog:
 
     def append_of_stranger(self, record: Record, scope: Scope) -> None:
         """A request without a valid key has ended. Only some of these are logged, and never their bodies."""
-        if not self._settings.enabled:
+        if not self.settings.enabled:
             return
         if self._postgres is not None:
             try:
@@ -195,7 +190,7 @@ class RequestLog:
             await self._write()
             if trio.current_time() - swept_at >= SWEEP_S:
                 swept_at = trio.current_time()
-                await delete_old(postgres, time.time() - self._settings.kept)
+                await delete_old(postgres, time.time() - self.settings.kept)
 
         tick = partial(next_tick, WRITE_INTERVAL_S)
         try:
@@ -234,7 +229,7 @@ class RequestLog:
         return heapq.merge(reversed(self._noted), reversed(self._of_strangers), key=_NUMBER, reverse=True)
 
     def _forget_old(self) -> None:
-        oldest = time.time() - self._settings.kept
+        oldest = time.time() - self.settings.kept
         while self._of_strangers and self._of_strangers[0].record.at < oldest:
             self._of_strangers.popleft()
         while self._noted and self._noted[0].record.at < oldest:
