@@ -10,6 +10,7 @@ import os
 import random
 import ssl
 from collections.abc import Callable
+from dataclasses import dataclass, field
 from typing import Final
 
 import trio
@@ -34,45 +35,27 @@ NOTICE_PAUSE_S: Final = 0.01
 BROKEN: Final = (OSError, trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError)
 
 
+@dataclass(slots=True, eq=False)
 class _Peer:
-    __slots__ = (
-        "address",
-        "chunk",
-        "chunk_at_s",
-        "complaint",
-        "greeting",
-        "idle",
-        "is_connected",
-        "is_old",
-        "last",
-        "member",
-        "notice",
-        "parts",
-        "scope",
-        "size",
-        "wake",
-    )
-
-    def __init__(self, address: str) -> None:
-        self.address = address
-        self.parts: list[bytes] = []
-        self.size = 0
-        self.last = (0, 0, 0)
-        """The term, round and commit index of the last `AppendEntries`."""
-        self.chunk = (0, 0, 0)
-        self.chunk_at_s = 0.0
-        self.notice: AppendEntries | None = None
-        self.wake = trio.Event()
-        self.idle: trio.SocketStream | None = None
-        """The connection while its writer has nothing to send, unless it uses TLS."""
-        self.is_connected = False
-        self.member = 0
-        """The member that last responded at this address; 0 if none."""
-        self.is_old = False
-        """The peer may use the first release's protocol, so the next connection starts with that protocol."""
-        self.greeting: Greeting | None = None
-        self.complaint = ""
-        self.scope = trio.CancelScope()
+    address: str
+    parts: list[bytes] = field(default_factory=list)
+    size: int = 0
+    last: tuple[int, int, int] = (0, 0, 0)
+    """The term, round and commit index of the last `AppendEntries`."""
+    chunk: tuple[int, int, int] = (0, 0, 0)
+    chunk_at_s: float = 0.0
+    notice: AppendEntries | None = None
+    wake: trio.Event = field(default_factory=trio.Event)
+    idle: trio.SocketStream | None = None
+    """The connection while its writer has nothing to send, unless it uses TLS."""
+    is_connected: bool = False
+    member: int = 0
+    """The member that last responded at this address; 0 if none."""
+    is_old: bool = False
+    """The peer may use the first release's protocol, so the next connection starts with that protocol."""
+    greeting: Greeting | None = None
+    complaint: str = ""
+    scope: trio.CancelScope = field(default_factory=trio.CancelScope)
 
     def add(self, message: Message) -> None:
         payload = encode(message)

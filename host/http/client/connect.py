@@ -2,6 +2,7 @@
 
 import ssl
 from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 import httpx
@@ -34,6 +35,7 @@ class Origin(NamedTuple):
         return self.port or (443 if self.scheme == b"https" else 80)
 
 
+@dataclass(kw_only=True, eq=False, repr=False)
 class Connector:
     """Opens wires, with the settings that all connections of a transport share.
 
@@ -42,26 +44,17 @@ class Connector:
     `connect` opens connections in another way, through a tunnel for one. Wires wait for `watch` while it runs.
     """
 
-    def __init__(
-        self,
-        *,
-        verify: ssl.SSLContext | str | bool = True,
-        cert: Any = None,
-        trust_env: bool = True,
-        uds: str | None = None,
-        local_address: str | None = None,
-        socket_options: Iterable[SocketOption] = (),
-        connect: Connect | None = None,
-        watch: SocketWatch,
-    ) -> None:
-        self._verify = verify
-        self._cert = cert
-        self._trust_env = trust_env
-        self._uds = uds
-        self._local_address = local_address
-        self._socket_options = tuple(socket_options)
-        self._connect = connect
-        self._watch = watch
+    watch: SocketWatch
+    verify: ssl.SSLContext | str | bool = True
+    cert: Any = None
+    trust_env: bool = True
+    uds: str | None = None
+    local_address: str | None = None
+    socket_options: Iterable[SocketOption] = ()
+    connect: Connect | None = None
+
+    def __post_init__(self) -> None:
+        self.socket_options = tuple(self.socket_options)
         self._context: ssl.SSLContext | None = None
 
     async def open(self, origin: Origin) -> PlainWire:
@@ -75,24 +68,24 @@ class Connector:
         stream = await self._open_stream(origin)
         if origin.scheme == b"https":
             return await self._handshake(stream, origin)
-        return PlainWire(stream, self._watch)
+        return PlainWire(stream, self.watch)
 
     async def _open_stream(self, origin: Origin) -> trio.SocketStream:
         try:
-            if self._uds is not None:
-                stream = await trio.open_unix_socket(self._uds)
-            elif self._connect is not None:
+            if self.uds is not None:
+                stream = await trio.open_unix_socket(self.uds)
+            elif self.connect is not None:
                 scheme, host = origin.scheme.decode("ascii"), origin.host.decode("ascii")
-                stream = await self._connect(scheme, host, origin.port_number)
+                stream = await self.connect(scheme, host, origin.port_number)
             else:
                 stream = await trio.open_tcp_stream(
-                    origin.host.decode("ascii"), origin.port_number, local_address=self._local_address
+                    origin.host.decode("ascii"), origin.port_number, local_address=self.local_address
                 )
         except (OSError, ValueError) as error:  # ValueError: a name that no resolver can be asked for
-            where = f"{origin} at {self._uds}" if self._uds is not None else str(origin)
+            where = f"{origin} at {self.uds}" if self.uds is not None else str(origin)
             raise httpx.ConnectError(f"Cannot connect to {where}: {reason_of(error)}") from error
         try:
-            for level, option, value in self._socket_options:
+            for level, option, value in self.socket_options:
                 stream.setsockopt(level, option, value)
         except OSError as error:
             stream.socket.close()
@@ -104,7 +97,7 @@ class Connector:
         try:
             context = self._tls_context()
             name = origin.sni or origin.host.decode("ascii")
-            wire = WatchedTlsWire(stream, self._watch, context, name)
+            wire = WatchedTlsWire(stream, self.watch, context, name)
             close = wire.close
             await wire.shake_hands()
         except (*LOST, ValueError) as error:
@@ -118,7 +111,7 @@ class Connector:
     def _tls_context(self) -> ssl.SSLContext:
         # Made when first needed: loading the roots takes tens of milliseconds, and most clients here stay on loopback.
         if self._context is None:
-            self._context = httpx.create_ssl_context(verify=self._verify, cert=self._cert, trust_env=self._trust_env)
+            self._context = httpx.create_ssl_context(verify=self.verify, cert=self.cert, trust_env=self.trust_env)
         # Each time, as a context given by the caller may serve a transport that offers HTTP/2 too.
         self._context.set_alpn_protocols(["http/1.1"])
         return self._context

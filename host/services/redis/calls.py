@@ -12,6 +12,7 @@ not carried out; what is awaiting may have been.
 
 from collections import deque
 from collections.abc import Callable
+from dataclasses import dataclass
 from itertools import takewhile
 from math import inf
 from typing import Any
@@ -33,6 +34,7 @@ class ConnectionLost(Exception):
     """The connection cannot be used any more; the message says why. Never leaves the Redis service."""
 
 
+@dataclass(slots=True, eq=False, repr=False)
 class Call:
     """One command, or a batch written together, and the task waiting for the reply.
 
@@ -40,21 +42,11 @@ class Call:
     are more than one, None means that the single reply is handed over as it is.
     """
 
-    __slots__ = ("due", "expires_at_s", "packed", "replies", "task")
-
-    def __init__(
-        self,
-        task: Task | None,
-        packed: bytes,
-        expires_at_s: float,
-        due: int = 1,
-        replies: list[Any] | None = None,
-    ) -> None:
-        self.task = task
-        self.packed = packed
-        self.expires_at_s = expires_at_s
-        self.due = due
-        self.replies = replies
+    task: Task | None
+    packed: bytes
+    expires_at_s: float
+    due: int = 1
+    replies: list[Any] | None = None
 
     def abort(self, _: RaiseCancelT) -> Abort:
         """Let the caller go at once; the place of its reply stays. An abort function for `wait_task_rescheduled`."""

@@ -1,54 +1,43 @@
 """One simulated machine: its node while it is up, its clock, and the run's bookkeeping for it."""
 
+from dataclasses import InitVar, dataclass, field
+
 from plugins.raft.sim.disk import Disk
 from quartet_raft.core.node import Node
 
 
+@dataclass(slots=True, eq=False)
 class Machine:
     """A simulated machine. `node` is None while it is down; invariant baselines reset on each restart."""
 
-    __slots__ = (
-        "applied",
-        "awaited",
-        "awaited_ticks",
-        "clock_base_us",
-        "clock_permille",
-        "commit",
-        "disk",
-        "id",
-        "incarnation",
-        "last",
-        "led_term",
-        "member",
-        "node",
-        "paused_until",
-        "set_us",
-        "starved_until",
-        "term",
-        "tick_at",
-        "waiting",
-    )
+    number: InitVar[int]
+    disk: Disk
+    id: int = field(init=False)
+    member: int = field(init=False)
+    """The id of its node. It differs from the number once the machine has lost a disk."""
+    node: Node | None = None
+    incarnation: int = 0
+    paused_until: int = 0
+    starved_until: int = 0
+    """Equals `paused_until` while the pause is only a wait for the processor."""
+    tick_at: int = 0
+    """When the timer that counts is due; others in the heap are stale."""
+    waiting: dict[int, tuple[int, int, int]] = field(default_factory=dict)
+    """By index of an accepted command: its term, client, attempt."""
+    term: int = 0
+    commit: int = 0
+    last: int = 0
+    led_term: int = 0
+    applied: int = 0
+    awaited: int = 0
+    awaited_ticks: int = 0
+    """The commit index when the disk was last seen up to date, and the leader ticks since then."""
+    clock_permille: int = 1000
+    clock_base_us: int = 0
+    set_us: int = 0
 
-    def __init__(self, number: int, disk: Disk) -> None:
-        self.id = number
-        self.member = number
-        """The id of its node. It differs from the number once the machine has lost a disk."""
-        self.disk = disk
-        self.node: Node | None = None
-        self.incarnation = 0
-        self.paused_until = 0
-        self.starved_until = 0
-        """Equals `paused_until` while the pause is only a wait for the processor."""
-        self.tick_at = 0
-        """When the timer that counts is due; others in the heap are stale."""
-        self.waiting: dict[int, tuple[int, int, int]] = {}
-        """By index of an accepted command: its term, client, attempt."""
-        self.term = self.commit = self.last = self.led_term = self.applied = 0
-        self.awaited = self.awaited_ticks = 0
-        """The commit index when the disk was last seen up to date, and the leader ticks since then."""
-        self.clock_permille = 1000
-        self.clock_base_us = 0
-        self.set_us = 0
+    def __post_init__(self, number: int) -> None:
+        self.id = self.member = number
 
     def is_frozen(self, now: int) -> bool:
         """Whether the machine is paused, and not merely slow."""
