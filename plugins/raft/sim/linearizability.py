@@ -11,6 +11,7 @@ Sources: J. Wing, C. Gong, "Testing and Verifying Concurrent Objects", 1993; G. 
 """
 
 from collections.abc import Sequence
+from itertools import pairwise
 from typing import Final, Literal
 
 from plugins.raft.sim.history import OPEN_US, Seen
@@ -54,49 +55,38 @@ def is_witness(seen: Sequence[Seen]) -> bool:
 
 
 class _Node:
-    """A call, or (when `call` is set) the return that belongs to it, in the order of time."""
+    """A call with its `return_`, or a return. The nodes form a ring in the order of time."""
 
-    __slots__ = ("call", "following", "number", "previous", "return_")
+    __slots__ = ("following", "number", "previous", "return_")
 
-    def __init__(self, number: int, call: "_Node | None") -> None:
+    def __init__(self, number: int, return_: "_Node | None" = None) -> None:
         self.number = number
-        self.call = call
-        self.return_: _Node | None = None
-        self.previous: _Node | None = None
-        self.following: _Node | None = None
+        self.return_ = return_
+        self.previous = self.following = self
 
     def lift(self) -> None:
         """Take a call and its return out of the list."""
-        for node in (self, self.return_):
-            if node is not None:
-                assert node.previous is not None
-                node.previous.following = node.following
-                if node.following is not None:
-                    node.following.previous = node.previous
+        self.previous.following, self.following.previous = self.following, self.previous
+        if self.return_ is not None:
+            self.return_.lift()
 
     def put_back(self) -> None:
         """Undo `lift`."""
-        for node in (self.return_, self):
-            if node is not None:
-                assert node.previous is not None
-                node.previous.following = node
-                if node.following is not None:
-                    node.following.previous = node
+        if self.return_ is not None:
+            self.return_.put_back()
+        self.previous.following = self.following.previous = self
 
 
 def _list_of(seen: Sequence[Seen]) -> _Node:
     """The list, behind a head. At one time calls come before returns: they may have overlapped."""
-    calls = [_Node(number, None) for number in range(len(seen))]
-    moments: list[tuple[int, int, int, _Node]] = []
+    moments: list[tuple[int, int, _Node]] = []
     for number, one in enumerate(seen):
-        call = calls[number]
-        moments.append((one.called_us, 0, number, call))
-        call.return_ = _Node(number, call)
-        moments.append((one.returned_us, 1, number, call.return_))
-    head = last = _Node(-1, None)
-    for _, _, _, node in sorted(moments, key=lambda moment: moment[:3]):
-        last.following, node.previous = node, last
-        last = node
+        return_ = _Node(number)
+        moments += [(one.called_us, 0, _Node(number, return_)), (one.returned_us, 1, return_)]
+    moments.sort(key=lambda moment: moment[:2])
+    head = _Node(-1)
+    for earlier, later in pairwise([head, *(node for _, _, node in moments), head]):
+        earlier.following, later.previous = later, earlier
     return head
 
 
@@ -112,7 +102,7 @@ def search(seen: Sequence[Seen], steps_max: int = STEPS_MAX) -> Verdict:
     for _ in range(steps_max):
         if done & finished == finished:
             return "ok"
-        if node is None or (node.call is not None and seen[node.number].returned_us != OPEN_US):
+        if node is head or (node.return_ is None and seen[node.number].returned_us != OPEN_US):
             # An operation returned here that was not placed before: what was placed last was wrong.
             if not taken:
                 return "illegal"
@@ -121,7 +111,7 @@ def search(seen: Sequence[Seen], steps_max: int = STEPS_MAX) -> Verdict:
             last.put_back()
             node = last.following
             continue
-        if node.call is not None:
+        if node.return_ is None:
             node = node.following
             continue
         one = seen[node.number]

@@ -16,6 +16,7 @@ import base64
 import binascii
 import re
 import zlib
+from io import BytesIO
 from typing import Any, Final
 
 from plugins.raft.sim.days import plan_of
@@ -76,12 +77,10 @@ def decode_link(link: str) -> Plan:
                 raise LinkError(f"seeds go up to {SEED_MAX}")
             plan = _drawn(drawn[2], seed, rule, int(drawn[1] or FIRST_NODE_VERSION))
         elif link[:3] in _NUMBERS:
-            plan = _decode(link[:3], _bytes_of(link[3:]))
+            plan = _decode(link[:3], BytesIO(_bytes_of(link[3:])))
         else:
             raise LinkError("a link begins with s and a seed, with v and the node's version, or with p1., p2. or p3.")
         node_class(plan.rule, plan.node_version)
-    except LinkError:
-        raise
     except ValueError as error:
         raise LinkError(str(error)) from None
     if problems := plan.problems():
@@ -103,29 +102,24 @@ def _bytes_of(text: str) -> bytes:
     return data[:-4]
 
 
-def _decode(prefix: str, data: bytes) -> Plan:
-    at = 0
+def _decode(prefix: str, data: BytesIO) -> Plan:
     values: dict[str, Any] = {"node_version": FIRST_NODE_VERSION}
     for name in _NUMBERS[prefix]:
-        number, at = _take(data, at)
+        number = _take(data)
         if name in _BOOLEANS and number > 1:
             raise LinkError(f"{name} is neither 0 nor 1")
         values[name] = bool(number) if name in _BOOLEANS else number
-    size, at = _take(data, at)
-    rule, at = data[at : at + size].decode("ascii"), at + size
-    count, at = _take(data, at)
+    rule = data.read(min(_take(data), LINK_CHARACTERS_MAX)).decode("ascii")
+    count = _take(data)
     if count > FAULTS_MAX:
         raise LinkError(f"at most {FAULTS_MAX} faults, not {count}")
     faults = []
     time = 0
     for _ in range(count):
-        delta, at = _take(data, at)
-        kind, at = _take(data, at)
-        a, at = _take(data, at)
-        b, at = _take(data, at)
+        delta, kind, a, b = (_take(data) for _ in Fault._fields)
         time += delta
         faults.append(Fault(time, FaultKind(kind), a, b))
-    if at != len(data):
+    if data.read():
         raise LinkError("the link is longer than its plan")
     return Plan(**values, rule=rule, faults=tuple(faults))
 
@@ -138,14 +132,12 @@ def _put(data: bytearray, number: int) -> None:
     data.append(number)
 
 
-def _take(data: bytes, at: int) -> tuple[int, int]:
+def _take(data: BytesIO) -> int:
     number = 0
     for shift in range(0, 70, 7):
-        if at >= len(data):
+        if not (byte := data.read(1)):
             raise LinkError("the link is cut short")
-        byte = data[at]
-        at += 1
-        number |= (byte & 127) << shift
-        if byte < 128:
-            return number, at
+        number |= (byte[0] & 127) << shift
+        if byte[0] < 128:
+            return number
     raise LinkError("a number in the link is too large")

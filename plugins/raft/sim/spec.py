@@ -32,14 +32,11 @@ from quartet_raft.core.configuration import decode_configuration
 from quartet_raft.core.effects import Role
 from quartet_raft.core.inputs import Input, Persisted
 from quartet_raft.core.messages import (
-    CONFIGURATION,
     AppendEntries,
     AppendResponse,
     Entry,
     InstallSnapshot,
     Message,
-    ReadIndex,
-    ReadIndexResponse,
     RequestVote,
     VoteResponse,
 )
@@ -91,16 +88,11 @@ class Spec:
         if index > self.committed.length:
             self._deny(number, f"it starts from a snapshot at {index}, which nobody committed")
         server.log = self.committed.upto(index, node.snapshot.term)
-        for entry in entries:
-            if entry.index > index:
-                server.log.append(entry.term)
         server.term, server.vote, server.commit = node.term, node.vote, index
         server.configurations = [(index, decode_configuration(node.snapshot.configuration))]
-        server.configurations += [
-            (entry.index, decode_configuration(entry.data))
-            for entry in entries
-            if entry.kind == CONFIGURATION and entry.index > index
-        ]
+        for entry in entries:
+            if entry.index > index:
+                server.append(entry)
         self._follow_commit(number, server, node.commit_index)
         if known is None:
             return
@@ -167,6 +159,9 @@ class Spec:
         if term != server.term:
             self._did("DropStaleResponse" if term < server.term else "DropMessage", number, message.sender)
             return
+        if server.state == CANDIDATE and isinstance(message, AppendEntries | InstallSnapshot):
+            self._did("ReturnToFollowerState", number, message.sender)
+            server.state = FOLLOWER
         if isinstance(message, AppendEntries):
             self._handle_append(number, server, message)
         elif isinstance(message, AppendResponse):
@@ -194,40 +189,29 @@ class Spec:
         server.vote = node.vote
 
     def _handle_append(self, number: int, server: Server, message: AppendEntries) -> None:
-        if server.state == CANDIDATE:
-            self._did("ReturnToFollowerState", number, message.sender)
-            server.state = FOLLOWER
         if server.state == LEADER:
             return
         log, prev = server.log, message.prev_index
         if prev < server.commit:
             self._did("DropMessage", number, message.sender)
             return
-        last = log.length
-        if prev > last or log.at(prev) != message.prev_term:
+        if prev > log.length or log.at(prev) != message.prev_term:
             self._did("RejectAppendEntriesRequest", number, message.sender)
             return
         for entry in message.entries:
-            if entry.index <= last and log.at(entry.index) != entry.term:
+            if entry.index <= log.length and log.at(entry.index) != entry.term:
                 self._did("ConflictAppendEntriesRequest", number, message.sender)
                 if entry.index <= server.commit:
                     self._deny(number, f"it removes entry {entry.index}, which is committed")
                 server.truncate(entry.index - 1)
-                last = log.length
-            if entry.index == last + 1:
-                last += 1
+            if entry.index == log.length + 1:
                 self._did("NoConflictAppendEntriesRequest", number, message.sender)
-                log.append(entry.term)
-                if entry.kind == CONFIGURATION:
-                    server.configurations.append((entry.index, decode_configuration(entry.data)))
+                server.append(entry)
         self._did("AppendEntriesAlreadyDone", number, message.sender)
         if message.commit > server.commit:
             self._follow_commit(number, server, min(message.commit, prev + len(message.entries)))
 
     def _handle_snapshot(self, number: int, server: Server, message: InstallSnapshot, node: Node) -> None:
-        if server.state == CANDIDATE:
-            self._did("ReturnToFollowerState", number, message.sender)
-            server.state = FOLLOWER
         index = message.index
         if not message.done or node.commit_index != index or server.commit >= index:
             return
@@ -272,10 +256,7 @@ class Spec:
         log, last = server.log, node.log.last_index
         while log.length < last and node.log.term_at(log.length + 1) == server.term:
             self._did("ClientRequest", number)
-            log.append(server.term)
-            entry = node.log.entry(log.length)
-            if entry.kind == CONFIGURATION:
-                server.configurations.append((entry.index, decode_configuration(entry.data)))
+            server.append(node.log.entry(log.length + 1))
 
     def _advance_commit(self, number: int, server: Server, node: Node) -> None:
         self._did("AdvanceCommitIndex", number)
@@ -345,6 +326,4 @@ def _is_pre(message: Message) -> bool:
     """Whether a message's higher term is only a pre-vote proposal, which changes no node's term."""
     if isinstance(message, RequestVote):
         return message.pre
-    if isinstance(message, VoteResponse):
-        return message.pre and message.granted
-    return isinstance(message, ReadIndex | ReadIndexResponse)
+    return isinstance(message, VoteResponse) and message.pre and message.granted

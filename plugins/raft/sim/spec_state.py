@@ -1,10 +1,12 @@
 """The variables of the specification: what `spec` keeps of each server."""
 
 from collections.abc import Iterable
+from dataclasses import dataclass, field
 from typing import Final
 
-from quartet_raft.core.configuration import Configuration
+from quartet_raft.core.configuration import Configuration, decode_configuration
 from quartet_raft.core.effects import Role
+from quartet_raft.core.messages import CONFIGURATION, Entry
 from quartet_raft.core.node import CANDIDATE as CANDIDATE_ROLE
 from quartet_raft.core.node import LEADER as LEADER_ROLE
 from quartet_raft.core.node import Node
@@ -74,49 +76,32 @@ class Terms:
         return True
 
 
+@dataclass(slots=True, eq=False)
 class Server:
     """The specification's variables of one server."""
 
-    __slots__ = (
-        "acked",
-        "commit",
-        "configurations",
-        "granted",
-        "log",
-        "match",
-        "since",
-        "state",
-        "stood",
-        "term",
-        "vote",
-        "votes",
-    )
-
-    def __init__(self) -> None:
-        self.term = 0
-        self.state = FOLLOWER
-        self.vote = 0
-        self.log = Terms()
-        self.commit = 0
-        self.granted: dict[int, bool] = {}
-        self.match: dict[int, int] = {}
-        self.configurations: list[tuple[int, Configuration]] = []
-        self.votes: dict[int, int] = {}
-        """The candidate this node sent its vote to, by term. A restart must not undo these votes."""
-        self.stood: dict[int, tuple[int, int]] = {}
-        """By term, index and term of its last entry when it stood: what its requests must say."""
-        self.acked = 0
-        """The highest acknowledged index that is still valid in this node's log."""
-        self.since = 0
-        """The node's requests up to this term are unknown, because observation began later."""
+    term: int = 0
+    state: str = FOLLOWER
+    vote: int = 0
+    log: Terms = field(default_factory=Terms)
+    commit: int = 0
+    granted: dict[int, bool] = field(default_factory=dict)
+    match: dict[int, int] = field(default_factory=dict)
+    configurations: list[tuple[int, Configuration]] = field(default_factory=list)
+    votes: dict[int, int] = field(default_factory=dict)
+    """The candidate this node sent its vote to, by term. A restart must not undo these votes."""
+    stood: dict[int, tuple[int, int]] = field(default_factory=dict)
+    """By term, index and term of its last entry when it stood: what its requests must say."""
+    acked: int = 0
+    """The highest acknowledged index that is still valid in this node's log."""
+    since: int = 0
+    """The node's requests up to this term are unknown, because observation began later."""
 
     @classmethod
     def of(cls, node: Node) -> "Server":
         """Read the variables from a running node; its earlier promises are unknown."""
-        server, log = cls(), node.log
-        server.term, server.vote, server.commit = node.term, node.vote, node.commit_index
-        server.since = node.term
-        server.state = STATES[node.role]
+        server = cls(node.term, STATES[node.role], node.vote, commit=node.commit_index, since=node.term)
+        log = node.log
         entries = log.between(log.start_index + 1, log.last_index)
         server.log = Terms(log.start_index, log.start_term, (entry.term for entry in entries))
         server.configurations = list(node.configurations)
@@ -130,6 +115,12 @@ class Server:
     def configuration(self) -> Configuration:
         """The newest one in the log."""
         return self.configurations[-1][1]
+
+    def append(self, entry: Entry) -> None:
+        """Add an entry to the log. A configuration counts at once."""
+        self.log.append(entry.term)
+        if entry.kind == CONFIGURATION:
+            self.configurations.append((entry.index, decode_configuration(entry.data)))
 
     def truncate(self, length: int) -> None:
         """Remove the entries beyond `length`."""

@@ -80,11 +80,8 @@ class World:
         self._prng = Prng(plan.seed)
         self.network = Network(plan, self._prng.split())
         self._first = Durable.first(Configuration(tuple(range(1, plan.voters + 1))))
-        disks = [Disk(Durable.empty(), self._prng.split())]
-        disks += [
-            Disk(self._first if n <= plan.voters else Durable.empty(), self._prng.split())
-            for n in range(1, plan.nodes + 1)
-        ]
+        contents = [self._first if 1 <= n <= plan.voters else Durable.empty() for n in range(plan.nodes + 1)]
+        disks = [Disk(durable, self._prng.split()) for durable in contents]
         self.machines = [Machine(n, disk) for n, disk in enumerate(disks)]
         self.disks = dict(enumerate(disks))
         """By member."""
@@ -241,19 +238,16 @@ class World:
         machine.waiting = {index: known for index, known in machine.waiting.items() if index > snapshot.index}
 
     def _applied(self, machine: Machine, entries: tuple[Entry, ...]) -> None:
-        waiting = machine.waiting
         for entry in entries:
             result = self._apply(machine, entry)
-            if waiting:
-                known = waiting.pop(entry.index, None)
-                if known is not None:
-                    term, client_number, attempt = known
-                    client = self.clients[client_number]
-                    if client.attempt == attempt:
-                        if term == entry.term:
-                            client.applied(entry.index, result, entry.data)
-                        else:
-                            client.lost()
+            if known := machine.waiting.pop(entry.index, None):
+                term, client_number, attempt = known
+                client = self.clients[client_number]
+                if client.attempt == attempt:
+                    if term == entry.term:
+                        client.applied(entry.index, result, entry.data)
+                    else:
+                        client.lost()
         every = self.plan.snapshot_every
         if every and machine.node is not None and machine.applied - machine.node.snapshot.index >= every:
             self.take_snapshot(machine)
