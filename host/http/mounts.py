@@ -296,7 +296,7 @@ class MountTable:
             owner=owner,
             path=_checked(mount.path),
             app=mount.app,
-            body_bytes_max=_least(mount.body_bytes_max, self._limits.body_bytes_max),
+            body_bytes_max=self._limits.body_bytes_max if mount.body_bytes_max is None else mount.body_bytes_max,
             request_s=self._limits.request_s if mount.request_timeout_s is None else mount.request_timeout_s,
             content_types=frozenset(kind.lower().encode() for kind in mount.content_types),
             cross_origin=mount.cross_origin,
@@ -323,10 +323,6 @@ class MountTable:
 def _compete(one: Entry, other: Entry) -> bool:
     shorter, longer = sorted((f"{one.path}/", f"{other.path}/"), key=len)
     return one.owner is not other.owner and longer.startswith(shorter)
-
-
-def _least(narrowed: int | None, limit: int) -> int:
-    return limit if narrowed is None else narrowed
 
 
 def _checked(path: str) -> str:

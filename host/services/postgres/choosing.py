@@ -78,10 +78,7 @@ class Route:
     @classmethod
     def of(cls, servers: Hashable) -> "Route":
         """The route to these servers in the current `trio.run`."""
-        try:
-            routes = _routes.get()
-        except LookupError:
-            _routes.set(routes := {})
+        _routes.set(routes := _routes.get({}))
         if servers not in routes:
             routes[servers] = cls()
         return routes[servers]

@@ -59,8 +59,7 @@ class Copy:
         self._format: TextFormat | BinaryFormat
         self._is_inward = True
         self._is_raw = False
-        self._rows: list[bytes] = []
-        self._rows_bytes = 0
+        self._rows = bytearray()
         self._unsent_bytes = 0
         self._is_read = False
 
@@ -115,10 +114,8 @@ class Copy:
 
     async def write_row(self, row: Sequence[Any]) -> None:
         """Send a row."""
-        data = self._format.write_row(row)
-        self._rows.append(data)
-        self._rows_bytes += len(data)
-        if self._rows_bytes >= ROWS_BYTES_MAX:
+        self._rows += self._format.write_row(row)
+        if len(self._rows) >= ROWS_BYTES_MAX:
             await self._send_rows()
 
     async def read(self) -> Buffer:
@@ -166,9 +163,8 @@ class Copy:
             self.set_types([0] * results[-1].nfields)
 
     async def _send_rows(self, end: bytes = b"") -> None:
-        data = b"".join(self._rows) + end
+        data = bytes(self._rows) + end
         self._rows.clear()
-        self._rows_bytes = 0
         await self._send(data)
 
     async def _send(self, data: Buffer) -> None:

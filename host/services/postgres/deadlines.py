@@ -31,12 +31,9 @@ class Deadlines:
     @classmethod
     def of_this_run(cls) -> "Deadlines":
         """Those of the current `trio.run`."""
-        try:
-            return _current.get()
-        except LookupError:
-            deadlines = cls()
-            _current.set(deadlines)
-            return deadlines
+        if (deadlines := _current.get(None)) is None:
+            _current.set(deadlines := cls())
+        return deadlines
 
     def begin(self, waiter: Waiter, timeout_s: float) -> None:
         """Wake `waiter` when the time is up, unless `end` comes first."""
@@ -71,4 +68,4 @@ class Deadlines:
             self._watch = None
 
 
-_current: trio.lowlevel.RunVar[Deadlines] = trio.lowlevel.RunVar("quartet_postgres_deadlines")
+_current: trio.lowlevel.RunVar[Deadlines | None] = trio.lowlevel.RunVar("quartet_postgres_deadlines")

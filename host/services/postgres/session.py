@@ -149,12 +149,7 @@ class Session(Exchange):
             if name is None and (prepared.is_due(key) or (prepare and prepared.is_possible)):
                 name = await self._prepare(key)
         if name is not None:
-            pgconn.send_query_prepared(
-                name,
-                statement.values,
-                param_formats=statement.formats,
-                result_format=_BINARY if binary else _TEXT,
-            )
+            self.send_prepared(name, statement, binary=binary)
         elif statement.values or binary:
             self.send_alone(statement, binary=binary)
         else:
@@ -177,6 +172,10 @@ class Session(Exchange):
             # It was refused, and had no effect.
             return await self.perform(statement, prepare=False, binary=binary)
         return results
+
+    def send_prepared(self, name: bytes, statement: Statement, *, binary: bool) -> None:
+        """Send the values of a statement that is prepared under this name."""
+        self.pgconn.send_query_prepared(name, statement.values, statement.formats, _BINARY if binary else _TEXT)
 
     def send_alone(self, statement: Statement, *, binary: bool) -> None:
         """Send a statement that is not prepared, by the protocol that takes parameters."""
@@ -364,19 +363,10 @@ class Pipeline:
             name = prepared.add(key)
             pgconn.send_prepare(name, prepared.text_of(key), param_types=statement.types)
             self._due.append(None)
-        result_format = pq.Format.BINARY if binary else pq.Format.TEXT
         if name is not None:
-            pgconn.send_query_prepared(
-                name, statement.values, param_formats=statement.formats, result_format=result_format
-            )
+            connection.send_prepared(name, statement, binary=binary)
         else:
-            pgconn.send_query_params(
-                statement.text,
-                statement.values,
-                param_types=statement.types,
-                param_formats=statement.formats,
-                result_format=result_format,
-            )
+            connection.send_alone(statement, binary=binary)
         self._due.append(receiver)
         self._is_synced = False
         await connection.send_all()

@@ -17,7 +17,7 @@ from redis.exceptions import NoPermissionError
 
 from host.base.errors import ServiceUnavailable
 from host.services.redis.calls import ConnectionLost
-from host.services.redis.connection import BROKEN, Connection, describe, reconnect_delay_s
+from host.services.redis.connection import BROKEN, Connection, reconnect_delay_s
 from host.services.redis.verbs import pack_words
 
 # A peer that has vanished sends no FIN: after this long without a word it is asked for one.
@@ -264,19 +264,13 @@ class PubSub:
         try:
             async with trio.open_nursery() as nursery:
                 self._connected = nursery.cancel_scope
-                for part in (self._send, self._receive):
-                    nursery.start_soon(self._until_broken, part, connection, nursery.cancel_scope)
+                nursery.start_soon(self._send, connection)
+                nursery.start_soon(self._receive, connection)
+        except* BROKEN:
+            pass  # `run` connects again, and the reader gets a `Missed`.
         finally:
             self._is_connected = False
             connection.close()
-
-    async def _until_broken(
-        self, part: Callable[[Connection], Awaitable[None]], connection: Connection, scope: trio.CancelScope
-    ) -> None:
-        try:
-            await part(connection)
-        except BROKEN as error:
-            scope.cancel(reason=describe(error))
 
     async def _send(self, connection: Connection) -> None:
         """Sync the server's subscriptions with the desired ones; ping if the connection is silent."""
