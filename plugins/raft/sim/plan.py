@@ -218,7 +218,7 @@ class Plan(NamedTuple):
         if not 0 <= fault.at_us <= DURATION_MS_MAX * MS:
             found.append(f"is at {fault.at_us} µs")
         if kind in (FaultKind.SPLIT, FaultKind.CHANGE, FaultKind.CHANGE_JOINT):
-            if not 0 <= fault.a < 1 << (self.nodes + 1) or fault.a & 1:
+            if fault.a < 0 or fault.a.bit_length() > self.nodes + 1 or fault.a & 1:
                 found.append(f"there is no such set of nodes: {fault.a}")
         elif kind == FaultKind.LOSSY:
             if not 0 <= fault.a <= 1000:

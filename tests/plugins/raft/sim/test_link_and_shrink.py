@@ -88,3 +88,9 @@ def test_shrunk_run_breaks_the_same_promise_with_less() -> None:
 def test_sound_run_is_not_shrunk() -> None:
     with pytest.raises(ValueError, match="breaks no promise"):
         shrink(Plan(seed=1, duration_ms=500))
+
+
+def test_link_with_a_huge_count_of_nodes_is_refused_without_building_their_mask() -> None:
+    link = encode_link(Plan(1, nodes=1 << 69, faults=(Fault(0, FaultKind.SPLIT, 2),)))
+    with pytest.raises(LinkError, match="nodes must be from 1 to 9"):
+        decode_link(link)
