@@ -182,7 +182,7 @@ class StoreRoutes(KvRoutes):
     async def list(self, request: Request) -> Response:
         prefix, cursor = request.query.get("prefix", "").encode(), request.query.get("after", "")
         limit = request.query.get("limit", str(LIST_MAX))
-        if not limit.isascii() or not limit.isdigit() or not 0 < int(limit[:9]) <= LIST_MAX:
+        if not limit.isascii() or not limit.isdigit() or len(limit) > 9 or not 0 < int(limit) <= LIST_MAX:
             raise HttpProblem(422, f"limit is a number from 1 to {LIST_MAX:,}")
         await self._store.read(b"", None, is_stale=request.query.get("stale", "") not in ("", "0"))
         # More entries may have been applied since the read. A watch from its index would repeat their changes.

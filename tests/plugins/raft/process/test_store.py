@@ -32,6 +32,8 @@ async def test_store_keeps_large_values_lists_prefixes_and_changes_keys_together
         assert ([item["key"] for item in page["items"]], page["after"]) == (["a/1", "a/2"], "a/2")
         _, page = await nodes.ask(1, "GET", "/kv?prefix=a/&limit=2&after=a/2")
         assert (page["items"], page["after"]) == ([{"key": "a/3", "value": "a/3"}], None)
+        for limit in ("0", "1001", "0000000019999", "000000001" + "9" * 30):
+            assert (await nodes.ask(1, "GET", f"/kv?limit={limit}"))[0] == 422
         move = {"if": [{"key": "b", "value": "b"}, {"key": "c", "value": None}]}
         move["writes"] = [{"key": "b", "value": None}, {"key": "c", "value": "b"}]
         assert (await nodes.ask(1, "POST", "/changes", move))[0] == 200
