@@ -96,6 +96,8 @@ class StaticFolder:
         try:
             answer = await self.serve(Request(scope, receive, send), relative)
         except HttpProblem as problem:
+            if scope["type"] == "websocket":
+                raise  # The dispatcher refuses the handshake.
             answer = problem_response(problem)
         if answer is not None:
             await answer.send(send, head=scope["method"] == "HEAD")

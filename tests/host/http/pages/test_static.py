@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from host.base.errors import HttpProblem
 from host.http.pages import static
 from host.http.pages.static import StaticFolder
 from tests.host.http.memory import ask
@@ -209,3 +210,8 @@ async def test_copies_count_for_what_is_kept(folder: Path, monkeypatch: pytest.M
     for name in ("a.js", "b.js"):
         await ask(app, "GET", f"/assets/{name}", GZIP)
     assert list(app._kept) == ["b.js"]
+
+
+async def test_static_leaves_the_refusal_of_a_websocket_to_the_dispatcher(folder: Path) -> None:
+    with pytest.raises(HttpProblem, match="405"):
+        await ask(StaticFolder(folder, "/assets"), "WEBSOCKET", "/assets/app.js")
