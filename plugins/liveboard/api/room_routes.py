@@ -274,7 +274,7 @@ class RoomRoutes:
         },
     )
     async def put_image(self, request: Request) -> Response:
-        row = await self._admit_writer(request)
+        row = await self.admit_editor(request)
         async with self.rooms.visitors.line(request.scope, "receive", TRANSFERS_AT_ONCE):
             return await self._receive_image(request, row)
 
@@ -363,8 +363,11 @@ class RoomRoutes:
         return json_response(answer)
 
     async def admit_editor(self, request: Request) -> RoomRow:
-        """The current row of a request that may draw in its room. Raises `HttpProblem`."""
-        return await self._admit(request, EDIT)
+        """The current row of a request that may draw in its room now. Raises `HttpProblem`."""
+        row = await self._admit(request, EDIT)
+        if row.frozen and not permissions.is_sole_owner(row, request.headers.get("x-liveboard-key", "")):
+            raise HttpProblem(423, WHY_FULL[Full.FROZEN])
+        return row
 
     async def _is_shared(self, name: str) -> bool | None:
         """None while the database is away: an open room still answers then."""
@@ -373,14 +376,8 @@ class RoomRoutes:
         except ServiceError:
             return None
 
-    async def _admit_writer(self, request: Request) -> RoomRow:
-        row = await self._admit(request, EDIT)
-        if row.frozen and not permissions.is_sole_owner(row, request.headers.get("x-liveboard-key", "")):
-            raise HttpProblem(423, WHY_FULL[Full.FROZEN])
-        return row
-
     async def _enter_to_rename(self, request: Request) -> Room:
-        row, key = await self._admit_writer(request), request.headers.get("x-liveboard-key", "")
+        row, key = await self.admit_editor(request), request.headers.get("x-liveboard-key", "")
         if row.owned_by == "owner" and not permissions.may_change_others(row, key):
             raise HttpProblem(403, "only the owner can rename a board on which people edit only their own drawings")
         return await self._open(request)
