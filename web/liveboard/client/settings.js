@@ -12,7 +12,7 @@ export { writing };
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 /** A copy has its own place in the pile, and groups have names. */
-const COPIED = Object.keys(FEATURES).filter((name) => !["rank", "group", "locked"].includes(name));
+const COPIED = Object.keys(FEATURES).filter((name) => !["rank", "group"].includes(name));
 /** Keys of the attachments that files keep. Copies leave out the `THREAD`. Of those in `LATEST` only the last counts. */
 export const OWN = ["author", "style"];
 const THREAD = ["comment", "resolved"];

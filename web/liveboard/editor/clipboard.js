@@ -26,8 +26,12 @@ export function textOf(editor, marks, files = new Map()) {
   return JSON.stringify({ ...toExcalidraw(marks, editor.stage.measure, files), type: "excalidraw/clipboard", ...fileOf(editor, marks, files) });
 }
 
-/** @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] */
-const fileOf = ({ board: { title, replica } }, marks, files) => exportBoard({ shown: () => marks }, { title, rev: replica.rev, digest: replica.saved.digest }, files);
+/** A copy is not locked, so that it can be moved. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] */
+function fileOf({ board: { title, replica } }, marks, files) {
+  const file = exportBoard({ shown: () => marks }, { title, rev: replica.rev, digest: replica.saved.digest }, files);
+  for (const { set } of file.marks) delete set?.locked;
+  return file;
+}
 
 /** New marks that look like these. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks */
 export const copiesOf = (editor, marks) => importBoard(JSON.stringify(fileOf(editor, marks.toSorted(compareRanks)))).bodies;

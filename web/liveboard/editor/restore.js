@@ -112,7 +112,7 @@ function redraw({ picture, identity: { site }, seq }, wanted) {
       // Of a stroke in pieces, the first gets the comments and votes.
       const attachments = saidOf(mark).filter((each) => !names.has(key) || [...OWN, ...ATTACHED].includes(each.key));
       const writes = writing(id, [], { ...id, at: letters.length }, rest);
-      redrawn.push({ id, writes, set: { ...set, attachments, ...(mark.features?.values.locked && { locked: 1 }) } });
+      redrawn.push({ id, writes, set: { ...set, attachments } });
       if (!names.has(key)) names.set(key, id);
       pile.push({ id, rank: rankOf(mark) });
     }

@@ -1,6 +1,6 @@
 // Opens files, and copies images. Saving loads with this module.
 
-import { ImportError } from "../client/board_file.js";
+import { FILE_CHARACTERS_MAX, ImportError } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";
 import { textInPicture } from "../formats/import.js";
 import { whyUnreadable } from "../formats/unreadable.js";
@@ -19,7 +19,6 @@ export { fileNameOf, save, saveAs } from "./exports.js";
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 const DECLARATION_BYTES_MAX = 100;
-const FILE_BYTES_MAX = 2 ** 29;
 /** Pictures that may hold the drawing that they show. */
 const SCENES = ["image/png", "image/svg+xml"];
 
@@ -50,7 +49,7 @@ export async function take(app, files, at) {
   await app.editing();
   for (const file of files) {
     try {
-      if (file.size > FILE_BYTES_MAX) throw new ImportError("This file is too large.");
+      if (file.size > FILE_CHARACTERS_MAX) throw new ImportError("This file is too large.");
       const bytes = new Uint8Array(await file.arrayBuffer());
       const isPdf = file.type === "application/pdf" || decode(bytes.subarray(0, 5)) === "%PDF-";
       const scene = SCENES.includes(file.type) ? await textInPicture(bytes).catch(() => void reports.push(`The editing data in ${file.name} is damaged.`)) : null;

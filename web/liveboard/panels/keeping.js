@@ -61,8 +61,6 @@ async function copyToNewBoard(app, signal, wish) {
     const shown = [...picture.shown()].map((each) => stage.bindings.look(each, picture)).sort(compareRanks);
     const keys = shown.map(({ operation }) => keyOf(operation));
     const marks = namedMarksOf(shown, keys);
-    for (const mark of marks)
-      if (picture.get(String(mark.id))?.features?.values.locked) mark.set = { ...mark.set, locked: 1 };
     const votes = pollsFromFile(pollsForFile(picture, shown), marks, copy.replica);
     copy.doAll([...withSettings(marks, copy.replica), ...votes]);
     const types = new Map(marks.flatMap((mark) => (mark.kind === "image" ? [[mark.sha256, mark.type]] : [])));
