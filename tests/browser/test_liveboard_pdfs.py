@@ -1,0 +1,70 @@
+"""A PDF opens as locked pages, and a file that the board cannot open is named."""
+
+import pytest
+from playwright.sync_api import expect
+from pypdf import PdfReader
+
+from tests.browser.liveboard import draw, enter, marks, settle
+from tests.browser.liveboard_files import PNG, drop, exported, saved
+from tests.plugins.liveboard.api.test_pdfs import worksheet
+
+pytestmark = pytest.mark.browser
+
+
+def _open(page, files):
+    with page.expect_file_chooser() as chooser:
+        page.keyboard.press("Control+o")
+    chooser.value.set_files([{"name": name, "mimeType": kind, "buffer": data} for name, kind, data in files])
+    return page.locator("#say")
+
+
+def test_pages_outlast_delete_and_stay_locked_in_a_file(open_page, tmp_path):
+    page = enter(open_page, "worksheet")
+    said = _open(page, [("download", "application/octet-stream", worksheet())])
+    expect(said).to_have_text("Added 2 locked pages to write on.", timeout=60_000)
+    draw(page, (600, 400), (700, 400))
+    first, _, second, _, stroke = marks(page, tmp_path)
+    assert first["y"] < stroke["points"][1] < first["y"] + first["height"] < second["y"]
+    assert len(PdfReader(saved(page, "save-pdf")).pages) == 3
+
+    other = enter(open_page, "worksheet-again")
+    drop(other, "lesson.json", exported(page, "save-json"))
+    for each in (page, other):
+        each.keyboard.press("Control+a")
+        expect(each.locator("#selected-count")).to_contain_text("selected")
+        each.keyboard.press("Delete")
+        assert [mark["kind"] for mark in marks(each, tmp_path)] == ["image", "shape"] * 2
+    for _ in range(3):
+        page.keyboard.press("Control+z")
+    assert marks(page, tmp_path) == []
+
+
+def test_long_file_comes_in_parts_and_a_failure_keeps_the_earlier_pages(open_page, tmp_path):
+    def one_page(route):
+        if route.request.url.endswith("first=3"):
+            route.fulfill(body="cut off")
+        else:
+            answer = route.fetch(post_data=worksheet(3)).json()
+            route.fulfill(json=answer | {"pages": answer["pages"][:1]})
+
+    page = enter(open_page, "long-worksheet", service_workers="block")
+    page.route("**/pdf?first=*", one_page)
+    said = _open(page, [("long.pdf", "application/pdf", worksheet(3))])
+    expect(said).to_contain_text("Only 2 of 3 pages were added. long.pdf:", timeout=60_000)
+    assert len({mark["sha256"] for mark in marks(page, tmp_path) if mark["kind"] == "image"}) == 2
+
+
+def test_each_unreadable_file_is_named_beside_those_that_open(open_page):
+    page = enter(open_page, "unreadable")
+    files = [
+        ("Lesson.PPTX", "application/octet-stream", b"PK\x03\x04"),
+        ("photo.heic", "image/heic", b"\0\0\0\x18ftypheic"),
+        ("cut.json", "application/json", b'{"marks": ['),
+        ("unknown", "application/octet-stream", b"\x7fELF"),
+        ("two.png", "image/png", PNG),
+    ]
+    said = _open(page, files)
+    for words in ("photo.heic is a kind of picture", "Lesson.PPTX is a presentation", "unknown: The board opens"):
+        expect(said).to_contain_text(words)
+    expect(said).to_contain_text("cut.json: This file is not valid JSON")
+    assert settle(page) == 1
