@@ -44,7 +44,7 @@ export const sceneElements = (marks) =>
 
 /** The board's file in an SVG; null if it has none or a damaged one. @param {string} svg @param {(what: string) => void} lose @returns {Record<string, any> | null} */
 export function fileInSvg(svg, lose) {
-  const pieces = [...svg.matchAll(new RegExp(`metadata\\s+class=["']${FORMAT}["'][^<>]*>([^<]*)`, "g"))];
+  const pieces = [...svg.matchAll(new RegExp(`<[\\w:]*metadata(?=[^<>]*${FORMAT})[^<>]*>([^<]*)`, "g"))];
   if (!pieces.length) return null;
   const images = [...svg.matchAll(/href=["']data:(image\/\w+);base64,([^"']*)/g)].map(([, type, base64]) => [
     toHex(sha256(fromBase64(base64) ?? new Uint8Array())),

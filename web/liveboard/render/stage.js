@@ -19,7 +19,6 @@ import { Tiles } from "./tiles.js";
 export class Stage extends EventTarget {
   font = "sans-serif";
   /** The light theme's colours, which the canvases keep in every theme. */
-  ink = "#1d1b17";
   voice = "#0c8577";
   paper = "#fffdf9";
   /** Texts that wait for their letters, and how often some have come. */

@@ -14,6 +14,8 @@ const STROKE_POINTS_MAX = Math.min(POINTS_MAX, 2600);
 /** The highlighter is so many times as wide as the pen. */
 export const HIGHLIGHTER_WIDTHS = 4;
 const HIGHLIGHTER_OPACITY = 38;
+/** A stroke looks at the ground this far to each side of its start. */
+const PROBE_PX = 8;
 
 /** @implements {Tool} */
 export class InkTool {
@@ -40,8 +42,9 @@ export class InkTool {
     // Reserved now: it does not come to lie above what others draw while it is drawn.
     this.#lamport = this.#editor.board.replica.nextLamport;
     this.strokes += 1;
-    const { size, style: { color } } = this.#editor;
-    this.#color = readableColor(this.#editor, { kind: "stroke", color, size, points: [spot.x, spot.y], pressures: null });
+    const { size, pixel, style: { color } } = this.#editor;
+    const points = [spot.x - PROBE_PX * pixel, spot.y, spot.x + PROBE_PX * pixel, spot.y];
+    this.#color = readableColor(this.#editor, { kind: "stroke", color, size, points, pressures: null });
     this.drag([spot]);
   }
 

@@ -204,7 +204,7 @@ export class TextEditor {
     const label = !wordsOf(opened) && labelOf(stage.scene.get(key) ?? opened, stage.measure);
     if (!label) return bodies;
     const color = readableColor(this.#editor, marksOf(label)[0]);
-    return color === label.color ? bodies : [...bodies, ...restyled([opened], { color })];
+    return [label.color, stage.scene.get(key)?.color].includes(color) ? bodies : [...bodies, ...restyled([opened], { color })];
   }
 
   #typed() {
