@@ -77,8 +77,8 @@ export class Others {
   followed = null;
 
   /** In a crowd, only the owner and the followed person have a name tag. @param {number} number @param {{width: number, height: number}} view */
-  hasTag(number, { width, height }) {
-    return isOwner(number) || number === this.followed || this.cursors.size + this.carets.size <= Math.max(2, (width * height) / TAG_AREA_PX);
+  hasTag(number, { width, height }, crowd = this.cursors.size + this.carets.size) {
+    return isOwner(number) || number === this.followed || crowd <= Math.max(2, (width * height) / TAG_AREA_PX);
   }
 
   /** @param {any} frame of type people */

@@ -114,6 +114,7 @@ export class Minimap {
       context.strokeRect(left + x * scale, top + y * scale, width * scale, height * scale);
     };
     for (const [number, sight] of board.others.sights) {
+      if (!board.others.hasTag(number, view, board.others.sights.size)) continue;
       outline(sight, hexOf(board.others.people.get(number)?.color ?? 0), 1);
     }
     outline(view.box, stage.voice, 2);
