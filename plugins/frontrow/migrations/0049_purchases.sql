@@ -13,4 +13,3 @@ CREATE TRIGGER operations_are_kept BEFORE UPDATE OF id, at, actor, action, event
     ON frontrow.operations FOR EACH STATEMENT EXECUTE FUNCTION frontrow.refuse_change();
 CREATE TRIGGER details_are_kept BEFORE UPDATE ON frontrow.operations
     FOR EACH ROW WHEN (NEW.detail <> OLD.detail - 'reason') EXECUTE FUNCTION frontrow.refuse_change();
-CREATE INDEX operations_with_reasons ON frontrow.operations ((detail ->> 'order')) WHERE detail ? 'reason';
