@@ -9,13 +9,13 @@ from datetime import datetime
 from typing import Final, Literal
 
 import trio
-from psycopg.types.json import Jsonb
 
 from host.api import Postgres, SideJob
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.shared_service import UNSUBSCRIBE
 from plugins.frontrow.tickets.mail_queue import IS_LOST
+from plugins.frontrow.trail import log_action
 
 Area = Literal["payments", "mail", "refunds", "events", "books", "jobs"]
 ROWS_MAX: Final = 10
@@ -122,7 +122,6 @@ _MENDS: Final = {
         UPDATE frontrow.deliveries SET state = 'due', tries = 0, try_at = clock_timestamp()
          WHERE subscription_id = (TABLE known) AND state <> 'delivered' AND NOT is_dismissed AND last_answer <> ''""",
 }
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, detail) VALUES (%s, %s, %s)"
 
 
 @dataclass(slots=True)
@@ -191,4 +190,4 @@ async def mend(postgres: Postgres, action: str, key: str | int, actor: str) -> N
     """Carry out a button of the list for the order, subscription or reader `key`, and log who pressed it."""
     async with postgres.transaction() as connection:
         await connection.execute(_MENDS[action], [key] * _MENDS[action].count("%s"))
-        await connection.execute(_LOG, [actor, action, Jsonb({"of": key})])
+        await log_action(connection, actor, action, None, {"of": key})

@@ -7,7 +7,6 @@ from datetime import datetime
 from typing import Final
 
 import trio
-from psycopg.types.json import Jsonb
 
 from host.api import HostError, HttpProblem, Postgres, ServiceError
 from plugins.frontrow import problems
@@ -24,6 +23,7 @@ from plugins.frontrow.orders.store import NewOrder, Order
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.texts import Language
+from plugins.frontrow.trail import log_action
 
 CLAIM_S: Final = 30.0
 """How long an order of the desk may take; it is paid at once."""
@@ -32,8 +32,6 @@ TRY_AGAIN_S: Final = 0.5
 """The pause before the desk tries to finish a sale again, while the clerk waits."""
 UNDER_WAY: Final = frozenset({"held", "authorised", "claimed", "captured"})
 """The states of an order that may still be confirmed."""
-
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, 'sell', %s, %s)"
 
 
 class SaleUndecided(HostError):
@@ -95,7 +93,7 @@ class Desk:
             order = await self._write(sale, hold)
             # Whatever may fail comes before the payment. After it, the sale completes by itself.
             detail = {"order": order.id, "price": order.price, "method": sale.method}
-            await self._postgres.execute(_LOG, [actor, sale.event_id, Jsonb(detail)])
+            await log_action(self._postgres, actor, "sell", sale.event_id, detail)
             kept_back = (await self._hold_service.status(sale.selection)).blocked
             if kept_back:
                 await self._operators.lend(kept_back)

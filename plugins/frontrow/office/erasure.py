@@ -2,8 +2,6 @@
 
 from typing import Final
 
-from psycopg.types.json import Jsonb
-
 from host.api import HostError, Postgres
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.orders.buyers import ERASED
@@ -11,6 +9,7 @@ from plugins.frontrow.orders.document import OWN_REASONS
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.queue_watch import RELAY_LOCK
+from plugins.frontrow.trail import log_action
 
 _OF_BUYER: Final = f"""
 SELECT id::text, state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured', 'voiding', 'refunding')
@@ -49,7 +48,6 @@ _ERASE: Final = (
     "DELETE FROM frontrow.idempotency_keys WHERE booking_id = %(order)s",
     "DELETE FROM frontrow.mails WHERE booking_id = %(order)s",
 )
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, detail) VALUES (%s, 'erase', %s)"
 
 
 class StillOpen(HostError):
@@ -78,5 +76,5 @@ async def erase_buyer(postgres: Postgres, order_id: str, actor: str) -> int:
             values = {"order": each, "buyer": f"box office erased {each}", "own": [*OWN_REASONS]}
             for sql in _ERASE:
                 await connection.execute(sql, values)
-        await connection.execute(_LOG, [actor, Jsonb({"order": order_id, "orders": [each for each, _ in rows]})])
+        await log_action(connection, actor, "erase", None, {"order": order_id, "orders": [each for each, _ in rows]})
     return len(rows)

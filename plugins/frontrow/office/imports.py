@@ -8,7 +8,6 @@ from typing import Final
 
 import trio
 from psycopg.errors import UniqueViolation
-from psycopg.types.json import Jsonb
 
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
@@ -24,6 +23,7 @@ from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.texts import LANGUAGES
 from plugins.frontrow.tickets.mail_queue import SKIP_MAILS
+from plugins.frontrow.trail import log_action
 
 _RUN_S: Final = 40.0  # The page then offers the rest, before the host ends the request.
 _EARLIER: Final = """
@@ -32,7 +32,6 @@ SELECT digest, place_id, (booking_id, place_id, nth) IN (
   FROM frontrow.imported_tickets WHERE event_id = %(event)s
 """
 _KEEP: Final = "INSERT INTO frontrow.imported_tickets VALUES (%s, %s, %s, %s, %s, %s)"
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, 'import', %s, %s)"
 
 
 async def plan_import(postgres: Postgres, sale: Sale, event_id: int, rows: Rows) -> ImportPlan:
@@ -77,4 +76,4 @@ async def _book(postgres: Postgres, sale: Sale, event: Performance, tickets: Seq
             place = (area, nth) if area else (each.seat, 0)
             await connection.execute(_KEEP, [each.digest, event.event_id, order_id, *place, note])
         await connection.execute(SKIP_MAILS, [order_id])
-        await connection.execute(_LOG, [actor, event.event_id, Jsonb({"order": order_id})])
+        await log_action(connection, actor, "import", event.event_id, {"order": order_id})

@@ -9,8 +9,6 @@ import io
 from collections.abc import AsyncIterator
 from typing import Any, Final
 
-from psycopg.types.json import Jsonb
-
 from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.seating import BLOCKED, FREE
@@ -21,11 +19,11 @@ from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.live_seats import LiveSeatsCache
+from plugins.frontrow.trail import log_action
 
 SALE_STATES: Final = ("draft", "open", "paused", "closed")
 SEATS_MAX: Final = 1000
 
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
 _SET_STATE: Final = """
 UPDATE frontrow.events SET state = %(state)s
   FROM (SELECT id, state FROM frontrow.events WHERE id = %(event)s FOR UPDATE) AS known
@@ -110,8 +108,8 @@ class Operators:
             if state != "closed" and await (await connection.execute(_CANCELLED, [event_id])).fetchone():
                 text = "the performance is cancelled, so its sale stays closed"
                 raise HttpProblem(409, text, type="cancelled", title="Cancelled")
-            detail = Jsonb({"from": row[0], "to": state})
-            await connection.execute(_LOG, [actor, "sale", event_id, detail])
+            detail = {"from": row[0], "to": state}
+            await log_action(connection, actor, "sale", event_id, detail)
         self._drafts.forget(event_id)
         return str(row[0])
 
@@ -133,7 +131,7 @@ class Operators:
             rows = await (await connection.execute(_BLOCK, values)).fetchall()
             changed = sorted(row[0] for row in rows)
             action = "block" if is_blocked else "release"
-            await connection.execute(_LOG, [actor, action, event_id, Jsonb({"seats": changed})])
+            await log_action(connection, actor, action, event_id, {"seats": changed})
         self._live.update(event_id, changed, BLOCKED if is_blocked else FREE)
         return changed
 
@@ -148,15 +146,15 @@ class Operators:
             NoOrder: there is none.
         """
         order = await self._checkout.store.find(order_id)
-        detail = Jsonb({"order": order_id, "reason": reason, "state": order.state})
-        await self._postgres.execute(_LOG, [actor, "refund", order.event_id, detail])
+        detail = {"order": order_id, "reason": reason, "state": order.state}
+        await log_action(self._postgres, actor, "refund", order.event_id, detail)
         return await self._checkout.refund(order_id, reason)
 
     async def end(self, order_id: str, reason: str, actor: str) -> Order:
         """End an order in any state, and refund it. Only the audit trail gets the `reason`. Raises `NoOrder`."""
         order = await self._checkout.store.find(order_id)
-        detail = Jsonb({"order": order_id, "reason": reason, "state": order.state})
-        await self._postgres.execute(_LOG, [actor, "refund", order.event_id, detail])
+        detail = {"order": order_id, "reason": reason, "state": order.state}
+        await log_action(self._postgres, actor, "refund", order.event_id, detail)
         return (await self._checkout.end(order_id, BY_OFFICE))[0]
 
     async def reasons_of(self, order_id: str) -> list[Any]:

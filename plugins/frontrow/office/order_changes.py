@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 import structlog
-from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres, SideJob, run_polling
 from plugins.frontrow.core.desk import BY_OFFICE
@@ -27,6 +26,7 @@ from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.tickets.used_places import carry_admissions, used_places
+from plugins.frontrow.trail import log_action, write_event
 
 LOOK_INTERVAL_S: Final = 2.0
 REFUNDS_AT_ONCE: Final = AT_ONCE_MAX
@@ -83,10 +83,6 @@ UPDATE frontrow.orders AS known
              FROM unnest(%(came_from)s::bigint[]) WITH ORDINALITY AS kept (before, nth) ORDER BY nth) END
  WHERE id = %(order)s
 """
-_TELL: Final = """
-INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s, 'booking.changed', %s)
-"""
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
 
 
 class InvalidChange(HostError):
@@ -297,6 +293,6 @@ async def tell_change(
     if order.is_reserved:
         await announce(connection, order.id)
     else:
-        await connection.execute(_TELL, [order.id, order.event_id, Jsonb({"buyer": order.buyer} | change)])
+        await write_event(connection, order.id, order.event_id, "booking.changed", {"buyer": order.buyer} | change)
     # An erasure removes only reasons from the audit trail, so it must not name the buyer.
-    await connection.execute(_LOG, [actor, action, order.event_id, Jsonb(change | private | {"order": order.id})])
+    await log_action(connection, actor, action, order.event_id, change | private | {"order": order.id})

@@ -4,10 +4,9 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Final
 
-from psycopg.types.json import Jsonb
-
 from host.api import Postgres
 from plugins.frontrow.core.desk import WITHOUT_PROVIDER
+from plugins.frontrow.trail import log_action
 
 SHOWN_MAX: Final = 100
 
@@ -27,7 +26,6 @@ SELECT currency, sum(amount)::bigint
          UNION ALL SELECT currency, -amount - fee FROM frontrow.payouts) AS moved
  GROUP BY currency ORDER BY currency
 """
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, detail) VALUES (%s, %s, %s)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,7 +60,7 @@ class Payouts:
             values = [payout.paid_on, payout.currency, payout.amount, payout.fee, payout.reference]
             await connection.execute(_ADD, values)
             detail = {"currency": payout.currency, "amount": payout.amount, "fee": payout.fee}
-            await connection.execute(_LOG, [actor, "payout", Jsonb(detail)])
+            await log_action(connection, actor, "payout", None, detail)
 
     async def remove(self, payout_id: int, actor: str) -> None:
         """Take one back that was written down by mistake."""
@@ -70,4 +68,4 @@ class Payouts:
             row = await (await connection.execute(_REMOVE, [payout_id])).fetchone()
             if row is not None:
                 detail = dict(zip(("currency", "amount", "fee"), row, strict=True))
-                await connection.execute(_LOG, [actor, "remove payout", Jsonb(detail)])
+                await log_action(connection, actor, "remove payout", None, detail)

@@ -10,20 +10,18 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, Final
 
-from psycopg.types.json import Jsonb
-
 from host.api import HostError, Postgres
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.office.repeats import COPY
 from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.sale.order_lines import KEEP_LINES_OF_EVENT
 from plugins.frontrow.sale.venues import REDUCTION_LIMITS, Venues
+from plugins.frontrow.trail import log_action
 
 TIERS_MAX: Final = 100
 REDUCTIONS_MAX: Final = 20
 _CODE_CHARS: Final = 30
 
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, 'prices', %s, %s)"
 # Locks the event: whoever changes its prices at the same time waits. `KEEP_LINES_OF_EVENT` comes next.
 _REVISE: Final = """
 UPDATE frontrow.events SET revision = revision + 1, currency = coalesce(%s, currency) WHERE id = %s AND is_public
@@ -122,7 +120,7 @@ class Prices:
                 entered = tier.name, tier.price, tier.tax_rate, tier.has_tax_rate
                 await connection.execute(_SAVE, [*entered, event_id, tier.code])
             prices = {tier.code: tier.price for tier in tiers}
-            await connection.execute(_LOG, [actor, event_id, Jsonb({"prices": prices, "currency": currency})])
+            await log_action(connection, actor, "prices", event_id, {"prices": prices, "currency": currency})
         self._venues.forget(event_id)
 
     async def add(self, event_id: int, tier: Tier, actor: str) -> str:
@@ -138,7 +136,7 @@ class Prices:
                 raise InvalidPrices(f"a performance has at most {TIERS_MAX} categories")
             code = code_of(tier.name, codes)
             await connection.execute(_ADD, [event_id, code, tier.name, tier.price, tier.tax_rate, tier.has_tax_rate])
-            await connection.execute(_LOG, [actor, event_id, Jsonb({"added": code, "price": tier.price})])
+            await log_action(connection, actor, "prices", event_id, {"added": code, "price": tier.price})
         self._venues.forget(event_id)
         return code
 
@@ -148,7 +146,7 @@ class Prices:
             await connection.execute(_REVISE, [None, event_id])
             removed = (await connection.execute(_REMOVE, {"event": event_id, "code": code})).rowcount
             if removed:
-                await connection.execute(_LOG, [actor, event_id, Jsonb({"removed": code})])
+                await log_action(connection, actor, "prices", event_id, {"removed": code})
         self._venues.forget(event_id)
         return removed == 1
 
@@ -192,7 +190,7 @@ class Prices:
                 _ADD_REDUCTION, [name, per_order_max, list(prices), list(prices.values()), event_id]
             )
             detail = {"reduction": name, "prices": dict(prices), "per_order_max": per_order_max}
-            await connection.execute(_LOG, [actor, event_id, Jsonb(detail)])
+            await log_action(connection, actor, "prices", event_id, detail)
         self._venues.forget(event_id)
 
     async def assign(self, event_id: int, section: str, rows: Sequence[str], code: str, actor: str) -> int:
@@ -212,7 +210,7 @@ class Prices:
             if code not in {row[0] for row in rows}:
                 raise InvalidPrices("there is no such category")
             changed = (await connection.execute(sql, values)).rowcount
-            await connection.execute(_LOG, [actor, event_id, Jsonb(what | {"category": code})])
+            await log_action(connection, actor, "prices", event_id, what | {"category": code})
         self._venues.forget(event_id)
         return changed
 

@@ -20,13 +20,13 @@ from plugins.frontrow.office.schedule import follow
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.performances import Performance, Performances
 from plugins.frontrow.sale.venues import Venues
+from plugins.frontrow.trail import log_action
 
 LATE_MONEY_S: Final = 3600
 """How long after a cancellation payments may still arrive for the performance."""
 DEPENDENT_TIMES: Final = ("doors_at", "ends_at", "sale_ends_at")
 """The times of a performance that move with its start."""
 
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
 _CORRECT: Final = """
 UPDATE frontrow.events
    SET name = %(name)s, places_per_buyer_max = %(places_per_buyer_max)s,
@@ -193,8 +193,8 @@ class Programme:
             if kind:
                 parameters = {"kind": kind, "told": Jsonb(moved), "event_id": details.event_id}
                 told = (await connection.execute(_TELL_HOLDERS, parameters)).rowcount
-            detail = Jsonb({"name": details.name, "starts_at": _text(details.starts_at)} | moved)
-            await connection.execute(_LOG, [actor, action, details.event_id, detail])
+            detail = {"name": details.name, "starts_at": _text(details.starts_at)} | moved
+            await log_action(connection, actor, action, details.event_id, detail)
         self._venues.forget(details.event_id)
         most = details.places_per_buyer_max
         if has_bookings and (most is None) != (before.places_per_buyer_max is None):
@@ -214,7 +214,7 @@ class Programme:
                 return 0
             parameters = {"kind": "performance.cancelled", "told": Jsonb({"reason": reason}), "event_id": event_id}
             told = (await connection.execute(_TELL_HOLDERS, parameters)).rowcount
-            await connection.execute(_LOG, [actor, "cancel", event_id, Jsonb({"reason": reason})])
+            await log_action(connection, actor, "cancel", event_id, {"reason": reason})
         self._drafts.forget(event_id)
         self._venues.forget(event_id)
         return told
@@ -223,7 +223,7 @@ class Programme:
         """Take a performance out of the online sale and of all lists but the archive, or put it back."""
         async with self._postgres.transaction() as connection:
             await connection.execute(_ARCHIVE, {"event_id": event_id, "archive": is_archived})
-            await connection.execute(_LOG, [actor, "archive", event_id, Jsonb({"archived": is_archived})])
+            await log_action(connection, actor, "archive", event_id, {"archived": is_archived})
 
     async def set_picture(self, event_id: int, content: bytes | None) -> None:
         """Give a performance a picture, or take it away. Raises `InvalidPicture`."""

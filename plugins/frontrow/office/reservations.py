@@ -10,8 +10,6 @@ from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
-from psycopg.types.json import Jsonb
-
 from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.checkout import NEVER
 from plugins.frontrow.core.desk import RESERVED
@@ -22,6 +20,7 @@ from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.queue_watch import try_each
 from plugins.frontrow.sale.order_lines import lines_in
 from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.trail import log_action
 
 AT_ONCE_MAX: Final = 50
 SOON_DAYS: Final = 3
@@ -64,7 +63,6 @@ SELECT id, event_id, %s, jsonb_build_object(
        'reason', reason, 'pay_by', extract(epoch FROM pay_by)::float8)
   FROM frontrow.orders WHERE id = %s
 """
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
 
 
 class Reservation(NamedTuple):
@@ -94,7 +92,7 @@ class Reservations:
             await claim_in(connection, order)
             await connection.execute(_START, {"order": order.id, "until": until, "note": note})
             await announce(connection, order.id, "reservation.made")
-            await connection.execute(_LOG, [actor, "reserve", order.event_id, Jsonb({"order": order.id})])
+            await log_action(connection, actor, "reserve", order.event_id, {"order": order.id})
 
     async def change(self, order_id: str, until: datetime, note: str, actor: str, *, on_account: bool = False) -> None:
         """Set the deadline and the note. `on_account` issues the tickets, and cannot be undone."""
@@ -177,7 +175,7 @@ class Reservations:
                 kind = "paid" if order.state == "confirmed" else "reservation-ended"
                 raise HttpProblem(409, "the order is no open reservation", type=kind)
             yield connection, order
-            await connection.execute(_LOG, [actor, action, order.event_id, Jsonb({"order": order_id})])
+            await log_action(connection, actor, action, order.event_id, {"order": order_id})
 
 
 async def _close(connection: Any, order_id: str) -> bool:

@@ -6,24 +6,19 @@ Each change leaves a line in the audit trail, without the names of guests.
 import uuid
 from typing import Any, Final
 
-from psycopg.types.json import Jsonb
-
 from host.api import HostError, Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.office.reservations import announce
 from plugins.frontrow.sale.order_lines import places_in
 from plugins.frontrow.tickets import check_in
 from plugins.frontrow.tickets.used_places import lock_admissions
+from plugins.frontrow.trail import log_action, write_event
 
 _LOCK: Final = """
 SELECT seats, holders, buyer_name, state FROM frontrow.orders
  WHERE id = %s AND (state = 'confirmed' OR state = 'unpaid' AND method = 'reserved') FOR NO KEY UPDATE
 """
 _RENAME: Final = "UPDATE frontrow.orders SET holders = %s, changed_at = clock_timestamp() WHERE id = %s"
-_TELL: Final = """
-INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s, 'booking.changed', %s)
-"""
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
 
 
 class NoTicket(HostError):
@@ -69,7 +64,7 @@ class TicketChanges:
         async with self._postgres.transaction() as connection:
             await lock_admissions(connection, event_id)
             if count := await check_in.undo_earlier(connection, event_id):
-                await connection.execute(_LOG, [actor, "undo earlier check-ins", event_id, Jsonb({"tickets": count})])
+                await log_action(connection, actor, "undo earlier check-ins", event_id, {"tickets": count})
 
     async def rename(self, event_id: int, place: TicketPlace, name: str, actor: str) -> None:
         """Put a name on a ticket; an empty one is the buyer's. The code stays the same. Raises `NoTicket`."""
@@ -91,10 +86,10 @@ class TicketChanges:
             if state == "unpaid":
                 await announce(connection, order_id)
             else:
-                await connection.execute(_TELL, [order_id, event_id, Jsonb(told)])
+                await write_event(connection, order_id, event_id, "booking.changed", told)
             await _log(connection, actor, "rename ticket", event_id, place)
 
 
 async def _log(connection: Any, actor: str, action: str, event_id: int, place: TicketPlace) -> None:
     detail = {"order": str(uuid.UUID(bytes=place.booking)), "place": place.place_id, "nth": place.nth}
-    await connection.execute(_LOG, [actor, action, event_id, Jsonb(detail)])
+    await log_action(connection, actor, action, event_id, detail)

@@ -7,10 +7,10 @@ from datetime import date
 from typing import Final
 
 from psycopg import errors as sql_error
-from psycopg.types.json import Jsonb
 
 from host.api import HostError, Postgres
 from plugins.frontrow.orders.purchases import ORDERS_OF
+from plugins.frontrow.trail import log_action
 
 PAGE: Final = 200
 _ALPHABET: Final = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
@@ -33,7 +33,6 @@ SELECT voucher.id, code, is_active, coalesce(event.name, series.name, ''),
  ORDER BY voucher.id DESC LIMIT %s OFFSET %s
 """
 _SET_ACTIVE: Final = "UPDATE frontrow.vouchers SET is_active = %s WHERE id = %s"
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, detail) VALUES (%s, %s, %s)"
 
 
 class CodeExists(HostError):
@@ -77,7 +76,7 @@ async def create_vouchers(postgres: Postgres, codes: Sequence[str], terms: Terms
         async with postgres.transaction() as connection:
             await connection.execute(_CREATE, asdict(terms) | {"codes": list(codes)})
             detail = {"count": len(codes), "percent": terms.percent, "amount": terms.amount}
-            await connection.execute(_LOG, [actor, "create vouchers", Jsonb(detail)])
+            await log_action(connection, actor, "create vouchers", None, detail)
     except sql_error.UniqueViolation:
         raise CodeExists("another voucher has this code") from None
 
@@ -95,4 +94,4 @@ async def set_active(postgres: Postgres, voucher_id: int, actor: str, *, is_acti
     """Switch a voucher on or off. Existing orders keep their price."""
     async with postgres.transaction() as connection:
         if (await connection.execute(_SET_ACTIVE, [is_active, voucher_id])).rowcount:
-            await connection.execute(_LOG, [actor, "switch voucher", Jsonb({"id": voucher_id, "active": is_active})])
+            await log_action(connection, actor, "switch voucher", None, {"id": voucher_id, "active": is_active})

@@ -6,12 +6,11 @@
 from collections.abc import AsyncIterator, Sequence
 from typing import Any, Final
 
-from psycopg.types.json import Jsonb
-
 from host.api import Postgres
 from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.hold_service import HoldService
+from plugins.frontrow.trail import write_event
 
 METHOD: Final = "free"
 """The payment method of a booking without a price."""
@@ -36,9 +35,6 @@ SELECT {_COLUMNS} FROM frontrow.bookings AS booking JOIN frontrow.events AS even
  WHERE (%(event)s::bigint IS NULL OR booking.event_id = %(event)s) AND booking.id > %(after)s::uuid
    AND booking.state IN ('confirmed', 'cancelled') AND {_IS_FREE} AND NOT frontrow.is_demo(booking.id)
  ORDER BY booking.id LIMIT %(limit)s
-"""
-_ANNOUNCE: Final = """
-INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s, 'booking.cancelled', %s)
 """
 
 
@@ -68,8 +64,8 @@ class FreeBookings:
             if booking.state == "cancelled":
                 return booking
             await connection.execute(FREE, {"id": booking_id})
-            told = Jsonb({"buyer": booking.buyer, "price": 0})
-            await connection.execute(_ANNOUNCE, [booking_id, booking.event_id, told])
+            told = {"buyer": booking.buyer, "price": 0}
+            await write_event(connection, booking_id, booking.event_id, "booking.cancelled", told)
             row = await (await connection.execute(_FIND, [booking_id])).fetchone()
         await self._hold_service.put_back_on_sale(booking.hold)
         assert row is not None, "it is locked"

@@ -23,6 +23,7 @@ from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER, Member,
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, renewed, split, sum_of
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
+from plugins.frontrow.trail import write_event
 
 _MOVED_TO: Final[tuple[Literal["new_order", "first_order"], ...]] = ("new_order", "first_order")
 _NAMES: Final = [each.name for each in fields(Refund)]
@@ -57,7 +58,6 @@ WITH cleared AS (DELETE FROM frontrow.overpayments WHERE order_id = %(order)s AN
 INSERT INTO frontrow.overpayments (order_id, amount) SELECT %(order)s, %(amount)s WHERE %(amount)s::bigint > 0
     ON CONFLICT (order_id) DO UPDATE SET amount = excluded.amount
 """
-_ANNOUNCE: Final = "INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload) VALUES (%s, %s, %s, %s)"
 _ADD_TO_EVENT: Final = """
 UPDATE frontrow.outbox SET payload = payload || %s
  WHERE position = (SELECT max(position) FROM frontrow.outbox WHERE booking_id = %s AND kind = 'order.refunded')
@@ -261,7 +261,7 @@ async def _save(books: Books, before: dict[str, Refund]) -> None:
         # "order.refunded" already tells of the last refund.
         if news and not ends:
             payload = about | {"currency": order.currency, "is_whole": news[0].is_whole}
-            await connection.execute(_ANNOUNCE, [order.id, order.event_id, kind, Jsonb(payload)])
+            await write_event(connection, order.id, order.event_id, kind, payload)
         elif ends and kind == "refund.done" and any(each.moved_to for each in books.refunds):
             await connection.execute(_ADD_TO_EVENT, [Jsonb(about), order.id])
 

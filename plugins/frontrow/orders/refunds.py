@@ -12,7 +12,6 @@ from typing import Any, Final
 
 import structlog
 import trio
-from psycopg.types.json import Jsonb
 
 from host.api import HostError, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import RETRY_S
@@ -27,6 +26,7 @@ from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, pur
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, moved, renewed, sum_of
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.sale.hold_service import HoldService
+from plugins.frontrow.trail import log_action
 
 AT_ONCE_MAX: Final = 8
 RETRY_S_MAX: Final = 300
@@ -61,7 +61,6 @@ SELECT DISTINCT order_id::text FROM frontrow.refunds AS refund WHERE state = 'to
 """
 _ORDER_OF: Final = "SELECT order_id::text FROM frontrow.refunds WHERE id = %s"
 _OPEN_DISPUTE: Final = "SELECT FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
-_LOG: Final = "INSERT INTO frontrow.operations (actor, action, event_id, detail) VALUES (%s, %s, %s, %s)"
 
 
 class Disputed(HostError):
@@ -302,8 +301,8 @@ class Refunds:
 
 
 async def _log(books: Books, actor: str, action: str, refund: Refund) -> None:
-    detail = Jsonb({"order": books.order.id, "refund": refund.id, "amount": refund.amount})
-    await books.connection.execute(_LOG, [actor, action, books.order.event_id, detail])
+    detail = {"order": books.order.id, "refund": refund.id, "amount": refund.amount}
+    await log_action(books.connection, actor, action, books.order.event_id, detail)
 
 
 async def _refuse_if_disputed(books: Books) -> None:

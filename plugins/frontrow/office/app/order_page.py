@@ -14,11 +14,8 @@ from plugins.frontrow.office.app.texts import reason_of, say
 from plugins.frontrow.office.order_search import FoundOrder, find_order
 from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.texts import LANGUAGE_NAMES
+from plugins.frontrow.trail import log_action
 
-_NOTE: Final = """
-INSERT INTO frontrow.operations (actor, action, event_id, detail)
-VALUES (%s, %s, %s, jsonb_build_object('order', %s::text))
-"""
 # The same step for each ticket of a group makes one line. An exchange is logged under the old order.
 _HISTORY: Final = """
 SELECT min(at), actor, action, count(*) FROM frontrow.operations
@@ -49,7 +46,7 @@ class OrderPage:
 
     async def note(self, order: FoundOrder, action: str) -> None:
         """Add a step to the order's history. Steps that move places or money add their own, in their transaction."""
-        await self._ctx.postgres.execute(_NOTE, [account().name, action, order.event_id, order.id])
+        await log_action(self._ctx.postgres, account().name, action, order.event_id, {"order": order.id})
 
     def saved(self, order_id: UUID) -> ResponseReturnValue:
         return redirect(url_for("order", order_id=order_id, saved=1), 303)
