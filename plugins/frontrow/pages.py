@@ -20,6 +20,7 @@ from plugins.frontrow.office.receipt import receipt_of
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.pacing import paced
+from plugins.frontrow.sale.booking_routes import id_in, id_of
 from plugins.frontrow.sale.listing import Listing, upcoming
 from plugins.frontrow.sale.order_lines import Line, lines_of
 from plugins.frontrow.sale.page_data import EventData
@@ -57,7 +58,6 @@ PROBLEM_READ_S: Final = 0.5
 CONTEXTS_MAX: Final = 64
 """The contexts of events' pages that are kept. When there are more, the least recently used is dropped."""
 
-_ID_DIGITS_MAX: Final = 18
 _RECORDING: Final = Path(__file__).parents[2] / "web" / "writing" / "recordings" / "frontrow-strategies.json"
 
 
@@ -113,7 +113,7 @@ class SalePages:
 
     async def programme(self, request: Request) -> dict[str, Any]:
         """The published performances by date: all of them, or those of one series."""
-        series_id, number = _id_in(request.query.get("series", "")), _id_in(request.query.get("page", "")) or 0
+        series_id, number = id_in(request.query.get("series", "")), id_in(request.query.get("page", "")) or 0
         data = await self._front_row.sale.page_data.programmes.ask((series_id, number))
         language = language_of(request)
         return self._frame(data.shop, language) | {
@@ -128,11 +128,7 @@ class SalePages:
 
         Each request gets fresh data. While they are equal, the context is the same object, and is rendered once.
         """
-        text = request.params["event_id"]
-        event_id = _id_in(text)
-        event = None if event_id is None else await self._front_row.sale.venues.seat_map(event_id)
-        if event is None:
-            raise problems.no_event(text)
+        event = await self._front_row.sale.venues.require(id_of(request, "event_id"))
         await self._front_row.sale.drafts.check(request.scope, event.event_id)
         data = await self._front_row.sale.page_data.events.ask(event.event_id)
         is_demo_sale = event.is_sample and not self._plugin.ctx.is_admin(request.scope)
@@ -265,11 +261,6 @@ def _blocks(text: str) -> list[dict[str, Any]]:
     """The paragraphs of a plain text. A line that starts with "# " is a heading."""
     parts = re.split(r"^#{1,6} +(.+)$|\n[ \t]*\n", text, flags=re.MULTILINE)
     return [{"text": part.strip(), "is_heading": n % 2 == 1} for n, part in enumerate(parts) if part and part.strip()]
-
-
-def _id_in(text: str) -> int | None:
-    """An id that a visitor typed, None when it cannot be one."""
-    return int(text) if text.isascii() and text.isdecimal() and len(text) <= _ID_DIGITS_MAX else None
 
 
 def performance_document(performance: Performance, language: Language, now: datetime | None = None) -> dict[str, Any]:

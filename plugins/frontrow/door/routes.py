@@ -30,6 +30,7 @@ from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests
 from plugins.frontrow.office.order_search import ticket_with_code
 from plugins.frontrow.office.printed import label_words
 from plugins.frontrow.pacing import paced
+from plugins.frontrow.sale.booking_routes import id_of
 from plugins.frontrow.sale.shop import read_shop
 from plugins.frontrow.texts import Language, date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.check_in import Decision, Reason, Verdict
@@ -45,7 +46,6 @@ CODES: Final = f"{API}/codes"
 ADMITTED_MAX: Final = 200
 """Admissions that a phone tells at once."""
 SYNC_BYTES_MAX: Final = 64 * 1024
-_ID_DIGITS_MAX: Final = 18
 
 _EVENT_OF: Final = "SELECT event_id FROM frontrow.bookings WHERE id = %s"
 _ONLY_SECTION: Final = """
@@ -336,11 +336,10 @@ class DoorRoutes:
     async def _event_of(self, request: Request) -> int:
         """The event of a request that somebody at the door has made. Raises `HttpProblem`."""
         await self._check_entry(request)
-        text = request.params["event_id"]
-        is_id = text.isascii() and text.isdecimal() and len(text) <= _ID_DIGITS_MAX
-        if not is_id or await self._tickets.performances.find(int(text)) is None:
-            raise problems.no_event(text)
-        return int(text)
+        event_id = id_of(request, "event_id")
+        if await self._tickets.performances.find(event_id) is None:
+            raise problems.no_event(event_id)
+        return event_id
 
     def _place(self, code: str) -> TicketPlace:
         try:

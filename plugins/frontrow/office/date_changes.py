@@ -11,7 +11,6 @@ from datetime import datetime
 from typing import Any, Final
 
 from host.api import HttpProblem, Postgres
-from plugins.frontrow import problems
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.desk import BUYER, EXCHANGE, EXCHANGED, IMPORTED, WITHOUT_PROVIDER
@@ -84,7 +83,7 @@ class DateChanges:
 
     async def quote(self, order_id: str, tickets: Sequence[int], wanted: SeatSelection) -> Quote:
         """What an exchange would cost now. Holds nothing."""
-        event = await self._event(wanted)
+        event = await self._venues.require(wanted.event_id)
         async with self._postgres.transaction() as connection:
             return await self._quote(connection, await _lock_paid(connection, order_id), tickets, wanted, event)
 
@@ -95,7 +94,7 @@ class DateChanges:
 
         `method` says how the buyer pays the difference. With "waived", nobody pays it or gets it back.
         """
-        event = await self._event(wanted)
+        event = await self._venues.require(wanted.event_id)
         async with holding(self._hold_service, wanted) as hold, self._postgres.transaction() as connection:
             old = await _lock_paid(connection, order_id)
             locked = await lock_for_change(connection, order_id)
@@ -115,11 +114,6 @@ class DateChanges:
         await self._hold_service.put_back_on_sale(freed)
         await self._refunds.settle(order_id)
         return new.id
-
-    async def _event(self, wanted: SeatSelection) -> SeatMap:
-        if (event := await self._venues.seat_map(wanted.event_id)) is None:
-            raise problems.no_event(wanted.event_id)
-        return event
 
     async def _quote(
         self, connection: Any, order: Order, tickets: Sequence[int], wanted: SeatSelection, event: SeatMap

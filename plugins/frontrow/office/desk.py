@@ -125,9 +125,7 @@ class Desk:
             await self.reservations.pay(order_id, method, amount, actor)
 
     async def _write(self, sale: DeskSale, hold: Hold) -> Order:
-        event = await self._venues.seat_map(sale.event_id)
-        if event is None:
-            raise problems.no_event(sale.event_id)
+        event = await self._venues.require(sale.event_id)
         price, places = price_with(event, hold, sale.reductions)
         if sale.seen_price not in (None, price):
             raise HttpProblem(409, "the price has changed", type="price-changed")

@@ -13,7 +13,7 @@ from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.models import OrderAnswer
 from plugins.frontrow.orders.routes import ORDERS
 from plugins.frontrow.orders.store import NoOrder
-from plugins.frontrow.sale.event_routes import EVENTS, id_of
+from plugins.frontrow.sale.booking_routes import EVENTS, id_of
 
 SALE: Final = f"{EVENTS}/{{event_id}}/sale"
 BLOCKS: Final = f"{EVENTS}/{{event_id}}/blocks"

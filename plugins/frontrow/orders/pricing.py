@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import Any
 
 from host.api import HttpProblem, Postgres
-from plugins.frontrow import problems
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.models import OrderRequest, QuoteRequest
 from plugins.frontrow.orders.payments import PaymentProvider
@@ -31,12 +30,12 @@ class Pricing:
 
     async def price(self, hold: Hold) -> tuple[int, str]:
         """The price of a hold before any reduction or voucher, and its currency. Raises `HttpProblem` 404."""
-        event = await self._event(hold)
+        event = await self._venues.require(hold.event_id)
         return price_of(event, hold), event.currency or "EUR"
 
     async def quote(self, hold: Hold, wanted: QuoteRequest) -> dict[str, Any]:
         """What an order of the hold would cost now. Reserves nothing."""
-        event = await self._event(hold)
+        event = await self._venues.require(hold.event_id)
         check_online_limits(event, wanted.reductions)
         price, currency = price_with(event, hold, wanted.reductions)[0], event.currency or "EUR"
         discount = 0
@@ -51,7 +50,7 @@ class Pricing:
             HttpProblem: 422 for a refused reduction or voucher, an amount that is too small for the provider, or free
                 places without a buyer's name.
         """
-        event = await self._event(hold)
+        event = await self._venues.require(hold.event_id)
         check_online_limits(event, wanted.reductions)
         price, places = price_with(event, hold, wanted.reductions)
         if not price and not places and not wanted.name:
@@ -83,12 +82,6 @@ class Pricing:
         async with self._postgres.transaction() as connection:
             order = await insert(connection, new.price) or await find_by_hold(connection, new.hold)
         return made_or_found(order)
-
-    async def _event(self, hold: Hold) -> SeatMap:
-        event = await self._venues.seat_map(hold.event_id)
-        if event is None:
-            raise problems.no_event(hold.event_id)
-        return event
 
     def _chargeable(self, price: int, currency: str) -> int:
         return self._provider.chargeable(price, currency) if price else 0

@@ -28,7 +28,15 @@ from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.models import OrderAnswer, OrderRequest, PaymentRequest, QuoteAnswer, QuoteRequest
 from plugins.frontrow.orders.payment_reports import Report
 from plugins.frontrow.orders.store import NoOrder, Order
-from plugins.frontrow.sale.booking_routes import BOOKINGS, KEY_HEADER, hold_of, kept_answer, key_of, try_to_keep
+from plugins.frontrow.sale.booking_routes import (
+    BOOKINGS,
+    KEY_HEADER,
+    hold_of,
+    kept_answer,
+    key_of,
+    try_to_keep,
+    uuid_of,
+)
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.seats import box_office
 from plugins.frontrow.seats.idempotency import IdempotencyKeys, Key
@@ -147,7 +155,7 @@ class OrderRoutes:
         responses={200: OrderAnswer, 404: "No such order", 503: _AWAY},
     )
     async def order(self, request: Request) -> Response:
-        order = await self._known(self._checkout.store.find(_id_of(request)))
+        order = await self._known(self._checkout.store.find(uuid_of(request, "order_id")))
         refunds = await self._checkout.refunds.of_order(order.id) if order.captured else []
         is_admin = self._is_admin(request.scope)
         document = order_document(order, refunds, for_staff=is_admin)
@@ -164,7 +172,7 @@ class OrderRoutes:
         responses={200: OrderAnswer, 404: "No such order", 409: "The order's state does not allow it", 503: _AWAY},
     )
     async def cancel(self, request: Request) -> Response:
-        order_id = _id_of(request)
+        order_id = uuid_of(request, "order_id")
         if (booking := await self._free_bookings.cancel(order_id)) is not None:
             return json_response(order_document(booking))
         order = await self._known(self._checkout.cancel(order_id))
@@ -184,10 +192,7 @@ class OrderRoutes:
         },
     )
     async def cancel_booking(self, request: Request) -> Response:
-        try:
-            booking_id = str(uuid.UUID(request.params["booking_id"]))
-        except ValueError:
-            raise HttpProblem(404, "there is no such booking") from None
+        booking_id = uuid_of(request, "booking_id")
         booking = await self._free_bookings.cancel(booking_id)
         if booking is not None:
             document = {"id": booking.id, "event_id": booking.event_id, "state": booking.state}
@@ -217,7 +222,7 @@ class OrderRoutes:
     )
     async def pay(self, request: Request) -> Response:
         key = key_of(request)
-        order_id = _id_of(request)
+        order_id = uuid_of(request, "order_id")
         wanted = await request.json(PaymentRequest)
         details = wanted.details.model_dump(exclude_unset=True) if wanted.details else {}
 
@@ -320,13 +325,6 @@ def _not_taken(error: Exception) -> tuple[int, dict[str, Any]]:
     if isinstance(error, ServiceError) and (problem := problem_from(error)):
         return 503, {"reason": problem.detail}
     raise error
-
-
-def _id_of(request: Request) -> str:
-    try:
-        return str(uuid.UUID(request.params["order_id"]))
-    except ValueError:
-        raise HttpProblem(404, "there is no such order") from None
 
 
 def _made(order: Order) -> Response:

@@ -14,6 +14,7 @@ from host.api import (
     json_response,
 )
 from plugins.frontrow.outbox.webhooks import Webhooks
+from plugins.frontrow.sale.booking_routes import id_in
 
 SUBSCRIPTIONS: Final = "/api/frontrow/subscriptions"
 _AWAY: Final = "The database is unavailable"
@@ -89,8 +90,7 @@ class WebhookRoutes:
     )
     async def unsubscribe(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
-        text = request.params["subscription_id"]
-        is_id = text.isascii() and text.isdecimal() and len(text) <= 18
-        if not is_id or not await self._webhooks.unsubscribe(int(text)):
+        subscription_id = id_in(request.params["subscription_id"])
+        if subscription_id is None or not await self._webhooks.unsubscribe(subscription_id):
             raise HttpProblem(404, "there is no such subscription")
         return empty_response()

@@ -112,15 +112,14 @@ class BookingRoutes:
         responses={200: "Seats", 404: "No such event", 503: _AWAY},
     )
     async def seats(self, request: Request) -> Response:
-        text = request.params["event_id"]
-        is_id = text.isascii() and text.isdecimal() and len(text) <= ID_DIGITS_MAX
-        if is_id and self._shares:
-            await self._shares.list_seats(request.scope, int(text))
-        seats = await self._inventory.seats(int(text)) if is_id else []
+        event_id = id_of(request, "event_id")
+        if self._shares:
+            await self._shares.list_seats(request.scope, event_id)
+        seats = await self._inventory.seats(event_id)
         if not seats:
-            raise problems.no_event(text)
-        await self._drafts.check(request.scope, int(text))
-        return json_response({"event_id": int(text), "seats": seats})
+            raise problems.no_event(event_id)
+        await self._drafts.check(request.scope, event_id)
+        return json_response({"event_id": event_id, "seats": seats})
 
     @Operation(
         "POST",
@@ -144,7 +143,7 @@ class BookingRoutes:
         key = key_of(request)
         wanted = await request.json(HoldRequest)
         seats = in_lock_order(wanted.seats)
-        event = await self._event(wanted.event_id)
+        event = await self._venues.require(wanted.event_id)
         await self._drafts.check(request.scope, wanted.event_id)
         _check_seats(event, wanted, seats)
         area = wanted.area or 0
@@ -193,7 +192,7 @@ class BookingRoutes:
         given_key = key_of(request)
         wanted = await request.json(BookingRequest)
         hold = hold_of(wanted.token, self._secret)
-        if price_of(await self._event(hold.event_id), hold):
+        if price_of(await self._venues.require(hold.event_id), hold):
             text = "these have a price: make an order at /api/frontrow/orders"
             raise HttpProblem(402, text, type="payment-required", orders="/api/frontrow/orders")
         key = Key(wanted.buyer, BOOKINGS, given_key or f"auto-{uuid.uuid4()}")
@@ -216,11 +215,7 @@ class BookingRoutes:
         responses={200: BookingAnswer, 202: "Not decided yet", 404: "No such booking", 503: _AWAY},
     )
     async def booking(self, request: Request) -> Response:
-        booking_id = request.params["booking_id"]
-        try:
-            uuid.UUID(booking_id)
-        except ValueError:
-            raise HttpProblem(404, "there is no such booking") from None
+        booking_id = uuid_of(request, "booking_id")
         booking = await self._inventory.booking(booking_id)
         if booking is not None:
             return json_response(booking)
@@ -261,7 +256,7 @@ class BookingRoutes:
             text = "the hold lapsed, and somebody else holds a seat of it now"
             return await self._keep(key, 409, HttpProblem(409, text, type="hold-lost", title="Hold lost").body())
         if verdict == box_office.LIMIT:
-            event = await self._event(hold.event_id)
+            event = await self._venues.require(hold.event_id)
             return await self._keep(key, 409, problems.limit(event.places_per_buyer_max or 0, 0).body())
         if verdict == box_office.UNKNOWN:
             await try_to_keep(self._keys.leave(key))
@@ -279,11 +274,25 @@ class BookingRoutes:
         except (HttpProblem, ServiceError):
             return []
 
-    async def _event(self, event_id: int) -> SeatMap:
-        event = await self._venues.seat_map(event_id)
-        if event is None:
-            raise problems.no_event(event_id)
-        return event
+
+def id_in(text: str) -> int | None:
+    """An id that a visitor typed, None when it cannot be one."""
+    return int(text) if text.isascii() and text.isdecimal() and len(text) <= ID_DIGITS_MAX else None
+
+
+def id_of(request: Request, name: str) -> int:
+    """An id in the path. Raises `HttpProblem` 404 when it cannot be one."""
+    if (found := id_in(request.params[name])) is None:
+        raise problems.no_event(request.params[name])
+    return found
+
+
+def uuid_of(request: Request, name: str) -> str:
+    """A UUID in the path, such as "order_id", in its usual form. Raises `HttpProblem` 404 when it cannot be one."""
+    try:
+        return str(uuid.UUID(request.params[name]))
+    except ValueError:
+        raise HttpProblem(404, f"there is no such {name.removesuffix('_id')}") from None
 
 
 def hold_of(token: str, secret: bytes) -> Hold:

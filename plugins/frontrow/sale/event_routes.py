@@ -20,7 +20,7 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.best_available import Found, best_available, why_none
 from plugins.frontrow.core.seating import HELD
 from plugins.frontrow.sale.booking_routes import EVENTS as EVENTS
-from plugins.frontrow.sale.booking_routes import held_response, key_of
+from plugins.frontrow.sale.booking_routes import held_response, id_of, key_of
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.live_seats import LiveSeats, LiveSeatsCache
@@ -45,7 +45,6 @@ PLAN_BYTES_MAX: Final = 16 * 1024 * 1024
 """An arena of 20,000 seats is 1.3 MB."""
 TRIES_MAX: Final = 12
 """Maximum seat blocks to try before a search reports that other buyers were faster."""
-_ID_DIGITS_MAX: Final = 18
 
 _AWAY: Final = "The database is unavailable; nothing was done"
 _KEY: Final = {"name": "Idempotency-Key", "in": "header", "required": False, "schema": {"type": "string"}}
@@ -211,9 +210,7 @@ class EventRoutes:
         responses={200: "Map", 304: "Not modified", 404: "No such event", 503: _AWAY},
     )
     async def map(self, request: Request) -> Response:
-        event = await self._venues.seat_map(id_of(request, "event_id"))
-        if event is None:
-            raise problems.no_event(request.params["event_id"])
+        event = await self._venues.require(id_of(request, "event_id"))
         await self._drafts.check(request.scope, event.event_id)
         revision, document = self._maps.get(event.event_id, (-1, None))
         if document is None or revision != event.revision:
@@ -362,14 +359,6 @@ class EventRoutes:
         if live is None:
             raise problems.no_event(event_id)
         return live
-
-
-def id_of(request: Request, name: str) -> int:
-    """An id in the path. Raises `HttpProblem` 404 when it cannot be one."""
-    text = request.params[name]
-    if not (text.isascii() and text.isdecimal() and len(text) <= _ID_DIGITS_MAX):
-        raise problems.no_event(text)
-    return int(text)
 
 
 def areas_of(live: LiveSeats) -> list[dict[str, Any]]:

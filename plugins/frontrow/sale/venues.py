@@ -9,6 +9,7 @@ from cachetools import Cache, LRUCache
 from psycopg import errors as sql_error
 
 from host.api import HostError, Postgres, ServiceError, next_tick
+from plugins.frontrow import problems
 from plugins.frontrow.core.seating import Place, Seating
 from plugins.frontrow.sale.plan_text import SEATS_AT_ONCE, plan_text, seat_batches
 from plugins.frontrow.sale.venue_plan import VenuePlan
@@ -307,6 +308,12 @@ class Venues:
             return None
         async with self._reading:
             return self._seat_maps.get(event_id) or await self._read(event_id, event)
+
+    async def require(self, event_id: int) -> SeatMap:
+        """Like `seat_map`, but raises `HttpProblem` 404 if there is no such event."""
+        if (event := await self.seat_map(event_id)) is None:
+            raise problems.no_event(event_id)
+        return event
 
     async def _read(self, event_id: int, event: Any) -> SeatMap:
         seats: dict[int, Place] = {}

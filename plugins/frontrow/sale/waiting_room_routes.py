@@ -1,6 +1,5 @@
 """Waiting rooms over HTTP: enter, see one's place move, and check the lottery."""
 
-import uuid
 from typing import Final
 
 import trio
@@ -16,10 +15,9 @@ from host.api import (
     empty_response,
     json_response,
 )
-from plugins.frontrow import problems
 from plugins.frontrow.models import Buyer
+from plugins.frontrow.sale.booking_routes import EVENTS, id_of, uuid_of
 from plugins.frontrow.sale.drafts import Drafts
-from plugins.frontrow.sale.event_routes import EVENTS, id_of
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.sale.waiting_room import Ticket, WaitingRoom, WaitingRooms
@@ -96,8 +94,7 @@ class WaitingRoomRoutes:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(RoomRequest)
         event_id = id_of(request, "event_id")
-        if await self._venues.seat_map(event_id) is None:
-            raise problems.no_event(event_id)
+        await self._venues.require(event_id)
         room = await self._rooms.make(event_id, wanted.opens_at, wanted.at_once, wanted.per_s)
         if abs(room.opens_ms - wanted.opens_at * 1000) > 1:
             text = "the waiting room is open already: change how fast it empties, or remove it"
@@ -206,10 +203,7 @@ class WaitingRoomRoutes:
         return event_id
 
     async def _find(self, request: Request) -> tuple[WaitingRoom, Ticket]:
-        try:
-            ticket_id = str(uuid.UUID(request.params["ticket"]))
-        except ValueError:
-            raise HttpProblem(404, "there is no such ticket") from None
+        ticket_id = uuid_of(request, "ticket")
         found = await self._rooms.ticket(await self._event_id(request), ticket_id)
         if found is None:
             raise HttpProblem(404, "there is no such ticket")

@@ -13,12 +13,12 @@ from plugins.frontrow.core.money import read_amount
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.schedule import exists
 from plugins.frontrow.orders.models import PERSON_CHARS_MAX, BuyerDetails
+from plugins.frontrow.sale.booking_routes import id_in
 
 CHARS_MAX: Final = 200
 YEARS: Final = range(1971, 3000)
 """Leaves room to move any time by the distance between two others."""
 _DIGITS_MAX: Final = 12
-_ID_DIGITS_MAX: Final = 18
 _CURRENCY: Final = re.compile(r"[A-Z]{3}")
 _PER_CENT: Final = re.compile(r"[0-9]{1,2}(\.[0-9]{1,3})?")
 
@@ -161,4 +161,4 @@ class Form:
 
 def id_of(text: str) -> int:
     """The id of a row from a query or a form. Text that cannot be an id gives 0, which no row has."""
-    return int(text) if text.isascii() and text.isdecimal() and len(text) <= _ID_DIGITS_MAX else 0
+    return id_in(text) or 0

@@ -376,3 +376,8 @@ async def test_without_redis_holds_protect_nothing_and_seats_are_still_sold_once
         assert booked[1].json()["type"] == "sold"
         assert (await post_hold(client, house, 0)).json()["type"] == "sold"
         nursery.cancel_scope.cancel()
+
+
+async def test_unknown_booking_is_404_in_a_spelling_that_postgres_cannot_read(client):
+    answer = await client.get("/api/frontrow/bookings/urn:uuid:00000000-0000-4000-8000-000000000000")
+    assert answer.status_code == 404
