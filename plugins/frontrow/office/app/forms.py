@@ -8,12 +8,14 @@ from typing import Final, TypeVar
 from zoneinfo import ZoneInfo
 
 from pydantic import ValidationError
+from quart import request
 
 from plugins.frontrow.core.money import read_amount
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.schedule import exists
 from plugins.frontrow.orders.models import PERSON_CHARS_MAX, BuyerDetails
 from plugins.frontrow.sale.booking_routes import id_in
+from plugins.frontrow.sale.listing import PAGES_MAX
 
 CHARS_MAX: Final = 200
 YEARS: Final = range(1971, 3000)
@@ -162,3 +164,8 @@ class Form:
 def id_of(text: str) -> int:
     """The id of a row from a query or a form. Text that cannot be an id gives 0, which no row has."""
     return id_in(text) or 0
+
+
+def page_number() -> int:
+    """The page of a list that the request asks for, from 0."""
+    return min(max(request.args.get("page", 0, type=int), 0), PAGES_MAX)

@@ -34,10 +34,7 @@ class OrderPage:
         self.parts: dict[str, Callable[[FoundOrder], Awaitable[object]]] = {}
 
     async def found(self, order_id: UUID) -> FoundOrder:
-        found = await find_order(self._ctx.postgres, str(order_id))
-        if found is None:
-            abort(404)
-        return found
+        return await find_order(self._ctx.postgres, str(order_id)) or abort(404)
 
     async def undisputed(self, order_id: UUID) -> FoundOrder:
         if any(each.state == "open" for each in await disputes_of(self._ctx.postgres, str(order_id))):

@@ -1,6 +1,5 @@
 """Pages to find, correct, refund and exchange orders."""
 
-from typing import Final
 from uuid import UUID
 
 from quart import redirect, render_template, request, url_for
@@ -8,15 +7,13 @@ from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
 from plugins.frontrow.core.desk import RESERVED
-from plugins.frontrow.office.app.forms import Form, id_of
+from plugins.frontrow.office.app.forms import Form, id_of, page_number
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.order_search import find_orders
 from plugins.frontrow.orders.buyers import correct_buyer
 from plugins.frontrow.texts import LANGUAGE_NAMES
-
-_PAGES_MAX: Final = 10_000
 
 
 class OrderPages:
@@ -35,7 +32,7 @@ class OrderPages:
     async def orders(self) -> ResponseReturnValue:
         words = request.args.get("words", "").strip()[:100].replace("\x00", "")
         event_id = request.args.get("performance", type=id_of)
-        page = min(max(request.args.get("page", 0, type=int), 0), _PAGES_MAX)
+        page = page_number()
         found, has_more = await find_orders(self._ctx.postgres, words, event_id=event_id, page=page)
         performance = None if event_id is None else await self._office().sale.performances.find(event_id)
         return await render_template(

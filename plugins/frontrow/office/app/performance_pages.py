@@ -8,7 +8,7 @@ from quart import Response, abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
-from plugins.frontrow.office.app.forms import Form
+from plugins.frontrow.office.app.forms import Form, page_number
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.performance_times import TIMES, read_times
 from plugins.frontrow.office.app.texts import say
@@ -28,7 +28,6 @@ PLACES_PER_BUYER_MAX: Final = 1000
 REPEATS_MAX: Final = 6
 """Further dates in one form."""
 VENUES_MAX: Final = 500
-_PAGES_MAX: Final = 10_000
 
 
 class PerformancePages:
@@ -49,7 +48,7 @@ class PerformancePages:
 
     async def home(self) -> ResponseReturnValue:
         words, is_archived = request.args.get("words", "").strip()[:100].replace("\x00", ""), "archive" in request.args
-        page = min(max(request.args.get("page", 0, type=int), 0), _PAGES_MAX)
+        page = page_number()
         found, has_more = await list_performances(
             self._ctx.postgres, words=words, page=page, is_archived=is_archived, with_samples=self._ctx.config.demo
         )
@@ -85,7 +84,7 @@ class PerformancePages:
 
     async def performance(self, event_id: int) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
-        return await self._page(event_id, Form({}), saved=saved)
+        return await self._page(event_id, saved=saved)
 
     async def save_performance(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
@@ -110,7 +109,7 @@ class PerformancePages:
             except InvalidPicture:
                 form.refuse("picture", say("A picture is a JPEG, PNG or WebP file."))
         if form.errors:
-            return await self._page(event_id, form), 422
+            return await self._page(event_id, form=form), 422
         # A sale of a moment ago gets its invoice with the details that the buyer saw.
         await self._office().orders.invoices.issue_due()
         await programme.correct(details, account().name)
@@ -131,7 +130,7 @@ class PerformancePages:
         if is_offered and "tax" in form.values:
             rate = form.per_cent("tax")
             if form.errors:
-                return await self._page(event_id, form), 422
+                return await self._page(event_id, form=form), 422
             tiers = [replace(tier, tax_rate=rate, has_tax_rate=True) for tier in await self._untaxed(event_id)]
             await self._office().prices.save(event_id, found.currency or "EUR", tiers, account().name)
         if is_offered and form.values.get("sure") != "yes":
@@ -147,7 +146,7 @@ class PerformancePages:
         times = [form.local_time(f"repeat_{n}", zone) for n in range(REPEATS_MAX)]
         starts = sorted({time for time in times if time is not None})
         if form.errors:
-            return await self._page(event_id, Form({}), refused=next(iter(form.errors.values())), repeated=form), 422
+            return await self._page(event_id, refused=next(iter(form.errors.values())), repeated=form), 422
         if not starts:
             return await self._refuse(event_id, say("Give at least one date and time, such as 2027-01-15 20:00."))
         try:
@@ -180,9 +179,7 @@ class PerformancePages:
         return _saved(event_id)
 
     async def picture(self, event_id: int) -> ResponseReturnValue:
-        found = await self._office().sale.performances.picture(event_id)
-        if found is None:
-            abort(404)
+        found = await self._office().sale.performances.picture(event_id) or abort(404)
         return Response(found[2], content_type=found[1], headers={"x-content-type-options": "nosniff"})
 
     async def _reach(self, event_id: int) -> int:
@@ -193,7 +190,7 @@ class PerformancePages:
         return [tier for tier in await self._office().prices.tiers(event_id) if tier.price and not tier.has_tax_rate]
 
     async def _refuse(self, event_id: int, text: str) -> ResponseReturnValue:
-        return await self._page(event_id, Form({}), refused=text), 422
+        return await self._page(event_id, refused=text), 422
 
     async def _new(self, form: Form) -> str:
         venues = await self._office().programme.plans_to_choose(VENUES_MAX)
@@ -201,15 +198,12 @@ class PerformancePages:
             "new_performance.html", form=form, venues=venues, has_demo=self._ctx.config.demo, zones=_zones()
         )
 
-    async def _page(
-        self, event_id: int, form: Form, *, saved: str = "", refused: str = "", repeated: Form | None = None
-    ) -> str:
+    async def _page(self, event_id: int, **shown: Form | str) -> str:
+        """`shown` has the form that was sent, or a notice as `saved` or `refused`."""
+        forms = {name: Form({}) for name in ("form", "repeated", "empty")}
         found = await self._performance(event_id)
         return await render_template(
             "performance.html",
-            form=form,
-            empty=Form({}),
-            repeated=repeated or Form({}),
             performance=found,
             times=TIMES,
             holders=await self._office().programme.bookings(event_id),
@@ -222,8 +216,7 @@ class PerformancePages:
             named_max=SEATS_NAMED_MAX,
             repeats=REPEATS_MAX,
             zones=_zones(),
-            saved=saved,
-            refused=refused,
+            **forms | shown,
         )
 
 

@@ -48,15 +48,11 @@ class PlanPages:
         )
 
     async def plan(self, venue_id: int) -> ResponseReturnValue:
-        state = await self._office().sale.venues.plan_state(venue_id)
-        if state is None:
-            abort(404)
+        state = await self._office().sale.venues.plan_state(venue_id) or abort(404)
         return await render_template("plan.html", venue_id=venue_id, revision=state[0], decimals=UNUSUAL_DECIMALS)
 
     async def plan_document(self, venue_id: int) -> ResponseReturnValue:
-        text = await self._office().sale.venues.plan_text(venue_id)
-        if text is None:
-            abort(404)
+        text = await self._office().sale.venues.plan_text(venue_id) or abort(404)
         return Response(text, content_type="application/json")
 
     async def check_plan(self) -> ResponseReturnValue:

@@ -36,7 +36,7 @@ class PricePages:
         saved = say("Saved.") if "saved" in request.args else ""
         if (corrected := request.args.get("corrected", type=int)) is not None:
             saved = say("Corrected invoices: {count}. Buyers find them on their order’s page.", count=corrected)
-        return await self._page(event_id, Form({}), saved=saved)
+        return await self._page(event_id, saved=saved)
 
     async def correct_rates(self, event_id: int) -> ResponseReturnValue:
         """Correct the invoices whose tax rates differ from those of their categories."""
@@ -63,7 +63,7 @@ class PricePages:
         known = await prices.tiers(event_id)
         tiers = [_read(form, currency, tier) for tier in known if f"name-{tier.code}" in form.values]
         if form.errors:
-            return await self._page(event_id, form), 422
+            return await self._page(event_id, form=form), 422
         if currency != (found.currency or "EUR") and await prices.has_orders(event_id):
             return await self._refuse(event_id, say("Nothing was saved. Somebody has ordered, so the currency stays."))
         await prices.save(event_id, currency, tiers, account().name)
@@ -79,7 +79,7 @@ class PricePages:
                 return self._saved(event_id)
             except InvalidPrices:
                 form.refuse("name", say("There are too many categories already."))
-        return await self._page(event_id, Form({}), new=form), 422
+        return await self._page(event_id, new=form), 422
 
     async def save_reduction(self, event_id: int) -> ResponseReturnValue:
         """Add a reduction, change the one that the field `was` names, or remove the one in `remove`."""
@@ -104,7 +104,7 @@ class PricePages:
                 return self._saved(event_id)
             except InvalidPrices:
                 form.refuse("reduction", say("A performance has at most {most} reductions.", most=REDUCTIONS_MAX))
-        return await self._page(event_id, Form({}), reduction=form), 422
+        return await self._page(event_id, reduction=form), 422
 
     async def assign_price(self, event_id: int) -> ResponseReturnValue:
         await self._performance(event_id)
@@ -121,7 +121,7 @@ class PricePages:
         elif kind != "area" or place not in await prices.areas(event_id):
             form.refuse("place", say("Choose one of these."))
         if form.errors:
-            return await self._page(event_id, Form({}), assign=form), 422
+            return await self._page(event_id, assign=form), 422
         if kind == "area":
             await prices.assign_area(event_id, place, code, account().name)
         else:
@@ -129,30 +129,17 @@ class PricePages:
         return self._saved(event_id)
 
     async def _refuse(self, event_id: int, text: str) -> ResponseReturnValue:
-        return await self._page(event_id, Form({}), refused=text), 422
+        return await self._page(event_id, refused=text), 422
 
     def _saved(self, event_id: int) -> ResponseReturnValue:
         return redirect(url_for("prices", event_id=event_id, saved=1), 303)
 
-    async def _page(
-        self,
-        event_id: int,
-        form: Form,
-        *,
-        new: Form | None = None,
-        assign: Form | None = None,
-        reduction: Form | None = None,
-        saved: str = "",
-        refused: str = "",
-    ) -> str:
+    async def _page(self, event_id: int, **shown: Form | str) -> str:
+        """`shown` has the form that was sent, or a notice as `saved` or `refused`."""
+        forms = {name: Form({}) for name in ("form", "new", "assign", "reduction", "empty")}
         prices = self._office().prices
         return await render_template(
             "prices.html",
-            form=form,
-            new=new or Form({}),
-            assign=assign or Form({}),
-            empty=Form({}),
-            reduction=reduction or Form({}),
             reductions=await prices.reductions(event_id),
             reduction_limits=await prices.reduction_limits(event_id),
             other_rates=len(await self._office().orders.invoices.with_other_rates(event_id)),
@@ -162,8 +149,7 @@ class PricePages:
             sections=await prices.sections(event_id),
             areas=await prices.areas(event_id),
             has_orders=await prices.has_orders(event_id),
-            saved=saved,
-            refused=refused,
+            **forms | shown,
         )
 
 

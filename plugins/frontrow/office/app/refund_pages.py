@@ -1,14 +1,13 @@
 """The list of open refunds, and the forms that close them."""
 
 from collections.abc import Awaitable, Callable
-from typing import Final
 from uuid import UUID
 
 from quart import abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, PluginContext
-from plugins.frontrow.office.app.forms import id_of
+from plugins.frontrow.office.app.forms import id_of, page_number
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
@@ -16,8 +15,6 @@ from plugins.frontrow.office.open_refunds import open_refunds, overpayments
 from plugins.frontrow.office.order_search import FoundOrder
 from plugins.frontrow.orders.purchases import Purchase
 from plugins.frontrow.orders.refunds import AlreadyPaid, Disputed
-
-_PAGES_MAX: Final = 10_000
 
 
 class RefundPages:
@@ -36,7 +33,7 @@ class RefundPages:
 
     async def refunds(self) -> ResponseReturnValue:
         event_id = request.args.get("performance", type=id_of)
-        page = min(max(request.args.get("page", 0, type=int), 0), _PAGES_MAX)
+        page = page_number()
         await self._office().orders.checkout.refunds.divide_earlier()
         found, has_more = await open_refunds(self._ctx.postgres, event_id, page)
         return await render_template("refunds.html", refunds=found, has_more=has_more, page=page, event_id=event_id)

@@ -108,10 +108,7 @@ class SellPages:
 
 async def live_seats(office: Office, event_id: int) -> LiveSeats:
     """The seats of a performance as they are now. Ends the request if there is none."""
-    live = await office.sale.live_seats.get(event_id, age_max_s=MAP_AGE_MAX_S)
-    if live is None:
-        abort(404)
-    return live
+    return await office.sale.live_seats.get(event_id, age_max_s=MAP_AGE_MAX_S) or abort(404)
 
 
 def shown_places(live: LiveSeats) -> dict[str, Any]:

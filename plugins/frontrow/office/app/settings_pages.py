@@ -41,7 +41,7 @@ class SettingsPages:
     async def add_account(self) -> ResponseReturnValue:
         form = Form(await request.form)
         name = form.text("account_name", chars_max=NAME_CHARS_MAX, is_required=True)
-        role = ROLES[ROLES.index(form.choice("role", ROLES))]
+        role = form.choice("role", ROLES)
         password = read_password(form, "account_password")
         if not form.errors:
             try:
@@ -57,7 +57,7 @@ class SettingsPages:
             if form.is_checked("remove"):
                 await accounts.remove(account_id)
             else:
-                role = ROLES[ROLES.index(form.choice("role", ROLES))]
+                role = form.choice("role", ROLES)
                 password = read_password(form) if form.values.get("password") else ""
                 if form.errors:
                     error = next(iter(form.errors.values()))

@@ -3,10 +3,8 @@
 The English sentence is the key; the files in `translations/` have the others.
 """
 
-from collections.abc import Mapping, Sequence
 from datetime import datetime
 from decimal import Decimal
-from functools import cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -18,6 +16,8 @@ from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.texts import LANGUAGES, read_catalogue
 
 _WHEN: Final = "EEE d MMM y, HH:mm"
+_TRANSLATIONS: Final = Path(__file__).with_name("translations")
+"""The German, French and Spanish sentences by the English ones."""
 
 
 def say(message: str, **values: Any) -> str:
@@ -28,9 +28,9 @@ def say(message: str, **values: Any) -> str:
 
 def say_in(language: str, message: str) -> str:
     """A message in a language, with its names in braces."""
-    if language == "en" or message not in _catalogue():
+    if language == "en" or message not in read_catalogue(_TRANSLATIONS):
         return message
-    return _catalogue()[message][LANGUAGES.index(language) - 1]
+    return str(read_catalogue(_TRANSLATIONS)[message][LANGUAGES.index(language) - 1])
 
 
 def language_now() -> str:
@@ -98,9 +98,3 @@ def plain(amount: int, currency: str) -> str:
 def money(amount: int, currency: str | None) -> str:
     """A sum with its currency."""
     return f"{plain(amount, currency)} {currency}" if currency else ""
-
-
-@cache
-def _catalogue() -> Mapping[str, Sequence[str]]:
-    """The German, French and Spanish sentences by the English ones."""
-    return read_catalogue(Path(__file__).with_name("translations"))

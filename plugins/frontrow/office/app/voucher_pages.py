@@ -6,7 +6,7 @@ from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
-from plugins.frontrow.office.app.forms import Form
+from plugins.frontrow.office.app.forms import Form, page_number
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import say, when
 from plugins.frontrow.office.vouchers import (
@@ -20,7 +20,7 @@ from plugins.frontrow.office.vouchers import (
 )
 from plugins.frontrow.orders.models import VOUCHER_CHARS_MAX
 from plugins.frontrow.orders.vouchers import normalise
-from plugins.frontrow.sale.listing import PAGES_MAX, upcoming
+from plugins.frontrow.sale.listing import upcoming
 
 USES_MAX: Final = 100_000
 PERFORMANCES_OFFERED_MAX: Final = 500
@@ -72,7 +72,7 @@ class VoucherPages:
         return [_PERCENT, *sorted({each.currency for each in found if each.currency})], scopes
 
     async def _page(self, form: Form) -> str:
-        page = min(max(request.args.get("page", 0, type=int), 0), PAGES_MAX)
+        page = page_number()
         vouchers, has_more = await list_vouchers(self._postgres, page)
         units, scopes = await self._choices()
         return await render_template(
