@@ -54,22 +54,19 @@ class RefundRequest(_Strict):
     reason: str = Field("by the house", min_length=1, max_length=200)
 
 
-class TrailQuery(BaseModel):
-    """Which lines of the trail."""
-
-    model_config = ConfigDict(extra="forbid")
-
-    event_id: int | None = Field(None, ge=1, le=2**63 - 1)
-    before: int | None = Field(None, ge=1, le=2**63 - 1)
-    limit: int = Field(50, ge=1, le=500)
-
-
 class ExportQuery(BaseModel):
     """The event to export. Defaults to all events."""
 
     model_config = ConfigDict(extra="forbid")
 
     event_id: int | None = Field(None, ge=1, le=2**63 - 1)
+
+
+class TrailQuery(ExportQuery):
+    """Which lines of the trail."""
+
+    before: int | None = Field(None, ge=1, le=2**63 - 1)
+    limit: int = Field(50, ge=1, le=500)
 
 
 _EVENT_ID: Final = {"name": "event_id", "in": "query", "schema": {"type": "integer", "minimum": 1}}

@@ -10,19 +10,14 @@ from plugins.frontrow.models import Buyer, StrictBody
 from plugins.frontrow.sale.reductions import NAME_CHARS_MAX
 from plugins.frontrow.texts import Language
 
+_Line = Annotated[str, StringConstraints(pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)]
 PERSON_CHARS_MAX = 120
-PersonName = Annotated[
-    str, StringConstraints(max_length=PERSON_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)
-]
+PersonName = Annotated[_Line, StringConstraints(max_length=PERSON_CHARS_MAX)]
 """A name as its owner writes it, in any script."""
 HOLDERS_MAX = GROUP_MAX
 VOUCHER_CHARS_MAX = 40
-VoucherCode = Annotated[
-    str, StringConstraints(max_length=VOUCHER_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)
-]
-ReductionName = Annotated[
-    str, StringConstraints(max_length=NAME_CHARS_MAX, pattern=r"^[^\x00-\x1f\x7f]*$", strip_whitespace=True)
-]
+VoucherCode = Annotated[_Line, StringConstraints(max_length=VOUCHER_CHARS_MAX)]
+ReductionName = Annotated[_Line, StringConstraints(max_length=NAME_CHARS_MAX)]
 
 
 class BuyerDetails(StrictBody):

@@ -2,7 +2,7 @@
 
 from typing import Annotated, Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, StringConstraints
+from pydantic import Field, StringConstraints
 
 from host.api import (
     HttpProblem,
@@ -13,6 +13,7 @@ from host.api import (
     empty_response,
     json_response,
 )
+from plugins.frontrow.models import StrictBody
 from plugins.frontrow.outbox.webhooks import Webhooks
 from plugins.frontrow.sale.booking_routes import id_in
 
@@ -41,10 +42,8 @@ Kind = Literal[
 ]
 
 
-class SubscriptionRequest(BaseModel):
+class SubscriptionRequest(StrictBody):
     """A webhook and the kinds of events that it gets. An empty list means all kinds."""
-
-    model_config = ConfigDict(extra="forbid", strict=True)
 
     url: Annotated[str, StringConstraints(pattern=r"^https?://[\x21-\x7e]+$", max_length=500)]
     kinds: list[Kind] = Field(default_factory=list, max_length=20)

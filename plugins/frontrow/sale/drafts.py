@@ -5,7 +5,7 @@ from typing import Final
 import trio
 from cachetools import LRUCache
 
-from host.api import HttpProblem, PluginContext, Scope, ServiceError
+from host.api import PluginContext, Scope, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.sale.reads_under_way import ReadsUnderWay
 from plugins.frontrow.sale.samples import hidden_samples
@@ -35,11 +35,7 @@ class Drafts:
 
     def may_see(self, scope: Scope) -> bool:
         """Whether a request comes from an administrator."""
-        try:
-            self._ctx.require_admin(scope)
-        except HttpProblem:
-            return False
-        return True
+        return self._ctx.is_admin(scope)
 
     async def check(self, scope: Scope, event_id: int) -> None:
         """Let everybody pass to an event that is announced.

@@ -11,19 +11,17 @@ from collections.abc import Iterator
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import (
-    BaseModel,
     ConfigDict,
     FailFast,
     Field,
     StrictBool,
     StringConstraints,
-    field_validator,
     model_validator,
 )
 
 from plugins.frontrow.core.samples import FORMAT
 from plugins.frontrow.core.seating import Kind, Place
-from plugins.frontrow.models import without_nul
+from plugins.frontrow.models import StrictBody
 
 SEATS_MAX = 100_000
 """Seats of one venue: a football stadium."""
@@ -39,13 +37,8 @@ Code = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,39}$")]
 Metres = Annotated[float, Field(strict=True, ge=-COORDINATE_MAX, le=COORDINATE_MAX, allow_inf_nan=False)]
 
 
-class _Strict(BaseModel):
-    model_config = ConfigDict(extra="forbid", frozen=True)
-
-    @field_validator("*")
-    @classmethod
-    def _without_nul(cls, value: Any) -> Any:
-        return without_nul(value)
+class _Strict(StrictBody):
+    model_config = ConfigDict(strict=False, frozen=True)
 
 
 class Point(_Strict):

@@ -3,7 +3,7 @@
 from typing import Final
 
 import trio
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from host.api import (
     EventStream,
@@ -15,7 +15,7 @@ from host.api import (
     empty_response,
     json_response,
 )
-from plugins.frontrow.models import Buyer
+from plugins.frontrow.models import Buyer, StrictBody
 from plugins.frontrow.sale.booking_routes import EVENTS, id_of, uuid_of
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.sample_shares import SampleShares
@@ -29,28 +29,22 @@ PUSH_S: Final = 1.0
 _AWAY: Final = "The database is unavailable"
 
 
-class EnterRequest(BaseModel):
+class EnterRequest(StrictBody):
     """A request to enter the waiting room."""
-
-    model_config = ConfigDict(extra="forbid", strict=True)
 
     buyer: Buyer
 
 
-class RoomRequest(BaseModel):
+class RoomRequest(StrictBody):
     """A waiting room: when it opens (Unix seconds), how many buyers it admits at first, and how many per second."""
-
-    model_config = ConfigDict(extra="forbid", strict=True)
 
     opens_at: float = Field(ge=0, le=4e9)
     at_once: int = Field(0, ge=0, le=1_000_000)
     per_s: float = Field(ge=0, le=100_000, allow_inf_nan=False)
 
 
-class RateRequest(BaseModel):
+class RateRequest(StrictBody):
     """How many buyers are admitted per second from now on; 0 admits nobody."""
-
-    model_config = ConfigDict(extra="forbid", strict=True)
 
     per_s: float = Field(ge=0, le=100_000, allow_inf_nan=False)
 

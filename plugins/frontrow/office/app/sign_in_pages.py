@@ -88,11 +88,7 @@ class SignInPages:
         if token:
             others = [(name, value) for name, value in scope["headers"] if name != b"authorization"]
             scope["headers"] = [*others, (b"authorization", b"Bearer " + token.encode())]
-        try:
-            self._ctx.require_admin(scope)
-        except HttpProblem:
-            return True
-        return False
+        return not self._ctx.is_admin(scope)
 
 
 def read_password(form: Form, name: str = "password") -> str:
