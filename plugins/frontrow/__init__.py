@@ -128,35 +128,19 @@ def quartet_routes(ctx: PluginContext, state: Plugin) -> Iterable[Mount | Page]:
         *(demo_routes if has_demo else ()),
         without=[run_routes.STAMPEDE],
     )
-    yield Mount(
-        chaos_routes.CHAOS,
-        state.router,
-        chaos_routes.OPERATIONS if has_demo else (),
-        body_bytes_max=BODY_BYTES_MAX,
-        request_timeout_s=slow_s,
-        workers="one",
-    )
+    api = partial(Mount, app=state.router, body_bytes_max=BODY_BYTES_MAX)
     # Runs and comparisons under way, and the visitors' turns, are in the memory of one worker.
+    in_one_worker = partial(api, request_timeout_s=slow_s, workers="one")
+    yield in_one_worker(chaos_routes.CHAOS, operations=chaos_routes.OPERATIONS if has_demo else ())
     for path in (run_routes.RUNS, comparison_routes.COMPARISONS, audit_routes.INVARIANTS):
-        yield Mount(path, state.router, body_bytes_max=BODY_BYTES_MAX, request_timeout_s=slow_s, workers="one")
-    yield Mount("/api/frontrow", state.router, operations, body_bytes_max=BODY_BYTES_MAX)
-    yield Mount(
-        operator_routes.RECONCILIATION,
-        state.router,
-        body_bytes_max=BODY_BYTES_MAX,
-        request_timeout_s=operator_routes.RECONCILIATION_S,
-    )
+        yield in_one_worker(path)
+    yield api("/api/frontrow", operations=operations)
+    yield api(operator_routes.RECONCILIATION, request_timeout_s=operator_routes.RECONCILIATION_S)
     # Payment providers sign their reports.
-    yield Mount("/api/frontrow/payments", state.router, body_bytes_max=BODY_BYTES_MAX, own_sign_in=True)
-    yield Mount(event_routes.VENUES, state.router, body_bytes_max=event_routes.PLAN_BYTES_MAX)
-    yield Mount(
-        run_routes.STAMPEDE,
-        state.router,
-        operations_of(run_routes.RunRoutes, below=run_routes.STAMPEDE) if has_demo else (),
-        body_bytes_max=BODY_BYTES_MAX,
-        request_timeout_s=slow_s,
-        workers="one",
-    )
+    yield api("/api/frontrow/payments", own_sign_in=True)
+    yield api(event_routes.VENUES, body_bytes_max=event_routes.PLAN_BYTES_MAX)
+    stampede = operations_of(run_routes.RunRoutes, below=run_routes.STAMPEDE) if has_demo else ()
+    yield in_one_worker(run_routes.STAMPEDE, operations=stampede)
     yield mount_app(
         office_app.OFFICE,
         office_app.build_app(ctx, lambda: state.front_row.office),

@@ -130,6 +130,7 @@ class CodeAnswer(BaseModel):
 
 _AWAY: Final = "The database is unavailable; a retry is safe"
 _NOBODY: Final = "Nobody is signed in, or the account may not be at the door"
+_REFUSALS: Final = {403: _NOBODY, 404: "No such event", 503: _AWAY}
 
 
 class DoorRoutes:
@@ -156,7 +157,7 @@ class DoorRoutes:
         "GET",
         TICKETS,
         "All tickets of an event, for a phone at the door",
-        responses={200: "Tickets", 403: _NOBODY, 404: "No such event", 503: _AWAY},
+        responses={200: "Tickets", **_REFUSALS},
     )
     async def tickets(self, request: Request) -> Response:
         event_id = await self._event_of(request)
@@ -180,14 +181,7 @@ class DoorRoutes:
         ADMISSIONS,
         "Let somebody in with a ticket, once",
         request=AdmissionRequest,
-        responses={
-            200: AdmissionAnswer,
-            400: "Malformed JSON",
-            403: _NOBODY,
-            404: "No such event",
-            422: "Not a scan",
-            503: _AWAY,
-        },
+        responses={200: AdmissionAnswer, 422: "Not a scan", **_REFUSALS},
     )
     async def admit(self, request: Request) -> Response:
         event_id = await self._event_of(request)
@@ -214,14 +208,7 @@ class DoorRoutes:
         SEARCH,
         "Find tickets that a phone's list cannot: by an invoice or an order, or for another performance",
         request=SearchRequest,
-        responses={
-            200: "Tickets",
-            400: "Malformed JSON",
-            403: _NOBODY,
-            404: "No such event",
-            422: "Not a search",
-            503: _AWAY,
-        },
+        responses={200: "Tickets", 422: "Not a search", **_REFUSALS},
     )
     async def search(self, request: Request) -> Response:
         event_id = await self._event_of(request)
@@ -240,14 +227,7 @@ class DoorRoutes:
         SYNC,
         "Send a phone's admissions, and wait for those of the other phones",
         request=SyncRequest,
-        responses={
-            200: "Changes",
-            400: "Malformed JSON",
-            403: _NOBODY,
-            404: "No such event",
-            422: "Not a sync request",
-            503: _AWAY,
-        },
+        responses={200: "Changes", 422: "Not a sync request", **_REFUSALS},
     )
     async def sync(self, request: Request) -> Response:
         event_id = await self._event_of(request)

@@ -107,7 +107,6 @@ class OrderRoutes:
         request=QuoteRequest,
         responses={
             200: QuoteAnswer,
-            400: "Malformed JSON",
             404: "Not a token of this box office",
             422: "Invalid request, a refused voucher, or type “reduction-unknown” or “amount-too-small”",
             503: _AWAY,

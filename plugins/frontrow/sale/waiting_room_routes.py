@@ -27,6 +27,7 @@ PUSH_S: Final = 1.0
 """The interval at which watchers are sent their queue position."""
 
 _AWAY: Final = "The database is unavailable"
+_REFUSALS: Final = {404: "No such event or room", 503: _AWAY}
 
 
 class EnterRequest(StrictBody):
@@ -66,7 +67,7 @@ class WaitingRoomRoutes:
         self._rooms = rooms
         self._venues = venues
 
-    @Operation("GET", QUEUE, "The waiting room", responses={200: "Room", 404: "No such event or room", 503: _AWAY})
+    @Operation("GET", QUEUE, "The waiting room", responses={200: "Room", **_REFUSALS})
     async def room(self, request: Request) -> Response:
         return _answer(await self._rooms.room(await self._event_id(request)))
 
@@ -99,7 +100,7 @@ class WaitingRoomRoutes:
         "DELETE",
         QUEUE,
         "Remove the waiting room: everybody may hold seats",
-        responses={204: "There is no waiting room any more", 404: "No such event or room", 503: _AWAY},
+        responses={204: "There is no waiting room any more", **_REFUSALS},
         admin=True,
     )
     async def remove(self, request: Request) -> Response:
@@ -113,7 +114,7 @@ class WaitingRoomRoutes:
         QUEUE,
         "Change how fast the room empties",
         request=RateRequest,
-        responses={200: "Room", 404: "No such event or room", 422: "Not a rate", 503: _AWAY},
+        responses={200: "Room", 422: "Not a rate", **_REFUSALS},
         admin=True,
     )
     async def change(self, request: Request) -> Response:
@@ -126,13 +127,7 @@ class WaitingRoomRoutes:
         QUEUE,
         "Enter the waiting room; a buyer has one place, however often it enters",
         request=EnterRequest,
-        responses={
-            201: "Ticket",
-            404: "No such event or room",
-            409: "Type “not-on-sale”: the sale is over",
-            422: "Not a buyer",
-            503: _AWAY,
-        },
+        responses={201: "Ticket", 409: "Type “not-on-sale”: the sale is over", 422: "Not a buyer", **_REFUSALS},
     )
     async def enter(self, request: Request) -> Response:
         wanted = await request.json(EnterRequest)
@@ -150,12 +145,7 @@ class WaitingRoomRoutes:
         "GET",
         f"{QUEUE}/lottery",
         "The data to verify the lottery",
-        responses={
-            200: "Seed, hashes and places",
-            404: "No such event or room",
-            409: "The lottery has not been drawn yet",
-            503: _AWAY,
-        },
+        responses={200: "Seed, hashes and places", 409: "The lottery has not been drawn yet", **_REFUSALS},
     )
     async def lottery(self, request: Request) -> Response:
         event_id = await self._event_id(request)

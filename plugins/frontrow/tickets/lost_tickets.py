@@ -70,7 +70,6 @@ class LostTickets:
         request=LostTicketsRequest,
         responses={
             202: "Noted; the answer is the same for every address",
-            400: "Malformed JSON",
             409: "Type “no-mail”: this shop sends no e-mails",
             422: "Not an e-mail address",
             429: "This visitor has asked too often",
