@@ -9,7 +9,7 @@ from host.api import HttpProblem, Operation, PluginContext, Request, Response, j
 from plugins.frontrow.office.invoices import print_invoice
 from plugins.frontrow.orders.invoices import Invoice
 from plugins.frontrow.orders.service import Orders
-from plugins.frontrow.tickets.routes import find_order
+from plugins.frontrow.tickets.routes import file_response, find_order
 
 INVOICES: Final = "/api/frontrow/orders/{order_id}/invoices"
 PRINTED: Final = f"{INVOICES}/{{file}}"
@@ -63,12 +63,7 @@ class InvoiceRoutes:
         invoice = next((each for each in await self._of_order(request) if f"{each.number}.pdf" == name), None)
         if invoice is None:
             raise HttpProblem(404, "this order has no such document")
-        headers = [
-            (b"content-type", b"application/pdf"),
-            (b"content-disposition", f'inline; filename="{name}"'.encode()),
-            (b"cache-control", b"no-store"),
-        ]
-        return Response(200, await print_in_thread(self._ctx, invoice), headers)
+        return file_response(await print_in_thread(self._ctx, invoice), "application/pdf", name)
 
     async def _of_order(self, request: Request) -> list[Invoice]:
         return await self._orders.invoices.of_order((await find_order(self._orders, request.params["order_id"])).id)

@@ -17,7 +17,7 @@ from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER
 from plugins.frontrow.pacing import fetch_paced
 from plugins.frontrow.sale.order_lines import Line, lines_of
-from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.sale.performances import with_local_times
 
 PAGE: Final = 50
 
@@ -183,12 +183,6 @@ def _matching(search: Search, candidates: Sequence[Any], skipped: int, count: in
     return list(islice(found, skipped, skipped + count))
 
 
-async def _with_lines(postgres: Postgres, rows: list[tuple[object, ...]]) -> list[FoundOrder]:
-    lines = await lines_of(postgres, [str(row[0]) for row in rows])
-    found = []
-    for row in rows:
-        zone = zone_of(str(row[3]))
-        values: list[Any] = [each.astimezone(zone) if isinstance(each, datetime) else each for each in row]
-        values.append(tuple(lines.get(str(row[0]), ())))
-        found.append(FoundOrder(*values))
-    return found
+async def _with_lines(postgres: Postgres, rows: list[Any]) -> list[FoundOrder]:
+    lines = await lines_of(postgres, [row[0] for row in rows])
+    return [FoundOrder(*with_local_times((*row, tuple(lines.get(row[0], ()))), row[3])) for row in rows]

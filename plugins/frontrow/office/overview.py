@@ -2,12 +2,12 @@
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Final
+from typing import Final
 
 from host.api import Postgres
 from plugins.frontrow.core.name_search import Search
 from plugins.frontrow.core.payment import WON_BACK
-from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.sale.performances import with_local_times
 from plugins.frontrow.sale.samples import IS_LISTED_FOR_STAFF
 
 PAGE: Final = 50
@@ -91,9 +91,5 @@ async def list_performances(
         search, names = Search(words), await postgres.fetch_all(_NAMES)
         ids = [event_id for event_id, text in names if words in text or search.finds(text)]
     values = {"direction": -1 if is_archived else 1, "ids": ids, "limit": PAGE + 1, "offset": page * PAGE}
-    found = []
-    for row in await postgres.fetch_all(_PAGE, values | {"with_samples": with_samples}):
-        zone = zone_of(row[5])
-        columns: list[Any] = [each.astimezone(zone) if isinstance(each, datetime) else each for each in row]
-        found.append(Listed(*columns))
-    return found[:PAGE], len(found) > PAGE
+    rows = await postgres.fetch_all(_PAGE, values | {"with_samples": with_samples})
+    return [Listed(*with_local_times(row, row[5])) for row in rows[:PAGE]], len(rows) > PAGE

@@ -193,7 +193,7 @@ class Programme:
             if kind:
                 parameters = {"kind": kind, "told": Jsonb(moved), "event_id": details.event_id}
                 told = (await connection.execute(_TELL_HOLDERS, parameters)).rowcount
-            detail = {"name": details.name, "starts_at": _text(details.starts_at)} | moved
+            detail = {"name": details.name, "starts_at": details.as_told()["starts_at"]} | moved
             await log_action(connection, actor, action, details.event_id, detail)
         self._venues.forget(details.event_id)
         most = details.places_per_buyer_max
@@ -260,7 +260,3 @@ def _kind_of_change(before: Performance, now: Performance) -> str | None:
     is_outdated = any(value and value != told[name] for name, value in before.as_told().items() if name != "time_zone")
     has_begun = now.starts_at and now.starts_at < datetime.now(UTC)
     return "performance.changed" if is_outdated and not has_begun else None
-
-
-def _text(time: datetime | None) -> str | None:
-    return None if time is None else time.isoformat()

@@ -19,7 +19,7 @@ from plugins.frontrow.orders.invoices import issue_credit_note, issue_unpaid, it
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.queue_watch import try_each
 from plugins.frontrow.sale.order_lines import lines_in
-from plugins.frontrow.sale.performances import zone_of
+from plugins.frontrow.sale.performances import with_local_times
 from plugins.frontrow.trail import log_action
 
 AT_ONCE_MAX: Final = 50
@@ -157,10 +157,8 @@ class Reservations:
         return await self._postgres.fetch_value(_LAST_TERMS, [order_id]) or ""
 
     async def _read(self, sql: str, *values: object) -> list[Reservation]:
-        return [
-            Reservation(until.astimezone(zone_of(zone)), starts_at and starts_at.astimezone(zone_of(zone)), *rest)
-            for zone, until, starts_at, *rest in await self._postgres.fetch_all(sql, list(values))
-        ]
+        rows = await self._postgres.fetch_all(sql, values)
+        return [Reservation(*with_local_times(row, zone)) for zone, *row in rows]
 
     @asynccontextmanager
     async def _changing(

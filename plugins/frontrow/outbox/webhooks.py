@@ -82,9 +82,7 @@ class Webhooks:
     async def subscribe(self, url: str, kinds: list[str]) -> tuple[int, str]:
         """Create a subscription. Returns its id and the secret that signs its deliveries."""
         secret = secrets.token_urlsafe(24)
-        row = await self._postgres.fetch_one(_NEW, [url, secret, kinds])
-        assert row is not None
-        return int(row[0]), secret
+        return await self._postgres.fetch_value(_NEW, [url, secret, kinds]), secret
 
     async def unsubscribe(self, subscription_id: int) -> bool:
         """End a subscription and drop its pending deliveries. Returns whether it existed."""

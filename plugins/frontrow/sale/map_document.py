@@ -31,10 +31,7 @@ def map_document(event: SeatMap) -> CachedDocument:
         "decimals": decimals_of(event.currency or "EUR"),
         "stage": {"x": event.seating.stage[0], "y": event.seating.stage[1]},
         "tiers": event.tier_documents(),
-        "areas": [
-            {"id": a.id, "name": a.name, "tier": a.tier, "x": a.x, "y": a.y, "capacity": a.capacity}
-            for a in event.areas
-        ],
+        "areas": event.areas,
         "sections": sections,
     }
     return CachedDocument(orjson.dumps(document))

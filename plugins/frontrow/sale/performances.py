@@ -1,7 +1,7 @@
 """Reads the date, place and organiser of events."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Final
@@ -145,8 +145,7 @@ class Performances:
 
     async def set_organiser(self, organiser: Organiser) -> None:
         """Say whose events these are, from now on."""
-        values = [organiser.name, organiser.address, organiser.email, organiser.tax_number]
-        await self._postgres.execute(_SET_ORGANISER, values)
+        await self._postgres.execute(_SET_ORGANISER, astuple(organiser))
 
 
 def zone_of(name: str) -> ZoneInfo:
@@ -157,7 +156,11 @@ def zone_of(name: str) -> ZoneInfo:
         return ZoneInfo("UTC")
 
 
+def with_local_times(row: Sequence[Any], time_zone: str) -> list[Any]:
+    """A row with all its times in the time zone of this name."""
+    zone = zone_of(time_zone)
+    return [each.astimezone(zone) if isinstance(each, datetime) else each for each in row]
+
+
 def _performance(row: Sequence[Any]) -> Performance:
-    zone = zone_of(row[10])
-    values: list[Any] = [each.astimezone(zone) if isinstance(each, datetime) else each for each in row]
-    return Performance(*values)
+    return Performance(*with_local_times(row, row[10]))

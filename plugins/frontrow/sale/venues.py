@@ -188,11 +188,9 @@ class Venues:
         """
         text = await trio.to_thread.run_sync(plan_text, plan)
         try:
-            row = await self._postgres.fetch_one(_NEW_VENUE, [plan.name, text, plan.seats, plan.capacity])
+            return int(await self._postgres.fetch_value(_NEW_VENUE, [plan.name, text, plan.seats, plan.capacity]))
         except sql_error.UniqueViolation:
             raise VenueExists(f"there is a venue {plan.name!r} already") from None
-        assert row is not None
-        return int(row[0])
 
     async def change_plan(self, venue_id: int, revision: int, plan: VenuePlan) -> bool:
         """Save a changed plan; False when somebody else changed it after this `revision`, or there is no such venue.
@@ -255,13 +253,8 @@ class Venues:
             event_id = int(row[0])
             tier_columns = ([t.code for t in tiers], [t.name for t in tiers], [t.price for t in tiers])
             await connection.execute(_NEW_TIERS, [event_id, *tier_columns])
-            area_columns = (
-                [a.name for a in areas],
-                [a.tier for a in areas],
-                [a.x for a in areas],
-                [a.y for a in areas],
-            )
-            await connection.execute(_NEW_AREAS, [event_id, *area_columns, [a.capacity for a in areas]])
+            area_columns = ([getattr(a, column) for a in areas] for column in ("name", "tier", "x", "y", "capacity"))
+            await connection.execute(_NEW_AREAS, [event_id, *area_columns])
             for number, seats in enumerate(batches):
                 batch = {"event": event_id, "first": number * SEATS_AT_ONCE, "seats": seats}
                 await connection.execute(_NEW_SEATS, batch)

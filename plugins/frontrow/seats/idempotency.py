@@ -143,28 +143,15 @@ class IdempotencyKeys:
         return await self._postgres.fetch_value(_IS_OPEN, [booking_id]) is not None
 
     async def _take(self, news: Sequence[tuple[Key, bytes, str]]) -> list[bool]:
-        rows = await self._postgres.fetch_all(
-            _TAKE,
-            [
-                records(
-                    {
-                        "buyer": key.buyer,
-                        "route": key.route,
-                        "key": key.key,
-                        "sha256": sha256.hex(),
-                        "booking_id": booking_id,
-                    }
-                    for key, sha256, booking_id in news
-                )
-            ],
-        )
-        taken = set(rows)
+        given = (_row(key, sha256=sha256.hex(), booking_id=booking_id) for key, sha256, booking_id in news)
+        taken = set(await self._postgres.fetch_all(_TAKE, [records(given)]))
         return [key.columns in taken for key, _, _ in news]
 
     async def _finish(self, finals: Sequence[tuple[Key, int, dict[str, Any]]]) -> list[None]:
-        given = (
-            {"buyer": key.buyer, "route": key.route, "key": key.key, "status": status, "answer": answer}
-            for key, status, answer in finals
-        )
+        given = (_row(key, status=status, answer=answer) for key, status, answer in finals)
         await self._postgres.execute(_FINISH, [records(given)])
         return [None] * len(finals)
+
+
+def _row(key: Key, **columns: object) -> dict[str, object]:
+    return {"buyer": key.buyer, "route": key.route, "key": key.key, **columns}

@@ -84,7 +84,7 @@ class TicketRoutes:
         # Anybody can get a demo sale for nothing, and its PDF takes the threads that print real tickets.
         is_demo_sale = is_demo(str(uuid.UUID(request.params["order_id"])))
         async with self._demo_prints.take(request.scope) if is_demo_sale else nullcontext():
-            return _file(await self._print(booked, language_of(request)), b"application/pdf", b"tickets.pdf")
+            return file_response(await self._print(booked, language_of(request)), "application/pdf", "tickets.pdf")
 
     @Operation(
         "GET",
@@ -96,7 +96,7 @@ class TicketRoutes:
         found = calendar_file((await self._booked(request)).performance)
         if found is None:
             raise HttpProblem(404, "this event has no date yet")
-        return _file(found, b"text/calendar; charset=utf-8", b"calendar.ics")
+        return file_response(found, "text/calendar; charset=utf-8", "calendar.ics")
 
     async def _booked(self, request: Request) -> TicketSet:
         order = await find_order(self._orders, request.params["order_id"])
@@ -118,10 +118,11 @@ def _answer(ticket: Ticket) -> dict[str, object]:
     return fields | {"code": ticket.plain_code or ticket.code}
 
 
-def _file(content: bytes, content_type: bytes, name: bytes) -> Response:
+def file_response(content: bytes, content_type: str, name: str) -> Response:
+    """A buyer's file, which the browser shows and does not cache."""
     headers = [
-        (b"content-type", content_type),
-        (b"content-disposition", b'inline; filename="' + name + b'"'),
+        (b"content-type", content_type.encode()),
+        (b"content-disposition", f'inline; filename="{name}"'.encode()),
         (b"cache-control", b"no-store"),
     ]
     return Response(200, content, headers)
