@@ -47,10 +47,8 @@ class _OfficeCommand:
         async def run(ctx: PluginContext, given: Namespace) -> int:
             if self.run is _reconcile and ctx.config.payment_plugin:
                 return await _reconcile_in_host(ctx, given)
-            codes: list[int] = []
             async with open_office(ctx) as office:
-                codes.append(await self.run(office, given))
-            return codes[0]
+                return await self.run(office, given)
 
         return Command(self.name, self.help, run, with_example)
 

@@ -4,6 +4,7 @@
 """
 
 from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
 from typing import Any, Final
 
 from host.api import Postgres
@@ -66,10 +67,8 @@ class FreeBookings:
             await connection.execute(FREE, {"id": booking_id})
             told = {"buyer": booking.buyer, "price": 0}
             await write_event(connection, booking_id, booking.event_id, "booking.cancelled", told)
-            row = await (await connection.execute(_FIND, [booking_id])).fetchone()
         await self._hold_service.put_back_on_sale(booking.hold)
-        assert row is not None, "it is locked"
-        return as_order(row)
+        return replace(booking, state="cancelled")
 
     async def pages(self, event_id: int | None) -> AsyncIterator[list[Order]]:
         """Yield all real free bookings, or those of one event, by id in pages of a few hundred."""

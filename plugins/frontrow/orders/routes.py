@@ -137,7 +137,8 @@ class OrderRoutes:
         hold = hold_of(wanted.token, self._secret)
 
         async def work(order_id: str) -> Response:
-            return _made(await self._checkout.open(hold, order_id, wanted))
+            document = order_document(await self._checkout.open(hold, order_id, wanted))
+            return json_response(document, 201, {"Location": document["url"]})
 
         choices = wanted.model_dump(include={"voucher", "reductions", "return_url"}, exclude_defaults=True)
         asked = {"token": wanted.token, "method": wanted.method} | choices
@@ -300,7 +301,7 @@ class OrderRoutes:
         if response.status == 202:
             await try_to_keep(self._keys.leave(key))
         else:
-            await try_to_keep(self._keys.finish(key, response.status, _document_of(response)))
+            await try_to_keep(self._keys.finish(key, response.status, from_json(response.body)))
         return response
 
     async def _known(self, asking: Awaitable[Order]) -> Order:
@@ -326,11 +327,6 @@ def _not_taken(error: Exception) -> tuple[int, dict[str, Any]]:
     raise error
 
 
-def _made(order: Order) -> Response:
-    document = order_document(order)
-    return json_response(document, 201, {"Location": document["url"]})
-
-
 def _paid(order: Order) -> Response:
     """The response to a buyer's payment."""
     document = order_document(order)
@@ -348,8 +344,3 @@ def _paid(order: Order) -> Response:
         text = f"the order is {order.state}"
         return problem_response(HttpProblem(409, text, type=order.state, title="Too late", order=document))
     return json_response(document, 202, {"Location": document["url"], "Retry-After": "1"})
-
-
-def _document_of(response: Response) -> dict[str, Any]:
-    document: dict[str, Any] = from_json(response.body)
-    return document

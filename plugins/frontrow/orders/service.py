@@ -4,6 +4,7 @@ import hashlib
 import hmac
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Final
 
 import trio
@@ -59,16 +60,20 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     transport = TrioTransport(limits=PoolLimits(idle_s=IDLE_S))
     nursery.start_soon(_run_transport, transport)
     online: PaymentProvider
-    status = _payment_status(ctx, settings)
+    status_of = partial(PaymentStatus, ctx.postgres, log=ctx.log)
     if settings.stripe_key is not None:
         key = settings.stripe_key.reveal()
+        webhook_secret = settings.stripe_webhook_secret.reveal() if settings.stripe_webhook_secret else ""
+        status = status_of("stripe", is_test_mode="_test_" in key, webhook_secret=webhook_secret)
         api = StripeApi(ctx.http, settings.stripe_url, key, settings.payment_timeout, status.note_refusal)
         online = stripe = StripeProvider(api, ctx.postgres, settings.public_url, status.pages)
         status.probe, status.page_probe = stripe.check_key, stripe.check_page
     elif settings.payment_plugin:
+        status = status_of("plugin", is_test_mode=False)
         online = plugin = PluginProvider(ctx, status)
         status.probe, status.is_down = plugin.check, plugin.is_down
     else:
+        status = status_of("simulated" if is_simulated else "other", is_test_mode=is_simulated)
         url = settings.payment_url or simulated_url
         online = generic = HttpPaymentProvider(transport, url, settings.payment_timeout)
         generic.on_refused_key = status.note_refusal
@@ -110,17 +115,6 @@ def payment_secret(settings: Settings, installation: Installation) -> bytes:
     if settings.payment_secret is not None:
         return settings.payment_secret.reveal().encode()
     return hmac.digest(installation.secret, b"frontrow payments", hashlib.sha256)
-
-
-def _payment_status(ctx: PluginContext, settings: Settings) -> PaymentStatus:
-    if settings.stripe_key is not None:
-        secret = settings.stripe_webhook_secret.reveal() if settings.stripe_webhook_secret else ""
-        is_test_mode = "_test_" in settings.stripe_key.reveal()
-        return PaymentStatus(ctx.postgres, "stripe", ctx.log, is_test_mode=is_test_mode, webhook_secret=secret)
-    if settings.payment_plugin:
-        return PaymentStatus(ctx.postgres, "plugin", ctx.log, is_test_mode=False)
-    provider: Final = "other" if settings.payment_url else "simulated"
-    return PaymentStatus(ctx.postgres, provider, ctx.log, is_test_mode=not settings.payment_url)
 
 
 async def _run_transport(transport: TrioTransport) -> None:

@@ -180,13 +180,9 @@ class WaitingRooms:
     async def room(self, event_id: int) -> WaitingRoom | None:
         """The room of an event, None when it has none. Opens it when its hour has come."""
         row = await self._postgres.fetch_one(_ROOM, [event_id])
-        if row is None:
-            return None
-        room = _room(event_id, row)
-        if not room.is_due:
-            return room
-        await self._open(event_id)
-        row = await self._postgres.fetch_one(_ROOM, [event_id])
+        if row is not None and _room(event_id, row).is_due:
+            async with self._postgres.transaction() as connection:
+                return await self._lock_and_open(connection, event_id)
         return None if row is None else _room(event_id, row)
 
     async def enter(self, event_id: int, buyer: str) -> tuple[WaitingRoom, Ticket] | None:
@@ -200,16 +196,9 @@ class WaitingRooms:
         if await self._postgres.fetch_value(_IS_OVER, [event_id]):
             raise problems.not_on_sale("over")
         async with self._postgres.transaction() as connection:
-            row = await (await connection.execute(_ROOM + " FOR UPDATE", [event_id])).fetchone()
-            if row is None:
+            # The hour may have come between the look and the lock.
+            if (room := await self._lock_and_open(connection, event_id)) is None:
                 return None
-            room = _room(event_id, row)
-            if room.is_due:
-                # The hour came between the look and the lock.
-                await self._draw(connection, room)
-                row = await (await connection.execute(_ROOM, [event_id])).fetchone()
-                assert row is not None
-                room = _room(event_id, row)
             found = await (await connection.execute(_TICKET_OF, [event_id, buyer])).fetchone()
             if found is not None:
                 return room, Ticket(*found)
@@ -246,11 +235,13 @@ class WaitingRooms:
         """The tickets of the lottery with their places, in order; none before the opening."""
         return [(ticket, place) for ticket, place in await self._postgres.fetch_all(_LOTTERY, [event_id, event_id])]
 
-    async def _open(self, event_id: int) -> None:
-        async with self._postgres.transaction() as connection:
-            row = await (await connection.execute(_ROOM + " FOR UPDATE", [event_id])).fetchone()
-            if row is not None and (room := _room(event_id, row)).is_due:
-                await self._draw(connection, room)
+    async def _lock_and_open(self, connection: Any, event_id: int) -> WaitingRoom | None:
+        """Lock the room, and draw its lottery if that is due."""
+        row = await (await connection.execute(_ROOM + " FOR UPDATE", [event_id])).fetchone()
+        if row is not None and (room := _room(event_id, row)).is_due:
+            await self._draw(connection, room)
+            row = await (await connection.execute(_ROOM, [event_id])).fetchone()
+        return None if row is None else _room(event_id, row)
 
     async def _draw(self, connection: Any, room: WaitingRoom) -> None:
         rows = await (await connection.execute(_TICKETS, [room.event_id])).fetchall()
