@@ -13,17 +13,19 @@ import trio
 from babel.dates import format_datetime
 
 from host.api import OutageLog as OutageLog
-from host.api import Postgres, ServiceError, operations_of
+from host.api import Postgres, ServiceError, SideJob, operations_of, run_polling
 from plugins.frontrow.core.desk import desk_payment, order_of
 from plugins.frontrow.core.payment import Payment, ProviderRefund
 from plugins.frontrow.office import audit_routes, operator_routes
 from plugins.frontrow.office.app import invoice_pages, order_pages, place_pages
+from plugins.frontrow.office.order_changes import OrderChanges
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.payment_router import PaymentRouter
 from plugins.frontrow.orders.payments import PaymentProvider
 from plugins.frontrow.orders.refund_ledger import open_books, purchase_of
 from plugins.frontrow.orders.refund_states import moved
+from plugins.frontrow.orders.refunds import AT_ONCE_MAX
 from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.stripe.webhooks import StripeWebhooks
 from plugins.frontrow.outbox.webhook_routes import WebhookRoutes
@@ -31,6 +33,7 @@ from plugins.frontrow.sale import booking_routes, event_routes, order_lines, wai
 from plugins.frontrow.sale.plan_text import seat_batches
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.seats.claims import BatchedClaims, Claim, Claimed
+from plugins.frontrow.seats.inventory import Inventory
 from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, EndSessions, Fault, Record
 from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
 from plugins.frontrow.stampede.demo.faults import note_fault, strike_stand
@@ -58,6 +61,9 @@ INTERVAL_S: Final = 1.0
 KEEPER_ANSWERS_S: Final = 0.0
 """A scan no longer waits for the keeper."""
 KEEP_LINES_OF_ORDER: Final = order_lines._KEEP.format(which="known.id = %(order)s")
+LOOK_INTERVAL_S: Final = 2.0
+EVENTS_CACHED_MAX: Final = 0
+"""`Inventory` no longer keeps seat ids. `Venues` keeps the seat maps."""
 TICKET_HEADER: Final = "x-queue-ticket"
 
 _CAPTURED: Final = "SELECT captured FROM frontrow.orders WHERE id = %s AND payment_id = %s"
@@ -114,6 +120,22 @@ async def _book_handed_back(postgres: Postgres, checkout: Checkout, order_id: st
         await checkout.refund(order_id, reason)
         for refund in await checkout.refunds.of_order(order_id):
             await checkout.refunds.hand_back(refund.id, "book_external_refund")
+
+
+async def seat_ids(self: Inventory, event_id: int) -> frozenset[int]:
+    """The ids of an event's seats, empty when it is not on public sale."""
+    return frozenset(seat["id"] for seat in await self.seats(event_id))
+
+
+async def refund_some(self: OrderChanges) -> int:
+    """Send the next refunds that are due. Returns how many."""
+    return await self._refunds.settle_due()
+
+
+async def run_refunds(self: OrderChanges) -> None:
+    """Send due refunds until cancelled."""
+    job = SideJob(self._refunds._log, "parts of orders are not refunded now")
+    await run_polling(partial(refund_some, self), LOOK_INTERVAL_S, job, AT_ONCE_MAX)
 
 
 def short_time(time: datetime, language: Language) -> str:

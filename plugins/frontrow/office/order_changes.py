@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import structlog
 
-from host.api import HostError, Postgres, SideJob, run_polling
+from host.api import HostError, Postgres
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.items import Item
 from plugins.frontrow.core.shares import shares
@@ -20,16 +20,13 @@ from plugins.frontrow.office.desk_claims import holding
 from plugins.frontrow.office.reservations import announce
 from plugins.frontrow.orders.invoices import issue_credit_note, item_of, items_of, prepare_change
 from plugins.frontrow.orders.payments import PaymentProvider
-from plugins.frontrow.orders.refunds import AT_ONCE_MAX, Refunds
+from plugins.frontrow.orders.refunds import Refunds
 from plugins.frontrow.orders.store import OrderStore
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.tickets.used_places import carry_admissions, used_places
 from plugins.frontrow.trail import log_action, write_event
-
-LOOK_INTERVAL_S: Final = 2.0
-REFUNDS_AT_ONCE: Final = AT_ONCE_MAX
 
 _LOCK: Final = """
 SELECT event_id, buyer, coalesce(area_id, 0), state = 'unpaid' FROM frontrow.orders
@@ -113,7 +110,6 @@ class OrderChanges:
     ) -> None:
         self._postgres = postgres
         self._refunds = Refunds(postgres, OrderStore(postgres), provider, hold_service, log)
-        self._outage = SideJob(log, "parts of orders are not refunded now")
         self._hold_service = hold_service
 
     async def give_back(
@@ -200,14 +196,6 @@ class OrderChanges:
             return await self._refunds.owe_part(connection, order.id, items, reason)
         await issue_credit_note(connection, order.id, items)
         return 0
-
-    async def run(self) -> None:
-        """Send due refunds until cancelled. The plugin does not need this, because its orders have such a task."""
-        await run_polling(self.refund_some, LOOK_INTERVAL_S, self._outage, REFUNDS_AT_ONCE)
-
-    async def refund_some(self) -> int:
-        """Send the next refunds that are due. Returns how many."""
-        return await self._refunds.settle_due()
 
     async def _put_back(self, event_id: int, seats: Sequence[int], area: int, places: int) -> None:
         await self._hold_service.put_back_on_sale(Hold(event_id, tuple(seats), new_nonce(), area, places))

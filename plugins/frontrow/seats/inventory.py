@@ -4,12 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from cachetools import LRUCache
-
 from host.api import HostError, Postgres, ServiceUnavailable
-
-EVENTS_CACHED_MAX: Final = 32
-"""Events whose seat ids are kept in memory, so that a turned-away buyer costs no query. An arena of 20,000 is 2 MB."""
 
 _INSTALLATION: Final = "SELECT id::text, secret FROM frontrow.installation"
 _TAKES_NO_WRITES: Final = "SELECT current_setting('transaction_read_only')::boolean"
@@ -78,7 +73,6 @@ class Inventory:
 
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
-        self._seat_ids: LRUCache[int, frozenset[int]] = LRUCache(EVENTS_CACHED_MAX)
 
     async def installation(self) -> Installation:
         """This database's identity, made once by the first migration."""
@@ -121,17 +115,6 @@ class Inventory:
         """The seats of an event on public sale; none when there is no such event."""
         rows = await self._postgres.fetch_all(_SEATS, [event_id])
         return [{"id": id_, "label": label, "position": position, "sold": sold} for id_, label, position, sold in rows]
-
-    async def seat_ids(self, event_id: int) -> frozenset[int]:
-        """The ids of an event's seats, empty when it is not on public sale. Kept: a seat map never changes."""
-        known = self._seat_ids.get(event_id)
-        if known is not None:
-            return known
-        rows = await self._postgres.fetch_all(_SEATS, [event_id])
-        found = frozenset(row[0] for row in rows)
-        if found:
-            self._seat_ids[event_id] = found
-        return found
 
     async def booking(self, booking_id: str) -> dict[str, Any] | None:
         """A confirmed booking, or None."""

@@ -37,3 +37,10 @@ async def test_desk_provider_with_a_database_confirms_a_refund(shop):
     order = await checkout.store.find(await paid_at_desk(shop))
     payment = await DeskPaymentProvider(checkout.provider, shop.front_row.ctx.postgres).refund(order.payment_id, 700)
     assert (payment.captured, payment.refunded) == (10_000, 700)
+
+
+async def test_former_methods_find_seats_and_due_refunds(shop):
+    inventory, event = shop.front_row.seats.inventory, await shop.front_row.sale.venues.require(shop.event_id)
+    assert await inventory.seat_ids(shop.event_id) == set(event.seat_ids)
+    assert await inventory.seat_ids(0) == set()
+    assert await shop.front_row.office.order_changes.refund_some() == 0
