@@ -8,7 +8,7 @@ const GREYS = [0x919191, 0xc8c8c8];
 const CONTRAST_MIN = 3;
 const BLACK_LUMINANCE_MAX = 0.02;
 /** The ground is averaged in cells, so that the print on a worksheet does not count as dark. */
-const [CELL_PX_MIN, CELLS_MAX] = [24, 32];
+const [CELL_PX_MIN, CELLS_MAX] = [12, 64];
 /** This share of a mark may have less contrast. */
 const FAINT_SHARE = 0.15;
 
