@@ -12,7 +12,8 @@ export function statusOf({ state, isDemo, isViewer, waiting, isWriting, isStalle
   if (state === "live" && isViewer) return "View only";
   if (isDemo) return STATES[state] ?? state;
   const count = waiting + Number(isWriting);
-  if (state !== "live" || isFrozen) return (state === "live" ? "Frozen" : (STATES[state] ?? state)) + (count ? ` · ${count} waiting` : "");
+  if (state !== "live" || isFrozen)
+    return (state === "live" ? "Frozen" : (STATES[state] ?? state)) + (count ? ` · ${count} waiting` : "");
   if (count) return isStalled ? `Saving ${count} …` : "Saving …";
   return isRefused ? "Not saved" : "Saved";
 }
