@@ -1,4 +1,4 @@
-"""Serves the site's own scripts: only to pages that they fit, and without their JSDoc comments.
+"""Serves the site's own scripts: only to pages that they fit, and without their opening and JSDoc comments.
 
 These comments hold the types, and make up a quarter of the compressed bytes. Line numbers stay, for stack traces. The
 pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
@@ -12,14 +12,14 @@ from typing import Final
 
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
 _BOARD: Final = f"{_WEB}liveboard{os.sep}"
-_JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
+_COMMENTS: Final = re.compile(rb"\A(?:// [^\n]*\n)+|/\*\*\s.*?\*/", re.DOTALL)
 
 
 def as_served(real_path: str, content: bytes) -> bytes:
     """The content of a file as browsers get it. Files of other plugins stay as they are."""
     if not (real_path.startswith(_WEB) and real_path.endswith(".js")):
         return content
-    return _JSDOC.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)
+    return _COMMENTS.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)
 
 
 def is_for_outdated_board(real_path: str, headers: Mapping[str, str]) -> bool:
