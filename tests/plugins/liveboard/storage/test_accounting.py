@@ -66,7 +66,7 @@ async def test_slow_transfers_of_one_visitor_wait_without_their_images(monkeypat
     started: list[tuple[str, str]] = []
 
     async def admit(*_, **__):
-        return SimpleNamespace(id="room")
+        return SimpleNamespace(id="room", frozen=False)
 
     async def image(*_):
         return "image/png", b"png"

@@ -139,7 +139,11 @@ Object.assign(globalThis, {
   WebSocket,
   HTMLElement: Element,
   HTMLDialogElement: Element,
-  document: { documentElement: new Element(), querySelector: (name) => (elements[name] ??= new Element()) },
+  document: {
+    documentElement: new Element(),
+    getElementById: () => null,
+    querySelector: (name) => (elements[name] ??= new Element()),
+  },
   addEventListener() {},
   setTimeout: () => 1,
   clearTimeout() {},
