@@ -48,6 +48,13 @@ def test_only_named_sites_embed_a_board(
         draw(page, (400, 300), (500, 350))
         expect(embedded).to_have_attribute("data-painted", expect_revision(page, 1))
 
+        # A kept drawing opens in a tab of its own, because the iframe may show only embedded pages.
+        wiki.frames[1].goto(f"{host.url}/liveboard/-/embed/lobby")
+        embedded.locator("#keep").click()
+        with context.expect_page() as opened:
+            embedded.get_by_role("link", name="Open your board").click()
+        expect(opened.value.locator("#state")).to_have_text("Saved")
+
         with wiki.expect_event("requestfailed", lambda request: "BLOCKED_BY_RESPONSE" in str(request.failure)):
             wiki.goto(f"http://127.0.0.1:{wiki_port}")
 

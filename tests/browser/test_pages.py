@@ -18,7 +18,7 @@ from host.site.writing import ARTICLES
 from tests.browser.axe import Axe
 from tests.browser.conftest import FRUGAL, NOTHING_AHEAD, TIMEOUT_MS, Visit, watch
 from tests.browser.network import Traffic
-from tests.browser.tour import STOPS, Stop, is_in_the_shop, ready
+from tests.browser.tour import STOPS, Stop, is_a_real_board, is_in_the_shop, ready
 
 pytestmark = pytest.mark.browser
 
@@ -180,7 +180,10 @@ def test_it_says_that_it_is_offline_and_comes_back(arrival: Arrival) -> None:
     with faults_allowed(arrival.visit, "net::ERR_"):
         page.context.set_offline(True)
         said = "You are offline" if is_in_the_shop(page) else "The host does not answer"
-        expect(page.locator(".gone-banner")).to_contain_text(said)
+        if is_a_real_board(page):
+            expect(page.locator("#state")).to_have_text("Offline")
+        else:
+            expect(page.locator(".gone-banner")).to_contain_text(said)
         page.context.set_offline(False)
         ready(page)
     expect(page.locator(".gone-banner")).to_have_count(0)

@@ -60,10 +60,17 @@ class Stop:
 def ready(page: Page) -> None:
     """Wait until the page hears from its host. Of the shop's pages, only an event's listens."""
     expect(page.locator("main")).to_be_attached()
-    if not is_in_the_shop(page):
+    if is_a_real_board(page):
+        expect(page.locator(".board")).to_have_attribute("data-state", "live")
+    elif not is_in_the_shop(page):
         expect(page.locator(".link-state")).to_have_text("live")
     elif page.locator("#feed").count():
         expect(page.locator("#feed")).to_have_attribute("data-link", "live", timeout=PROOF_TIMEOUT_MS)
+
+
+def is_a_real_board(page: Page) -> bool:
+    """Whether this is a board without the site's header."""
+    return "/liveboard/" in page.url
 
 
 def is_in_the_shop(page: Page) -> bool:
