@@ -49,8 +49,7 @@ REDRAW_MAP = """() => new Promise((done) => {
     drawImage.call(map, bitmap, ...rest);
     if (seen.add(bitmap).size > 1) done();
   };
-  map.canvas.style.width = '50%';
-  requestAnimationFrame(() => requestAnimationFrame(() => (map.canvas.style.width = '')));
+  map.canvas.style.width = map.canvas.style.width ? '' : 'calc(100% - 0.25px)';
   document.getElementById('zoom-reset').click();
 })"""
 

@@ -36,6 +36,7 @@ export function createScreen(frame, board, room, isDemo = true) {
     previewer = new (await import("../editor/previewer.js")).Previewer(editor);
     draw(false);
   });
+  const loadContrast = lazy(async () => (pen.colorOf = highlighter.colorOf = (await import("../editor/contrast.js")).readableColor));
   const pointers = new Pointers(above, editor, toolOf, look);
   const presence = new PresenceSender(editor, pointers, () => ({ strokes: pen.strokes + highlighter.strokes, body: highlighter.body() ?? pen.body() }));
   /** @type {import("./board_images.js").BoardImages | undefined} */
@@ -78,6 +79,7 @@ export function createScreen(frame, board, room, isDemo = true) {
   board.addEventListener("picture", (event) => {
     const changed = stage.bindings.looks(/** @type {CustomEvent} */ (event).detail, board.replica.picture);
     if (!frame.dataset.travel) stage.put(changed);
+    if ([...changed.values()].some((shown) => shown?.fill || shown?.operation.kind === "image")) loadContrast().catch(() => {});
     const left = [...editor.selected].filter((key) => stage.scene.get(key));
     if (left.length < editor.selected.size) editor.select(left);
     pointers.repeat();

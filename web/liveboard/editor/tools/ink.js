@@ -1,7 +1,6 @@
 // The pen and the highlighter.
 
 import { POINTS_MAX } from "../../core/operations.js";
-import { readableColor } from "../contrast.js";
 import { draftOf } from "../editor_state.js";
 import { Smoother } from "../../geometry/smoothing.js";
 
@@ -24,6 +23,8 @@ export class InkTool {
   strokes = 0;
   /** @type {Smoother | null} */
   line = null;
+  /** The screen loads the real one once the board has a picture or a fill. @type {typeof import("../contrast.js").readableColor} */
+  colorOf = (_editor, body) => body.color;
   #editor;
   #tool;
   #lamport = 0;
@@ -44,7 +45,7 @@ export class InkTool {
     this.strokes += 1;
     const { size, pixel, style: { color } } = this.#editor;
     const points = [spot.x - PROBE_PX * pixel, spot.y, spot.x + PROBE_PX * pixel, spot.y];
-    this.#color = readableColor(this.#editor, { kind: "stroke", color, size, points, pressures: null });
+    this.#color = this.colorOf(this.#editor, { kind: "stroke", color, size, points, pressures: null });
     this.drag([spot]);
   }
 
@@ -75,7 +76,7 @@ export class InkTool {
     this.line = null;
     this.#editor.draft = [];
     if (!body) return;
-    const color = readableColor(this.#editor, { ...body, color: this.#editor.style.color });
+    const color = this.colorOf(this.#editor, { ...body, color: this.#editor.style.color });
     this.#editor.board.do({ ...body, color }, this.#lamport);
   }
 
