@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import expect
 from pypdf import PdfReader
 
-from tests.browser.liveboard import draw, enter, marks, settle
+from tests.browser.liveboard import draw, enter, marks, picture, settle
 from tests.browser.liveboard_files import PNG, drop, exported, saved
 from tests.plugins.liveboard.api.test_pdfs import worksheet
 
@@ -25,7 +25,7 @@ def test_pages_outlast_delete_and_stay_locked_in_a_file(open_page, tmp_path):
     draw(page, (600, 400), (700, 400))
     first, _, second, _, stroke = marks(page, tmp_path)
     assert first["y"] < stroke["points"][1] < first["y"] + first["height"] < second["y"]
-    assert len(PdfReader(saved(page, "save-pdf")).pages) == 3
+    assert len(PdfReader(saved(page, "save-pdf")).pages) == 2
 
     other = enter(open_page, "worksheet-again")
     drop(other, "lesson.json", exported(page, "save-json"))
@@ -37,6 +37,30 @@ def test_pages_outlast_delete_and_stay_locked_in_a_file(open_page, tmp_path):
     for _ in range(3):
         page.keyboard.press("Control+z")
     assert marks(page, tmp_path) == []
+
+
+def test_pupil_starts_on_the_first_page_and_uses_it_as_paper(open_page, tmp_path):
+    teacher, page = enter(open_page, "lesson"), enter(open_page, "lesson")
+    expect(_open(teacher, [("a.pdf", "application/pdf", worksheet(3))])).to_contain_text("Added", timeout=60_000)
+    settle(teacher, page)
+    picture(page)
+    draw(page, (600, 400), (700, 400))
+    page.keyboard.press("a")
+    draw(page, (1000, 500), (700, 500))
+    settle(page)
+    first, *_, stroke, arrow = before = marks(page, tmp_path)
+    assert first["y"] < stroke["points"][1] < first["y"] + first["height"]
+    assert arrow["x1"] == stroke["points"][-2]
+
+    page.keyboard.press("v")
+    draw(page, (560, 370), (740, 430))
+    expect(page.locator("#selected-count")).to_have_text("One selected")
+    page.mouse.click(600, 250, button="right")
+    expect(page.get_by_role("menuitem", name="Unlock")).to_be_visible()
+    for key in ("Escape", "ArrowRight", "Control+x"):
+        page.keyboard.press(key)
+    expect(page.locator("#say")).to_contain_text("locked")
+    assert marks(page, tmp_path) == before
 
 
 def test_long_file_comes_in_parts_and_a_failure_keeps_the_earlier_pages(open_page, tmp_path):

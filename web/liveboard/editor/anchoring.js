@@ -3,6 +3,7 @@
 import { keyOf } from "../core/operations.js";
 import { grown, rotationOf, middleOf, turned } from "../geometry/boxes.js";
 import { outlineOf, uprightOf } from "../geometry/bindings.js";
+import { isPage } from "../geometry/groups.js";
 import { encloses, nearestOnSegment } from "../geometry/hit_test.js";
 import { isOpenLine } from "../geometry/shapes.js";
 
@@ -29,7 +30,7 @@ export function anchorAt(stage, x, y, reach = 0, other = undefined) {
   let best = null;
   for (const shown of stage.scene.in(grown({ x0: x, y0: y, x1: x, y1: y }, reach)).reverse()) {
     const { operation } = shown;
-    if (operation.kind === "stroke" || isOpenLine(shown) || shown.features?.values.frame) continue;
+    if (operation.kind === "stroke" || isOpenLine(shown) || isPage(shown) || shown.features?.values.frame) continue;
     const box = uprightOf(shown, stage.measure);
     const outline = outlineOf(shown, box, 0);
     const upright = (/** @type {Point} */ point) => turned(point, middleOf(box), -rotationOf(shown));

@@ -3,7 +3,7 @@
 import { keyOf, TARGETS_MAX } from "../core/operations.js";
 import { middleOf } from "../geometry/boxes.js";
 import { boundsOf } from "../geometry/extents.js";
-import { groupOf, withContents } from "../geometry/groups.js";
+import { groupOf } from "../geometry/groups.js";
 import { rotating } from "./transforms.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
@@ -57,7 +57,8 @@ export function arrange(editor, what) {
 /** Marks that move as one: a group, a frame with its contents, or a single mark. @typedef {{keys: string[], box: Box}} Unit */
 
 /** @param {EditorState} editor @param {Shown[]} marks @returns {Unit[]} */
-function unitsOf({ stage }, marks) {
+function unitsOf(editor, marks) {
+  const { stage } = editor;
   /** The name of its unit, by the key of a mark. */
   const names = new Map(marks.filter((shown) => !isBound(shown) || groupOf(shown)).map((shown) => [keyOf(shown.operation), groupOf(shown) || keyOf(shown.operation)]));
   // The largest frame first: a frame within it goes with it.
@@ -65,7 +66,7 @@ function unitsOf({ stage }, marks) {
   const taken = new Set();
   for (const [key, name] of [...names].sort(([one], [other]) => widthOf(other) - widthOf(one))) {
     if (taken.has(key)) continue;
-    for (const inner of withContents(stage.scene, [key])) {
+    for (const inner of editor.carried([key])) {
       names.set(inner, name);
       taken.add(inner);
     }
@@ -81,8 +82,7 @@ const isBound = ({ features }) => Boolean(features?.start || features?.end);
 
 /** Rotates the selection by 90° about its centre. @param {EditorState} editor @param {Shown[]} marks */
 function rotate(editor, marks) {
-  const { scene, measure } = editor.stage;
-  apply(editor, rotating(editor, editor.movable(withContents(scene, editor.selected)), middleOf(boundsOf(marks, measure)), QUARTER));
+  apply(editor, rotating(editor, editor.movable(editor.carried()), middleOf(boundsOf(marks, editor.stage.measure)), QUARTER));
 }
 
 /** Makes the gaps equal; the outermost units stay. @param {EditorState} editor @param {Unit[]} units @param {0 | 1} axis */

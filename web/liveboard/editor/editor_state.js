@@ -193,17 +193,22 @@ export class EditorState extends EventTarget {
     return [...bindings.freed(new Set(left.map(({ operation }) => keyOf(operation))), scene), ...this.placing(left.map((shown) => ({ shown, dx, dy })))];
   }
 
+  /** Marks with the contents of their frames. A frame that must stay takes nothing along. @param {Iterable<string>} [keys] */
+  carried(keys = this.selected) {
+    const free = this.stillChangeable(this.marksOf(keys)).map(({ operation }) => keyOf(operation));
+    return new Set([...keys, ...withContents(this.stage.scene, free)]);
+  }
+
   /** Moves what is selected, with the contents of its frames. @param {number} dx @param {number} dy */
   move(dx, dy) {
-    const bodies = this.moving(this.movable(withContents(this.stage.scene, this.selected)), dx, dy);
+    const bodies = this.moving(this.movable(this.carried()), dx, dy);
     if (bodies.length) this.board.doAll(bodies);
   }
 
   /** Removes marks whole. The contents of a selected frame stay, and are selected instead. @param {Iterable<string>} keys */
   erase(keys) {
     const gone = new Set(keys);
-    const { scene } = this.stage;
-    const contents = [...withContents(scene, [...gone].filter((key) => this.selected.has(key)))].filter((key) => !gone.has(key));
+    const contents = [...this.carried([...gone].filter((key) => this.selected.has(key)))].filter((key) => !gone.has(key));
     const erased = this.bodiesOf(gone, (targets) => ({ kind: "erase", targets: targets.map((target) => ({ ...target, ranges: [] })) }));
     if (!erased.length) return;
     this.board.doAll([...this.releasing(gone), ...erased]);

@@ -33,6 +33,9 @@ export function withContents(scene, keys) {
 /** The frames, oldest first. @param {Scene} scene */
 export const framesOf = (scene) => [...scene.marks()].filter(({ features }) => features?.values.frame).sort((one, other) => compare(one.operation, other.operation));
 
+/** A locked image, such as a page of a PDF, is paper to work on. @param {Shown} shown */
+export const isPage = ({ operation, features }) => operation.kind === "image" && Boolean(features?.values.locked);
+
 /** @param {Box} box */
 export const areaOf = ({ x0, y0, x1, y1 }) => (x1 - x0) * (y1 - y0);
 

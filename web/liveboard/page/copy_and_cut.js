@@ -1,6 +1,5 @@
 // Copy and cut: what is selected goes to the clipboard, as the text of a board file.
 
-import { keyOf } from "../core/operations.js";
 import { chosen, textOf } from "../editor/clipboard.js";
 import { isTyping } from "./shortcuts.js";
 
@@ -15,7 +14,7 @@ export function copying(app) {
       event.preventDefault();
       // Images have to be fetched: the clipboard gets them a moment later.
       if (marks.some(({ operation }) => operation.kind === "image")) void import("./files.js").then(({ copyWithImages }) => copyWithImages(app, marks));
-      if (name === "cut" && editor.canEdit) editor.erase(marks.map(({ operation }) => keyOf(operation)));
+      if (name === "cut" && editor.canEdit) editor.erase(editor.carried());
     });
   }
 }

@@ -9,8 +9,8 @@ import { csvOf, markdownOf, sectionsOf } from "../formats/notes_export.js";
 import { Raster } from "../formats/raster.js";
 import { fontElements } from "../formats/svg/fonts.js";
 import { svgOf } from "../formats/svg_export.js";
-import { boxOf, grown, united } from "../geometry/boxes.js";
-import { framesOf, withContents } from "../geometry/groups.js";
+import { boxOf, grown, holds, united } from "../geometry/boxes.js";
+import { framesOf, isPage, withContents } from "../geometry/groups.js";
 import { pollsForFile, voteLabels } from "../meeting/results.js";
 import { pollOf } from "../meeting/state.js";
 import { counted } from "./describe.js";
@@ -86,6 +86,7 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
   const pageOf = (/** @type {Shown} */ { operation }) =>
     around(editor.marksOf(withContents(scene, [keyOf(operation)])));
   const [drawn, box, frames] = [labelled(marks), around(marks), isSelection ? [] : framesOf(scene).map(pageOf)];
+  const isDocument = () => marks.some(isPage) && marks.every((shown) => frames.some((page) => holds(page, boxOf(shown, measure))));
   const polls = pollsForFile(editor.picture, marks);
   const about = { title: board.title, rev: board.replica.rev, digest: board.replica.saved.digest, polls };
   const what = isSelection
@@ -110,7 +111,7 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
         return new Blob([text], { type: isCopy ? "text/plain" : "image/svg+xml" });
       },
       png: () => raster.png(box).then((png) => (extras.hasScene ? pngWithScene(png, marks, files) : png)),
-      pdf: () => raster.pdf([box, ...frames]),
+      pdf: () => raster.pdf(isDocument() ? frames : [box, ...frames]),
     };
     const blob = writers[format]();
     const isCopied = isCopy && (await copied(format === "png" ? "image/png" : "text/plain", blob, notes));

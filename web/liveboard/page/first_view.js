@@ -1,8 +1,10 @@
 // Opens a board where this person left it, or else on its content. A view without content offers the way back.
 
 import { fieldsOf } from "../client/attachments.js";
+import { keyOf } from "../core/operations.js";
 import { fitContent, seesContent } from "../editor/sight.js";
 import { holds } from "../geometry/boxes.js";
+import { framesOf, isPage, withGroups } from "../geometry/groups.js";
 import { recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
@@ -21,7 +23,10 @@ export function keepContentInSight({ editor, look, place }) {
     const { bounds } = stage.scene;
     if (isTouched || editor.isDown || editor.draft.length || !bounds) return;
     if (isReturning ? seesContent(editor) : holds(view.sight, bounds)) return;
-    fitContent(editor);
+    // A PDF opens on its first page.
+    const first = withGroups(stage.scene, framesOf(stage.scene).slice(0, 1).map(({ operation }) => keyOf(operation)));
+    if (editor.marksOf(first).some(isPage)) view.fit(stage.around(first) ?? bounds);
+    else fitContent(editor);
     look(false);
   }
 

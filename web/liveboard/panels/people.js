@@ -53,7 +53,7 @@ export class People {
     this.fill(this.#list, people.slice(0, SHOWN_MAX).map((person) => this.#item(person)));
     // A phone has space for two people.
     this.#opener.hidden = people.length <= 2 && !isOwner(board.me);
-    this.#opener.textContent = `${isOwner(board.me) ? "Class" : "People"} ${people.length > 1 ? people.length : ""}`;
+    this.#opener.textContent = `${isOwner(board.me) ? "Class" : "People"} ${people.length > 1 ? `(${people.length})` : ""}`;
     this.onList();
     if (this.#others.followed !== null && !board.others.people.has(this.#others.followed)) this.stop();
   }

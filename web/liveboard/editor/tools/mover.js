@@ -39,9 +39,8 @@ export class Mover {
     const { stage, selected } = editor;
     this.#editor = editor;
     this.#from = from;
-    const all = withContents(stage.scene, selected);
-    this.#marks = editor.movable(all);
-    this.#originals = editor.marksOf(all);
+    this.#marks = editor.movable(editor.carried());
+    this.#originals = editor.marksOf(withContents(stage.scene, selected));
     const keys = new Set(this.#marks.map(({ operation }) => keyOf(operation)));
     this.#bounds = keys.size ? boundsOf(this.#marks, stage.measure) : null;
     this.#snapping = new Snapping(editor, keys);

@@ -2,7 +2,7 @@
 
 import { keyOf } from "../../core/operations.js";
 import { boxBetween } from "../../geometry/boxes.js";
-import { withGroups } from "../../geometry/groups.js";
+import { isPage, withGroups } from "../../geometry/groups.js";
 import { marksAt } from "../../geometry/hit_test.js";
 import { anchorAt } from "../anchoring.js";
 import { commit, propose } from "../proposals.js";
@@ -61,7 +61,7 @@ export class SelectTool {
     }
     const { selected } = editor;
     const mark = this.#markAt(spot);
-    const isInside = this.#selection.holds(spot);
+    const isInside = this.#selection.holds(spot) && (Boolean(mark) || !editor.marksOf(selected).some(isPage));
     const key = mark ? keyOf(mark.operation) : "";
     if (mark && spot.isMany) {
       const group = this.#groupOf([mark]);
@@ -119,7 +119,7 @@ export class SelectTool {
   /** @param {Spot | null} spot */
   menu(spot) {
     const editor = this.#editor;
-    const mark = spot && this.#markAt(spot);
+    const mark = spot && this.#markAt(spot, !this.#selection.holds(spot));
     if (mark && editor.canEdit && !editor.selected.has(keyOf(mark.operation))) {
       editor.choose("select");
       editor.select(this.#groupOf([mark]));
@@ -155,9 +155,10 @@ export class SelectTool {
     return (isTouch ? FINGER : 1) * this.#editor.pixel;
   }
 
-  /** @param {Spot} spot */
-  #markAt(spot) {
-    return marksAt(this.#editor.stage.scene, spot.x, spot.y, REACH_PX * this.#slopOf(spot))[0];
+  /** Only the menu finds a page, so that a drag on it selects what is written there. @param {Spot} spot */
+  #markAt(spot, withPages = false) {
+    const [mark] = marksAt(this.#editor.stage.scene, spot.x, spot.y, REACH_PX * this.#slopOf(spot));
+    return mark && isPage(mark) && !withPages ? undefined : mark;
   }
 
   /** @param {Shown[]} marks */
