@@ -9,7 +9,7 @@ from typing import Final
 import httpx
 import trio
 
-from host.api import Command, HostError, PluginContext, print_result, sync_file
+from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder
 from plugins.raft.process.command import peers_of, users_of
 from plugins.raft.process.member_commands import (
     HOPS_MAX,
@@ -53,9 +53,12 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
                         await file.flush()
                         await trio.to_thread.run_sync(sync_file, file.fileno())
                     break
+            else:
+                raise httpx.TooManyRedirects(f"{HOPS_MAX} redirects reached no leader; the last led to {url}")
         snapshot, _ = await trio.to_thread.run_sync(read_file, temporary)
         await trio.Path(temporary).rename(given.file)
-    except (httpx.TransportError, httpx.InvalidURL, OSError, StorageError) as error:
+        await trio.to_thread.run_sync(sync_folder, given.file.parent)
+    except (httpx.RequestError, httpx.InvalidURL, OSError, StorageError) as error:
         sys.stderr.write(f"no backup was made: {error}\n")
         return 1
     print_result({"file": str(given.file), "index": snapshot.index, "bytes": len(snapshot.data)}, indent=None)

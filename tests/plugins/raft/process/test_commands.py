@@ -2,14 +2,21 @@
 
 from argparse import ArgumentParser, ArgumentTypeError
 from pathlib import Path
+from zlib import crc32
 
+import httpx
 import pytest
 
 from host.api import Command
+from plugins.raft.process import backup_commands
 from plugins.raft.process.backup_commands import BACKUP, RESTORE
 from plugins.raft.process.command import secret_of
 from plugins.raft.process.member_commands import MEMBER
+from quartet_raft.storage.snapshot_files import encode_crc, encode_head
+from tests.closed_port import CLOSED
 from tests.plugins.raft.process.nodes import nodes_in
+
+EMPTY_BACKUP = encode_head(1, 1, b"") + encode_crc(crc32(encode_head(1, 1, b"")))
 
 
 async def run(command: Command, *words: object) -> int:
@@ -36,6 +43,31 @@ async def test_folder_that_cannot_be_written_is_named(tmp_path: Path, capsys: py
         assert await run(BACKUP, file, "--url", nodes.processes[1].http_url) == 0
     assert await run(RESTORE, file, "--id", 1, "--peers", f"1={nodes.peers[1]}", "--data-dir", file / "n1") == 1
     assert f"cannot write to {file}/n1: Not a directory" in capsys.readouterr().err
+
+
+async def back_up(file: Path, answer: httpx.Response, monkeypatch: pytest.MonkeyPatch) -> int:
+    client = httpx.AsyncClient(transport=httpx.MockTransport(lambda request: answer))
+    monkeypatch.setattr(backup_commands, "open_node_client", lambda given: client)
+    return await run(BACKUP, file, "--url", f"http://{CLOSED}")
+
+
+async def test_backup_syncs_its_folder_after_the_rename(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    synced: list[Path] = []
+    monkeypatch.setattr(backup_commands, "sync_folder", lambda folder: synced.extend(folder.iterdir()))
+    assert await back_up(tmp_path / "backup", httpx.Response(200, content=EMPTY_BACKUP), monkeypatch) == 0
+    assert synced == [tmp_path / "backup"]
+
+
+@pytest.mark.parametrize("has_leftover", [False, True])
+async def test_backup_reports_endless_redirects(
+    has_leftover: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    if has_leftover:
+        (tmp_path / "backup.part").write_bytes(EMPTY_BACKUP)
+    redirect = httpx.Response(307, headers={"location": f"http://{CLOSED}/backup"})
+    assert await back_up(tmp_path / "backup", redirect, monkeypatch) == 1
+    assert "5 redirects reached no leader" in capsys.readouterr().err
+    assert not (tmp_path / "backup").exists()
 
 
 @pytest.mark.parametrize("secret", [b"\xbe" * 32, b"the first line\nthe second line"])
