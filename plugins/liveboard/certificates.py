@@ -6,7 +6,7 @@ that it has lost.
 """
 
 import hmac
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from plugins.liveboard.core.errors import CodecError
@@ -62,8 +62,10 @@ def verify(certificate: Mapping[str, Any], key: str | None = None) -> dict[str, 
     """
     if not isinstance(certificate, Mapping) or certificate.get("format") != FORMAT:
         raise CertificateError(f"it is no {FORMAT}")
+    if not isinstance(operations := certificate.get("operations", ()), Iterable):
+        raise CertificateError("its operations are not a list")
     board, picture = OperationSet(), Picture()
-    for rev, each in enumerate(certificate.get("operations", ()), 1):
+    for rev, each in enumerate(operations, 1):
         try:
             entry = _entry(each)
         except (CodecError, KeyError, TypeError, ValueError) as error:

@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import Command, PluginContext, print_result
+from host.api import Command, HostError, PluginContext, print_result
 from plugins.liveboard.certificates import CertificateError, verify
 from plugins.liveboard.simulation.soak import play, soak_page, summed
 
@@ -24,6 +24,8 @@ def _soak_arguments(parser: ArgumentParser) -> None:
 
 async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     """Run the network simulation for each seed and print the results. Exit 0 if all converged, else 1."""
+    if arguments.seeds < 1:
+        raise HostError("--seeds must be at least 1")
     last = arguments.seed + arguments.seeds
     parts: list[dict[str, Any]] = []
     for first in range(arguments.seed, last, STEP_SEEDS):
@@ -48,10 +50,11 @@ def _verify_arguments(parser: ArgumentParser) -> None:
 
 async def _verify(ctx: PluginContext, arguments: Namespace) -> int:
     """Recompute a certificate from its operations and check its signature. Exit code 0 when all of it holds, else 1."""
-    text = await trio.Path(arguments.file).read_text()
     try:
-        found = verify(json.loads(text), arguments.key)
-    except (CertificateError, ValueError) as error:
+        found = verify(json.loads(await trio.Path(arguments.file).read_bytes()), arguments.key)
+    except OSError as error:
+        raise HostError(f"cannot read {arguments.file}: {error.strerror}") from None
+    except (CertificateError, ValueError, RecursionError) as error:
         sys.stdout.write(f"does not hold: {error}\n")
         return 1
     print_result(found)
