@@ -76,7 +76,7 @@ class TlsWire:
         return bytes(data)
 
     def is_readable(self) -> bool:
-        return bool(self._poll.poll(0))
+        return bool(self._poll())
 
     async def has_surplus(self) -> bool:
         """Check for buffered bytes without reading the socket. Any found are lost, so close the wire."""

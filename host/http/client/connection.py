@@ -257,10 +257,12 @@ class Connection:
         left = memoryview(data)
         while left:
             try:
-                sent = self._wire.send_now(left) if self._wire is not None else 0
+                if self._wire is None:
+                    raise trio.ClosedResourceError("The transport is closed")
+                sent = self._wire.send_now(left)
                 if not sent:
                     with trio.CancelScope(deadline=timer.deadline(seconds)) as scope:
-                        sent = await self._send_some(left)
+                        sent = await self._wire.send_some(left)
                     if scope.cancelled_caught:
                         raise timer.expired(httpx.WriteTimeout, "write", seconds, "sending the request")
             except LOST as error:
@@ -270,11 +272,6 @@ class Connection:
             left = left[sent:]
             if left:
                 await trio.lowlevel.checkpoint()  # a peer that takes all at once must not keep other tasks waiting
-
-    async def _send_some(self, data: memoryview) -> int:
-        if self._wire is None:
-            raise trio.ClosedResourceError("The transport is closed")
-        return await self._wire.send_some(data)
 
     async def _send_stream(self, stream: httpx.AsyncByteStream, length: int | None, timer: Timer) -> None:
         count = 0

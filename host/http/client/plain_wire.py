@@ -7,7 +7,9 @@ Closing is synchronous, so that a cancelled exchange can always release its sock
 import math
 import select
 import socket
-from typing import Any, ClassVar, Protocol, cast
+from collections.abc import Callable
+from functools import partial
+from typing import Any, ClassVar
 
 import outcome
 import trio
@@ -74,7 +76,7 @@ class PlainWire(WatchedSocket):
 
     def is_readable(self) -> bool:
         """Whether bytes or the end have arrived. An idle connection is then unusable."""
-        return bool(self._poll.poll(0))
+        return bool(self._poll())
 
     async def has_surplus(self) -> bool:
         """Whether bytes or the end wait inside TLS, where `is_readable` cannot see them."""
@@ -93,28 +95,13 @@ class PlainWire(WatchedSocket):
         return None if name == "ssl_object" else _socket_info(self.sock, name)
 
 
-class _Poll(Protocol):
-    def poll(self, timeout: float) -> list[Any]: ...
-
-
-class _SelectPoll:
-    """`select.poll` where there is none."""
-
-    def __init__(self, sock: "socket.socket | trio.socket.SocketType") -> None:
-        self._sock = sock
-
-    def poll(self, timeout: float) -> list[Any]:
-        if self._sock.fileno() < 0:
-            return [self._sock]
-        return select.select([self._sock.fileno()], [], [], timeout)[0]
-
-
-def _poll_for_input(sock: "socket.socket | trio.socket.SocketType") -> _Poll:
+def _poll_for_input(sock: "socket.socket | trio.socket.SocketType") -> Callable[[], object]:
+    """A function whose result is true when the socket is readable or closed. It uses `select.poll` if there is one."""
     if not hasattr(select, "poll"):
-        return _SelectPoll(sock)
+        return lambda: sock.fileno() < 0 or select.select([sock.fileno()], [], [], 0)[0]
     poll = select.poll()
     poll.register(sock.fileno(), select.POLLIN)
-    return cast(_Poll, poll)
+    return partial(poll.poll, 0)
 
 
 def _socket_info(sock: "socket.socket | trio.socket.SocketType", name: str) -> Any:

@@ -64,21 +64,13 @@ class ConnectionFactory(Protocol[C_co]):
     def __call__(self, origin: Origin) -> C_co: ...
 
 
-class _Waiter(Generic[C]):
-    __slots__ = ("arrival", "task")
-
-    def __init__(self, task: trio.lowlevel.Task, arrival: int) -> None:
-        self.task = task
-        self.arrival = arrival
-
-
 class _OriginState(Generic[C]):
     __slots__ = ("idle", "slots", "waiters")
 
     def __init__(self) -> None:
         self.slots = 0
         self.idle: OrderedDict[C, None] = OrderedDict()
-        self.waiters: OrderedDict[_Waiter[C], None] = OrderedDict()
+        self.waiters: OrderedDict[trio.lowlevel.Task, int] = OrderedDict()  # with the numbers of their arrivals
 
 
 class Pool(Generic[C]):
@@ -193,12 +185,11 @@ class Pool(Generic[C]):
             self._drop_idle(connection)
         for connection in list(self._lent):
             connection.close()  # its slot comes back when the exchange that has it fails
-        for state in list(self._waiting.values()):
+        for origin, state in self._waiting.items():
             for waiter in state.waiters:
-                trio.lowlevel.reschedule(waiter.task, outcome.Error(_closed()))
+                trio.lowlevel.reschedule(waiter, outcome.Error(_closed()))
             self.waiting -= len(state.waiters)
             state.waiters.clear()
-        for origin in list(self._waiting):
             self._forget_if_unused(origin)
         self._waiting.clear()
 
@@ -208,8 +199,8 @@ class Pool(Generic[C]):
             raise httpx.PoolTimeout(f"{self.waiting} requests wait for a connection already (waiters_max)")
         state = self._origins[origin]
         self._arrivals += 1
-        waiter: _Waiter[C] = _Waiter(trio.lowlevel.current_task(), self._arrivals)
-        state.waiters[waiter] = None
+        waiter = trio.lowlevel.current_task()
+        state.waiters[waiter] = self._arrivals
         self._waiting[origin] = state
         self.waiting += 1
 
@@ -230,7 +221,7 @@ class Pool(Generic[C]):
         self.waiting -= 1
         if not state.waiters:
             del self._waiting[origin]
-        trio.lowlevel.reschedule(waiter.task, outcome.Value(connection))
+        trio.lowlevel.reschedule(waiter, outcome.Value(connection))
 
     def _longest_waiting(self, freed: Origin) -> Origin | None:
         """The origin whose first waiter has waited longest among those that a slot given up by `freed` would serve."""
@@ -240,7 +231,7 @@ class Pool(Generic[C]):
         for origin, state in self._waiting.items():
             if origin != freed and state.slots >= per_origin_max:
                 continue  # its own limit holds it up, not the slot that this connection has
-            first = next(iter(state.waiters)).arrival
+            first = next(iter(state.waiters.values()))
             if best is None or first < arrival:
                 best, arrival = origin, first
         return best
@@ -276,22 +267,12 @@ class Pool(Generic[C]):
 
     def _give_back_slot(self, origin: Origin) -> None:
         self._origins[origin].slots -= 1
-        if self._waiting and not self.is_closed:
-            waiter_origin = self._longest_waiting_for_slot()
+        if self._waiting and not self.is_closed and self.open < self._limits.connections_max:
+            waiter_origin = self._longest_waiting(freed=origin)
             if waiter_origin is not None:
                 state = self._waiting[waiter_origin]
                 self._wake(state, waiter_origin, self._add_slot(waiter_origin, state))
         self._forget_if_unused(origin)
-
-    def _longest_waiting_for_slot(self) -> Origin | None:
-        if self.open >= self._limits.connections_max:
-            return None
-        able = [
-            (next(iter(state.waiters)).arrival, origin)
-            for origin, state in self._waiting.items()
-            if state.slots < self._limits.connections_per_origin_max
-        ]
-        return min(able)[1] if able else None
 
     def _forget_if_unused(self, origin: Origin) -> None:
         state = self._origins.get(origin)
