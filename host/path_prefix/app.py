@@ -21,6 +21,8 @@ BUFFER_BYTES_MAX: Final = 16 * 2**20
 THREAD_BYTES_MIN: Final = 100_000
 KEPT_BYTES_MAX: Final = 16 * 2**20
 _GZIP_LEVEL: Final = 5
+_PREFIXES_MAX: Final = 16
+"""A proxy says one prefix, or a few."""
 
 _Kept = LRUCache[tuple[bytes, bytes], bytes]
 """The changed bodies of answers that have an ETag."""
@@ -37,7 +39,7 @@ class PathPrefix:
         self._app = app
         self._prefix = prefix
         self._mounts = mounts
-        self._links: dict[str, tuple[frozenset[str], Links, bytes]] = {}
+        self._links: LRUCache[str, tuple[frozenset[str], Links, bytes]] = LRUCache(_PREFIXES_MAX)
         self._kept: _Kept = LRUCache(KEPT_BYTES_MAX, len)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -62,9 +64,6 @@ class PathPrefix:
         if known is None or known[0] != mounts:
             digest = hashlib.sha256("\n".join([prefix, *sorted(mounts)]).encode()).hexdigest()[:8]
             known = mounts, Links(prefix, mounts), b"-" + digest.encode()
-            # A proxy says one prefix, or a few.
-            if len(self._links) > 16:
-                self._links.clear()
             self._links[prefix] = known
         return known[1], known[2]
 
@@ -112,14 +111,13 @@ class _Answer:
         if self._change is not None or (message["status"] == 304 and not media_type):
             headers = [(name, self._tagged(value) if name == b"etag" else value) for name, value in headers]
         message = {**message, "headers": headers}
-        if self._is_head or message["status"] in (204, 304) or media_type.startswith(b"text/event-stream"):
-            if not media_type.startswith(b"text/event-stream"):
-                self._change = None
+        if self._change is None or media_type.startswith(b"text/event-stream"):
             await self._send(message)
-        elif self._change is not None:
-            self._start = message
+        elif self._is_head or message["status"] in (204, 304):
+            self._change = None
+            await self._send(message)
         else:
-            await self._send(message)
+            self._start = message
 
     def _tagged(self, etag: bytes) -> bytes:
         return etag[:-1] + self._suffix + b'"' if etag.endswith(b'"') else etag
