@@ -1,18 +1,17 @@
 """Tells the page at /liveboard which demo board the visitors share."""
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from host.api import HttpProblem, Operation, Request, Response, json_response
 from plugins.liveboard.access.demo_boards import is_landing, require_demo
 from plugins.liveboard.access.permissions import ROOM_NAME
+from plugins.liveboard.api.models import RequestBody
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.storage.shared_demos import SharedDemos
 
 
-class DemoRequest(BaseModel):
+class DemoRequest(RequestBody):
     """A page that wants to join the shared demo board."""
-
-    model_config = ConfigDict(extra="forbid")
 
     previous: str = Field("", pattern=f"^({ROOM_NAME.pattern})?$", description="The page's room before a reload.")
 

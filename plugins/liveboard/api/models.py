@@ -14,10 +14,14 @@ _Coordinate = Annotated[int, Field(ge=-COORDINATE_MAX, le=COORDINATE_MAX)]
 _Length = Annotated[int, Field(ge=1, le=2 * COORDINATE_MAX)]
 
 
-class RoomRequest(BaseModel):
-    """A room to be made. Its title is text without NUL, which Postgres cannot keep."""
+class RequestBody(BaseModel):
+    """Refuses unknown fields."""
 
     model_config = ConfigDict(extra="forbid")
+
+
+class RoomRequest(RequestBody):
+    """A room to be made. Its title is text without NUL, which Postgres cannot keep."""
 
     title: str = Field("", max_length=96, pattern=r"^[^\x00]*$", description="The title. Defaults to the room's id.")
     access: Literal["open", "link"] = Field("link", description="Who may enter: whoever has the address, or a link.")
@@ -39,10 +43,8 @@ class RoomAnswer(BaseModel):
     owner_key: str
 
 
-class RulesRequest(BaseModel):
+class RulesRequest(RequestBody):
     """The owner's rules for everybody else. A missing field stays as it is."""
-
-    model_config = ConfigDict(extra="forbid")
 
     frozen: bool | None = Field(None, description="Whether only the owner may change the board.")
     others: bool | None = Field(None, description="Whether people may edit each other's drawings.")
@@ -51,27 +53,21 @@ class RulesRequest(BaseModel):
     )
 
 
-class Lookup(BaseModel):
+class Lookup(RequestBody):
     """A room, and the key of a link to it."""
-
-    model_config = ConfigDict(extra="forbid")
 
     room: str = Field(pattern=r"^[a-z0-9][a-z0-9-]{0,63}$")
     key: str = Field("", max_length=128)
 
 
-class LookupRequest(BaseModel):
+class LookupRequest(RequestBody):
     """The rooms to look up."""
-
-    model_config = ConfigDict(extra="forbid")
 
     rooms: list[Lookup] = Field(max_length=LOOKUPS_MAX)
 
 
-class ProofRequest(BaseModel):
+class ProofRequest(RequestBody):
     """How much of the simulated network to play."""
-
-    model_config = ConfigDict(extra="forbid")
 
     seed: int = Field(0, ge=0, le=2**53 - 1, description="The first seed.")
     seeds: int = Field(50, ge=1, le=PROOF_SEEDS_MAX, description="The number of consecutive seeds.")

@@ -9,6 +9,7 @@ from plugins.liveboard.access import permissions
 from plugins.liveboard.api.models import LookupRequest, RulesRequest
 from plugins.liveboard.rooms.purge import purge
 from plugins.liveboard.rooms.registry import NoRoom, Rooms
+from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage.store import LINKS, LOAD_ROWS, RoomRow
 
@@ -43,10 +44,7 @@ class OwnerRoutes:
     )
     async def delete_history(self, request: Request) -> Response:
         await self._check_may_delete(request)
-        try:
-            room = await self._rooms.get(request.params["room"], request.scope, may_create=False)
-        except NoRoom:
-            raise HttpProblem(404, "there is no such room") from None
+        room = await open_room(self._rooms, request)
         self._rooms.visitors.reads.take(request.scope, max(room.log.rev, LOAD_ROWS))
         await self._rooms.storage.save()
         if not await purge(room):
@@ -167,6 +165,14 @@ class OwnerRoutes:
         if permissions.role_name(row, request.headers.get("x-liveboard-key", "")) != "owner":
             raise HttpProblem(403, "this needs the owner key in the header x-liveboard-key")
         return row
+
+
+async def open_room(rooms: Rooms, request: Request) -> Room:
+    """Open the room of an admitted request. Raises `HttpProblem` 404."""
+    try:
+        return await rooms.get(request.params["room"], request.scope, may_create=False)
+    except NoRoom:
+        raise HttpProblem(404, "there is no such room") from None
 
 
 async def delete_room(rooms: Rooms, name: str) -> Response:

@@ -29,13 +29,13 @@ from plugins.liveboard.access.demo_boards import is_demo, is_landing, require_de
 from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.api.images import image_type
 from plugins.liveboard.api.models import VISITOR_SEEDS_MAX, ProofAnswer, ProofRequest, RoomAnswer, RoomRequest
-from plugins.liveboard.api.owner_routes import OwnerRoutes, expiry_of
+from plugins.liveboard.api.owner_routes import OwnerRoutes, expiry_of, open_room
 from plugins.liveboard.api.titles import RENAME, renamer
 from plugins.liveboard.certificates import certified, public_key, signed
 from plugins.liveboard.core.frames import EDIT, VIEW
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.rooms.redactor import without_deleted
-from plugins.liveboard.rooms.registry import NoRoom, RoomEnded, Rooms
+from plugins.liveboard.rooms.registry import RoomEnded, Rooms
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.simulation.soak import play
 from plugins.liveboard.storage.quotas import WHY_FULL, Full
@@ -149,7 +149,7 @@ class RoomRoutes:
     async def show(self, request: Request) -> Response:
         row = await self._admit(request)
         is_shared = await self._is_shared(row.id)
-        room = await self._open(request)
+        room = await open_room(self.rooms, request)
         await room.settle()
         log = room.log
         role = permissions.role_name(row, request.headers.get("x-liveboard-key", ""))
@@ -191,7 +191,8 @@ class RoomRoutes:
         responses={200: "The digest.", **_ENTRY},
     )
     async def digest(self, request: Request) -> Response:
-        room = await self._enter(request)
+        await self._admit(request)
+        room = await open_room(self.rooms, request)
         rev = _revision(request)
         if not 0 <= rev <= room.log.rev:
             raise HttpProblem(404, f"the board has revisions 0 to {room.log.rev}")
@@ -222,7 +223,7 @@ class RoomRoutes:
         client.
         """
         row = await self._admit(request)
-        room = await self._open(request)
+        room = await open_room(self.rooms, request)
         visitor = self.rooms.visitors.name(request.scope)
         self.rooms.visitors.reads.take(request.scope, room.log.rev)
         await room.settle()
@@ -380,17 +381,7 @@ class RoomRoutes:
         row, key = await self.admit_editor(request), request.headers.get("x-liveboard-key", "")
         if row.owned_by == "owner" and not permissions.may_change_others(row, key):
             raise HttpProblem(403, "only the owner can rename a board on which people edit only their own drawings")
-        return await self._open(request)
-
-    async def _enter(self, request: Request) -> Room:
-        await self._admit(request)
-        return await self._open(request)
-
-    async def _open(self, request: Request) -> Room:
-        try:
-            return await self.rooms.get(request.params["room"], request.scope, may_create=False)
-        except NoRoom:
-            raise HttpProblem(404, "there is no such room") from None
+        return await open_room(self.rooms, request)
 
     async def _admit(self, request: Request, role: int = VIEW) -> RoomRow:
         """The current row of the request's room, if its key and password grant this role."""

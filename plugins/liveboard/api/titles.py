@@ -4,17 +4,16 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import Field
 
 from host.api import Operation, Request, Response, json_response
+from plugins.liveboard.api.models import RequestBody
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
 
 
-class TitleRequest(BaseModel):
+class TitleRequest(RequestBody):
     """A board's new name: text without NUL, which Postgres cannot keep."""
-
-    model_config = ConfigDict(extra="forbid")
 
     title: str = Field(min_length=1, max_length=96, pattern=r"^[^\x00]*$", description="The new title.")
 

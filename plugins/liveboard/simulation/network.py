@@ -12,7 +12,7 @@ healed and everybody has asked for what it lacks:
 """
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from heapq import heappop, heappush
 from random import Random
@@ -162,23 +162,22 @@ class Network:
         for _ in range(200):
             if not any(client.unsaved for client in self.clients if not client.is_liar):
                 break
-            for client in self.clients:
-                self._ask(client)
-            self._play()
-        for client in self.clients:
-            self._ask(client)
-        self._play()
+            self._sync_all()
+        self._sync_all()
         for _ in range(STAND_IN_ROUNDS_MAX):
             if not self._stand_in(0):
                 break
+        self._sync_all()
+        for host in self.hosts:
+            host.catch_up()
+        truth = OperationSet(self.database)
+        faults = tuple(self._faults(truth))
+        return Outcome(self.seed, len(self.database), self.events, self.counts, truth.digest.hex(), faults)
+
+    def _sync_all(self) -> None:
         for client in self.clients:
             self._ask(client)
         self._play()
-        for host in self.hosts:
-            host.catch_up()
-        return Outcome(
-            self.seed, len(self.database), self.events, self.counts, self._truth().digest.hex(), tuple(self._faults())
-        )
 
     def _at(self, time: int, action: Callable[..., object], *arguments: object) -> None:
         self._number += 1
@@ -298,16 +297,10 @@ class Network:
         except CodecError:
             self.counts[f"refused {Refusal.MALFORMED.name}"] += 1
 
-    def _truth(self) -> OperationSet:
-        return OperationSet(self.database)
-
-    def _faults(self) -> list[str]:
-        truth = self._truth()
+    def _faults(self, truth: OperationSet) -> list[str]:
         faults = []
         picture = _picture(truth)
-        old_picture = Picture(of_version_1=True)
-        for entry in truth:
-            old_picture.add(entry.operation)
+        old_picture = _picture(truth, of_version_1=True)
         wanted = [repr(look) for shown in picture for look in looks_of(shown, picture)]
         if sorted(repr((placed(shown), shown.removed)) for shown in old_picture) != sorted(wanted):
             faults.append("clients of version 1 see something else")
@@ -336,9 +329,9 @@ class Network:
         return faults
 
 
-def _picture(board: OperationSet) -> Picture:
-    picture = Picture()
-    for entry in board:
+def _picture(entries: Iterable[Entry], **version: bool) -> Picture:
+    picture = Picture(**version)
+    for entry in entries:
         picture.add(entry.operation)
     return picture
 
@@ -347,10 +340,7 @@ def _arrival_picture(board: OperationSet, random: Random, **version: bool) -> Pi
     """The picture as it comes out when the operations arrive in another order."""
     entries = list(board)
     random.shuffle(entries)
-    picture = Picture(**version)
-    for entry in entries:
-        picture.add(entry.operation)
-    return picture
+    return _picture(entries, **version)
 
 
 def simulate(seed: int) -> Outcome:

@@ -64,12 +64,11 @@ class History:
 
     async def times(self, room: str) -> list[tuple[int, float]]:
         """The first revision of each minute in which the board changed, with its Unix time."""
-        rows = await self._postgres.fetch_all(
+        return await self._postgres.fetch_all(
             """SELECT min(rev), extract(epoch FROM min(committed_at))::float8 FROM liveboard.operations
                WHERE room = %s GROUP BY date_trunc('minute', committed_at) ORDER BY 1""",
             (room,),
         )
-        return [(row[0], row[1]) for row in rows]
 
     async def last_old_rev(self, room: str, age_s: float) -> int:
         """The last revision that was saved more than `age_s` ago, or 0."""

@@ -230,13 +230,12 @@ class Store:
     async def open_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
         """The rooms that anybody may enter, the latest used first: id, title, operations, Unix seconds of the last
         use."""
-        rows = await self._postgres.fetch_all(
+        return await self._postgres.fetch_all(
             """SELECT id, title, rev, extract(epoch FROM used_at)::float8 FROM liveboard.rooms
                WHERE access = 'open' AND password IS NULL AND (NOT demo OR id = %s) AND id !~ %s
                ORDER BY used_at DESC LIMIT %s""",
             (LOBBY, LANDING, limit),
         )
-        return [(row[0], row[1], row[2], row[3]) for row in rows]
 
     async def revs(self, rooms: Sequence[str]) -> dict[str, int]:
         """The latest revision of each of these rooms that is there."""
@@ -367,14 +366,13 @@ class Store:
 
     async def archived_after(self, room: str, rev: int) -> list[tuple[int, bytes]]:
         """The next archived operations after a revision, with their revisions; none at the archive's end."""
-        rows = await self._postgres.fetch_all(
+        return await self._postgres.fetch_all(
             """SELECT rev, data FROM (
                    SELECT rev, data, sum(octet_length(data)) OVER (ORDER BY rev) AS bytes FROM liveboard.archive
                    WHERE room = %s AND rev > %s ORDER BY rev LIMIT %s
                ) AS page WHERE bytes <= %s ORDER BY rev""",
             (room, rev, LOAD_ROWS, ARCHIVE_PAGE_BYTES),
         )
-        return [(row[0], row[1]) for row in rows]
 
     async def expire(self, ttl_s: float, but: Sequence[str]) -> list[str]:
         """Mark the rooms in `but` as used. Delete the rooms not used for so long, unless kept; returns their names.
@@ -428,10 +426,9 @@ class Store:
 
     async def image(self, room: str, sha256: bytes) -> tuple[str, bytes] | None:
         """An image's type and file."""
-        row = await self._postgres.fetch_one(
+        return await self._postgres.fetch_one(
             "SELECT type, data FROM liveboard.images WHERE room = %s AND sha256 = %s", (room, sha256)
         )
-        return None if row is None else (row[0], row[1])
 
     async def add_totals(self, counts: Mapping[str, int]) -> dict[str, int]:
         """Add to the counts that outlive the hosts; returns all of them."""
