@@ -2,6 +2,7 @@
 
 import pytest
 
+from host.testing import running_host
 from plugins.liveboard.api import session
 from plugins.liveboard.core import frames as f
 from tests.plugins.liveboard.api.kit import NEVER, ROOMS, ask, make, sql
@@ -180,3 +181,14 @@ async def test_link_that_is_renewed_while_its_holder_enters_lets_nobody_in(host,
     monkeypatch.setattr(session, "claim", renew_then_claim)
     bye = await goodbye(host, made["room"], made["edit_key"])
     assert (bye.reason, "revoked" in bye.text) == (f.ByeReason.NO_ACCESS, True)
+
+
+async def test_a_past_digest_needs_a_key(postgres_url, redis_url, tmp_path) -> None:
+    servers = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}
+    async with running_host({"liveboard": {}}, **servers) as host:
+        made = (await host.http.post("/api/liveboard/rooms", json={})).json()
+        path, key = f"/api/liveboard/rooms/{made['room']}", {"x-liveboard-key": made["view_key"]}
+        digest = (await host.http.get(path, headers=key)).json()["digest"]
+        assert (await host.http.get(f"{path}/digests/0", headers=key)).json() == {"rev": 0, "digest": digest}
+        assert (await host.http.get(f"{path}/digests/1", headers=key)).status_code == 404
+        assert (await host.http.get(f"{path}/digests/0")).status_code == 403
