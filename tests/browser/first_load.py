@@ -21,8 +21,9 @@ from tests.browser.tour import STOPS, ready
 VISITS = 3
 WATCH_LIVE = """
   new MutationObserver(() => {
-    if (document.querySelector("html[data-link=live], #feed[data-link=live]")) window.live_ms ??= performance.now();
-  }).observe(document, { subtree: true, attributes: true, attributeFilter: ["data-link"] });
+    if (document.querySelector(":is(html, #feed)[data-link=live], .board[data-state=live]"))
+      window.live_ms ??= performance.now();
+  }).observe(document, { subtree: true, attributes: true, attributeFilter: ["data-link", "data-state"] });
 """
 TIMES = """() => {
   const [{ loadEventEnd }] = performance.getEntriesByType("navigation");

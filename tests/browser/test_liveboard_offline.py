@@ -74,7 +74,7 @@ def test_all_that_needs_no_host_works_without_it_after_a_reload_too(
     killed_host.kill()
     expect(page.locator(BOARD)).to_have_attribute("data-state", "offline")
 
-    expect(page.locator(".gone-banner")).to_have_count(1, timeout=PATIENCE_MS)
+    expect(page.locator("#trouble")).to_contain_text("The host does not answer", timeout=PATIENCE_MS)
     for _ in range(2):
         draw(page, (300, 400), (400, 450))
         assert marks_saved(page, tmp_path / "board.json") >= 2
@@ -136,6 +136,7 @@ def test_page_that_was_away_keeps_its_drawing_off_the_new_demo_board(open_page: 
     page.locator("#heal").click()
     expect_revision(page, 2)
     page.get_by_role("button", name="Open the new board").click()
+    page.get_by_role("button", name="Leave without it").click()
 
     expect(page.locator("#empty")).to_be_visible()
     expect_revision(page, 0)

@@ -65,7 +65,7 @@ def test_reload_keeps_the_picture(open_page: Open) -> None:
 
 
 def test_undo_and_redo_are_ones_own(open_page: Open) -> None:
-    page, other = enter(open_page, "undo"), enter(open_page, "undo")
+    page, other = enter(open_page, "steps"), enter(open_page, "steps")
     empty = picture(page)
     draw(page, (300, 300), (400, 350))
     expect_revision(page, 1)
