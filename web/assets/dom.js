@@ -28,10 +28,7 @@ export function one(selector, kind, place = document) {
  * @returns {Tags[K]}
  */
 export function html(tag, attributes = {}, ...children) {
-  const element = /** @type {Tags[K]} */ (document.createElement(tag));
-  set(element, attributes);
-  element.append(...children);
-  return element;
+  return /** @type {Tags[K]} */ (filled(document.createElement(tag), attributes, children));
 }
 
 /**
@@ -42,10 +39,7 @@ export function html(tag, attributes = {}, ...children) {
  * @returns {SVGElement}
  */
 export function svg(tag, attributes = {}, ...children) {
-  const element = /** @type {SVGElement} */ (document.createElementNS(SVG, tag));
-  set(element, attributes);
-  element.append(...children);
-  return element;
+  return /** @type {SVGElement} */ (filled(document.createElementNS(SVG, tag), attributes, children));
 }
 
 /**
@@ -94,6 +88,16 @@ export function setDisabled(button, isDisabled) {
   button[isDisabled ? "addEventListener" : "removeEventListener"]("click", ignore, true);
 }
 
+/**
+ * Switches a button off until its work has ended.
+ * @param {HTMLButtonElement} button
+ * @param {() => Promise<unknown>} work
+ */
+export function whileDisabled(button, work) {
+  setDisabled(button, true);
+  return work().finally(() => setDisabled(button, false));
+}
+
 /** @param {Event} event */
 function ignore(event) {
   event.preventDefault();
@@ -103,9 +107,12 @@ function ignore(event) {
 /**
  * @param {Element} element
  * @param {Record<string, string | number | boolean | undefined>} attributes
+ * @param {(Node | string)[]} children
  */
-function set(element, attributes) {
+function filled(element, attributes, children) {
   for (const [name, value] of Object.entries(attributes)) {
     if (value !== undefined && value !== false) element.setAttribute(name, value === true ? "" : String(value));
   }
+  element.append(...children);
+  return element;
 }

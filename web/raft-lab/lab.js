@@ -1,7 +1,7 @@
 // The lab as the page's parts use it: do something, see what comes of it, say how it went.
 
 import { explain, Problem, requestJson } from "/assets/fetch.js";
-import { setDisabled, write } from "/assets/dom.js";
+import { whileDisabled, write } from "/assets/dom.js";
 import { sentence } from "./words.js";
 
 export const API = "/api/raft";
@@ -69,13 +69,6 @@ function failureWords(error) {
  * @param {() => Promise<string>} work
  */
 export async function whileBusy(button, place, meanwhile, work) {
-  setDisabled(button, true);
   write(place, meanwhile);
-  try {
-    write(place, sentence(await work()));
-  } catch (error) {
-    tellFailure(place, error);
-  } finally {
-    setDisabled(button, false);
-  }
+  await whileDisabled(button, async () => write(place, sentence(await work()))).catch((error) => tellFailure(place, error));
 }

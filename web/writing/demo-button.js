@@ -1,6 +1,6 @@
 // The button of a demonstration.
 
-import { setDisabled } from "/assets/dom.js";
+import { whileDisabled } from "/assets/dom.js";
 import { inWords } from "/assets/fetch.js";
 
 /**
@@ -11,9 +11,5 @@ import { inWords } from "/assets/fetch.js";
  */
 export function offer(button, say, work) {
   button.disabled = false;
-  button.addEventListener("click", async () => {
-    setDisabled(button, true);
-    await work().catch((error) => say(inWords(error)));
-    setDisabled(button, false);
-  });
+  button.addEventListener("click", () => whileDisabled(button, work).catch((error) => say(inWords(error))));
 }

@@ -1,6 +1,6 @@
 // <cache-proof>: asks the visitor's demo gateway a new question twice, and draws both times on one scale.
 
-import { one, setDisabled, writeIn } from "../dom.js";
+import { one, setDisabled, whileDisabled, writeIn } from "../dom.js";
 import { inWords, requestJson } from "../fetch.js";
 import { span } from "../format.js";
 
@@ -16,7 +16,7 @@ export class CacheProof extends HTMLElement {
   #button = one("button", HTMLButtonElement, this);
 
   connectedCallback() {
-    this.#button.addEventListener("click", () => void this.#prove());
+    this.#button.addEventListener("click", () => whileDisabled(this.#button, () => this.#prove()));
     setDisabled(this.#button, false);
   }
 
@@ -34,15 +34,12 @@ export class CacheProof extends HTMLElement {
   }
 
   async #prove() {
-    setDisabled(this.#button, true);
     this.dispatchEvent(new CustomEvent("using", { bubbles: true, detail: "demo" }));
     this.show({}, "Asking …", "waiting");
     try {
       this.show((await requestJson("/api/gateway/proof/cache", { method: "POST", timeout_ms: TIMEOUT_MS })).data);
     } catch (error) {
       this.show({}, inWords(error));
-    } finally {
-      setDisabled(this.#button, false);
     }
   }
 }

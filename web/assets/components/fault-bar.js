@@ -1,6 +1,6 @@
 // <fault-bar>: the buttons that break things, what each does and for how long, and the one that heals them all.
 
-import { html, setDisabled } from "../dom.js";
+import { html, whileDisabled } from "../dom.js";
 import { inWords, requestJson } from "../fetch.js";
 
 /**
@@ -17,13 +17,13 @@ export class FaultBar extends HTMLElement {
 
   /**
    * @param {Fault[]} faults
-   * @param {Fault | null} heal
+   * @param {Fault} [heal]
    */
   offer(faults, heal) {
     this.setAttribute("role", "group");
     if (!this.hasAttribute("aria-label")) this.setAttribute("aria-label", "Break it");
     const buttons = faults.map((fault) => this.#button(fault, "button button-fault"));
-    if (heal !== null) buttons.push(this.#button(heal, "button"));
+    if (heal !== undefined) buttons.push(this.#button(heal, "button"));
     this.replaceChildren(...buttons, this.#note);
   }
 
@@ -34,16 +34,12 @@ export class FaultBar extends HTMLElement {
   #button(fault, className) {
     const effect = html("small", {}, `${fault.effect} · ${fault.lasts}`);
     const button = html("button", { type: "button", class: className }, html("span", {}, fault.label), effect);
-    button.addEventListener("click", () => void this.#send(fault, button));
+    button.addEventListener("click", () => whileDisabled(button, () => this.#send(fault)));
     return button;
   }
 
-  /**
-   * @param {Fault} fault
-   * @param {HTMLButtonElement} button
-   */
-  async #send(fault, button) {
-    setDisabled(button, true);
+  /** @param {Fault} fault */
+  async #send(fault) {
     this.#note.textContent = `${fault.label} …`;
     try {
       const { data } = await requestJson(fault.url, { method: "POST", body: fault.body ?? {} });
@@ -51,8 +47,6 @@ export class FaultBar extends HTMLElement {
       this.dispatchEvent(new CustomEvent("fault", { bubbles: true, detail: { fault, data } }));
     } catch (error) {
       this.#note.textContent = inWords(error);
-    } finally {
-      setDisabled(button, false);
     }
   }
 }

@@ -1,7 +1,7 @@
 // The invariants of the venue, with when they were last counted; asked for anew while somebody looks.
 
 import { VerdictMark } from "/assets/components/verdict-mark.js";
-import { html, one, setDisabled } from "/assets/dom.js";
+import { html, one, whileDisabled } from "/assets/dom.js";
 import { inWords, requestJson } from "/assets/fetch.js";
 import { ago, span, timeOfDay, toDate } from "/assets/format.js";
 
@@ -19,7 +19,7 @@ export class Audits {
   #keepWordsUntil_ms = 0;
 
   constructor() {
-    this.#button.addEventListener("click", () => void this.#count());
+    this.#button.addEventListener("click", () => whileDisabled(this.#button, () => this.#count()));
     this.#button.disabled = false;
     setInterval(() => {
       if (this.#isSeen) void this.#ask();
@@ -59,7 +59,6 @@ export class Audits {
   }
 
   async #count() {
-    setDisabled(this.#button, true);
     this.#words.textContent = "Counting …";
     this.#keepWordsUntil_ms = Infinity;
     try {
@@ -69,8 +68,6 @@ export class Audits {
     } catch (error) {
       this.#words.textContent = inWords(error);
       this.#keepWordsUntil_ms = performance.now() + ASK_EVERY_MS;
-    } finally {
-      setDisabled(this.#button, false);
     }
   }
 }

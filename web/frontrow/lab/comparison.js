@@ -1,6 +1,6 @@
 // Strategies side by side: starts a comparison and fills the table as each strategy ends.
 
-import { html, one, setDisabled, write } from "/assets/dom.js";
+import { html, one, whileDisabled, write } from "/assets/dom.js";
 import { inWords, requestJson } from "/assets/fetch.js";
 import { count, span } from "/assets/format.js";
 import { Stream } from "/assets/stream.js";
@@ -26,13 +26,12 @@ export class Comparison {
     this.#onLive = onLive;
     this.#form.addEventListener("submit", (event) => {
       event.preventDefault();
-      if (this.#form.reportValidity()) void this.#run();
+      if (this.#form.reportValidity()) void whileDisabled(this.#button, () => this.#run());
     });
     this.#button.disabled = false;
   }
 
   async #run() {
-    setDisabled(this.#button, true);
     write(this.#words, "Waiting for the comparison to begin. Visitors take turns …");
     const wish = Object.fromEntries([...new FormData(this.#form)].map(([name, value]) => [name, Number(value)]));
     try {
@@ -42,8 +41,6 @@ export class Comparison {
       await this.#follow(data.comparison_id);
     } catch (error) {
       write(this.#words, `${inWords(error)} The table still shows an earlier run.`);
-    } finally {
-      setDisabled(this.#button, false);
     }
   }
 

@@ -32,7 +32,6 @@ export class NetworkPanel {
         { ...all, label: "Slow", effect: "80 ms ± 20 ms everywhere", body: { action: "link", delay_ms: 80, jitter_ms: 20 } },
         { ...all, label: "Double", effect: "30 % come twice", body: { action: "link", duplicate: 300 } },
       ],
-      null,
     );
     for (const button of document.querySelectorAll("#link-form button")) {
       if (button instanceof HTMLButtonElement) button.addEventListener("click", () => void this.#press(button));

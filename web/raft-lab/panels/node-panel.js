@@ -56,7 +56,6 @@ export class NodePanel {
         { label: "Add a learner", effect: "gets the log, has no vote", lasts: "until removed", url: ACTIONS, body: { action: "add", learner: true } },
         { label: "Fresh cluster", effect: "resets all nodes and disks", lasts: AT_ONCE, url: ACTIONS, body: { action: "reset" } },
       ],
-      null,
     );
   }
 
@@ -112,8 +111,8 @@ export class NodePanel {
         .filter(([, , , { action }]) => may(String(action)) && (!isAny || !NOT_FOR_LEADER.has(String(action))))
         .map(([label, effect, lasts, body]) => ({ label, effect, lasts: may("admin") || lasts === AT_ONCE ? lasts : "heals by itself", url: ACTIONS, body: { ...body, node: this.#target } }));
     const process = faults(isAny ? PROCESS : [...PROCESS, REMOVE]);
-    one("#node-faults", FaultBar).offer(process, null);
-    one("#disk-faults", FaultBar).offer(faults(DISK_AND_CLOCK), null);
+    one("#node-faults", FaultBar).offer(process);
+    one("#disk-faults", FaultBar).offer(faults(DISK_AND_CLOCK));
     for (const place of document.querySelectorAll("[data-target]")) write(place, isAny ? "the leader" : `n${this.#target}`);
   }
 }

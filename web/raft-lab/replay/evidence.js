@@ -1,7 +1,7 @@
 // The evidence: the last seconds as a file that replays bit for bit, and the recordings that were kept.
 
 import { adminHeaders } from "/assets/admin-token.js";
-import { html, one, setDisabled } from "/assets/dom.js";
+import { html, one, whileDisabled } from "/assets/dom.js";
 import { problemFrom, reach, requestJson } from "/assets/fetch.js";
 import { ago, count } from "/assets/format.js";
 import { API, tellFailure } from "../lab.js";
@@ -11,7 +11,7 @@ const RECORDINGS_SHOWN = 5;
 
 export function offerExport() {
   const button = one("#export", HTMLButtonElement);
-  button.addEventListener("click", () => void exportIt(button));
+  button.addEventListener("click", () => whileDisabled(button, exportIt));
   const file = one("#open-recording", HTMLInputElement);
   file.addEventListener("change", () => void openFile(file));
   void showRecordings();
@@ -36,12 +36,8 @@ async function openFile(input) {
   }
 }
 
-/**
- * @param {HTMLButtonElement} button
- */
-async function exportIt(button) {
+async function exportIt() {
   const place = one("#exported", HTMLElement);
-  setDisabled(button, true);
   place.textContent = "Saving and replaying the recording …";
   try {
     const { data } = await requestJson(`${API}/recordings`, { method: "POST", body: { seconds: SECONDS }, timeout_ms: 60_000 });
@@ -54,8 +50,6 @@ async function exportIt(button) {
     void showRecordings();
   } catch (error) {
     tellFailure(place, error);
-  } finally {
-    setDisabled(button, false);
   }
 }
 

@@ -1,7 +1,7 @@
 // The buttons beside the ring, the presses on the ring itself, and the one line that tells their result.
 
 import "/assets/components/verdict-mark.js";
-import { one, setDisabled, write } from "/assets/dom.js";
+import { one, whileDisabled, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
 import { OUTCOMES } from "/assets/outcomes.js";
@@ -92,11 +92,7 @@ export class Deck {
    */
   #offer(selector, meanwhile, work) {
     const button = one(selector, HTMLButtonElement);
-    button.addEventListener("click", async () => {
-      setDisabled(button, true);
-      await this.run(meanwhile, work);
-      setDisabled(button, false);
-    });
+    button.addEventListener("click", () => whileDisabled(button, () => this.run(meanwhile, work)));
   }
 
   /** @param {Result} result */
