@@ -16,10 +16,6 @@ export class RunResult extends HTMLElement {
     for (const time of this.querySelectorAll("time[data-at]")) stamp(time, timeOfDay);
   }
 
-  disconnectedCallback() {
-    this.#ticks.forEach(clearTimeout);
-  }
-
   /**
    * @param {any} run a result document
    * @param {{ticking: boolean}} options whether the invariants come one by one

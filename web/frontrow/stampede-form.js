@@ -1,5 +1,6 @@
 // The stampede's form: presets, own values, and what is wrong with them, said at the field.
 
+import { writeIn } from "/assets/dom.js";
 import { counted } from "/assets/format.js";
 import { fault } from "./fields.js";
 
@@ -19,10 +20,8 @@ export class StampedeForm {
   constructor(form, { onChange, onFire }) {
     this.form = form;
     this.button = /** @type {HTMLButtonElement} */ (form.querySelector('button[type="submit"]'));
-    form.addEventListener("change", (event) => {
-      if (/** @type {HTMLInputElement} */ (event.target).name === "preset") this.#choosePreset();
-    });
     form.addEventListener("input", () => {
+      this.#choosePreset();
       const wish = this.read();
       if (wish !== null) onChange(wish);
     });
@@ -97,10 +96,9 @@ export class StampedeForm {
    */
   #mark(name, message) {
     const field = this.#field(name);
-    const note = this.form.querySelector(`#${name}-error`);
     if (message === "") field.removeAttribute("aria-invalid");
     else field.setAttribute("aria-invalid", "true");
-    if (note !== null && note.textContent !== message) note.textContent = message;
+    writeIn(this.form, `#${name}-error`, message);
   }
 
   #focusFirstError() {

@@ -12,38 +12,28 @@ const WINDOW_S = 120;
 const WIDTH = 600;
 const ROW = 40;
 
-/** What a state looks like; the legend says it in words. */
+/** What a state looks like; the legend says it in words. Every other state is a gap. */
 const LINES = /** @type {Record<string, string>} */ ({
   ready: "solid",
   degraded: "dashed",
   starting: "pale",
   configured: "pale",
-  discovered: "gap",
   stopping: "pale",
-  backoff: "gap",
-  failed: "gap",
-  stopped: "gap",
 });
 
 export class HostScore extends HTMLElement {
   /** @type {Map<string, Stretch[]>} */
   #lives = new Map();
-  /** @type {(() => void) | null} */
-  #unfollow = null;
   #list = html("ul", { class: "score" });
 
   connectedCallback() {
-    this.#unfollow = follow({
+    follow({
       onOverview: (overview) => {
         const now_s = Date.now() / 1000;
         for (const plugin of overview.host.plugins) remember(this.#lives, plugin, now_s);
         this.#draw(overview.host.plugins, now_s);
       },
     });
-  }
-
-  disconnectedCallback() {
-    this.#unfollow?.();
   }
 
   /**

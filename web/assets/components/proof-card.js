@@ -20,8 +20,6 @@ const REFUSALS = new Set([401, 403, 404, 429]);
 
 /** The server renders the card's words; this fills its figures, runs its proof, and follows its plugin's state. */
 export class ProofCard extends HTMLElement {
-  /** @type {(() => void) | null} */
-  #unfollow = null;
   /** @type {Card | null} */
   #card = null;
   #isBusy = false;
@@ -38,7 +36,7 @@ export class ProofCard extends HTMLElement {
     this.#button?.addEventListener("click", () => void this.#prove());
     this.querySelector("[data-sign-in]")?.addEventListener("click", async () => (await askForToken()) && this.#prove());
     this.#enable();
-    this.#unfollow = follow({
+    follow({
       onOverview: (overview) => {
         const plugin = this.getAttribute("plugin");
         const found = overview.host.plugins.find(({ name }) => name === plugin);
@@ -54,10 +52,6 @@ export class ProofCard extends HTMLElement {
         }
       },
     });
-  }
-
-  disconnectedCallback() {
-    this.#unfollow?.();
   }
 
   get hasProof() {
@@ -96,8 +90,7 @@ export class ProofCard extends HTMLElement {
     writeIn(this, "[data-state-word]", state);
     writeIn(this, "[data-down-state]", state);
     this.#reveal("[data-down]", !isUp);
-    const dot = /** @type {HTMLElement | null} */ (this.querySelector(".state-dot"));
-    if (dot !== null) dot.dataset.state = state;
+    this.querySelector(".state-dot")?.setAttribute("data-state", state);
     this.#enable();
   }
 

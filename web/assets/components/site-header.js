@@ -7,8 +7,6 @@ import { follow, retryNow } from "../overview.js";
 const GONE_AFTER = 2;
 
 class SiteHeader extends HTMLElement {
-  /** @type {(() => void) | null} */
-  #unfollow = null;
   /** @type {ReturnType<typeof setInterval> | undefined} */
   #countdown;
   /** @type {HTMLElement | null} */
@@ -20,18 +18,12 @@ class SiteHeader extends HTMLElement {
     addEventListener("error", ({ error, filename }) => {
       if (error && filename.startsWith(location.origin)) writeIn(this, ".link-state", "page error: reload");
     });
-    this.#unfollow = follow({
+    follow({
       onOverview: (overview) => {
         for (const plugin of overview.host.plugins) this.#mark(plugin.name, plugin.state);
       },
       onState: (state) => this.#show(state),
     });
-  }
-
-  disconnectedCallback() {
-    this.#unfollow?.();
-    clearInterval(this.#countdown);
-    this.#banner?.remove();
   }
 
   /** On a phone the pages stand in one row, of which not all is in sight. */

@@ -1,6 +1,6 @@
 // <seat-map>: a venue to look around in and choose seats from, by hand, wheel, fingers and keys.
 
-import { unwatchTheme, watchTheme } from "/assets/canvas.js";
+import { watchTheme } from "/assets/canvas.js";
 import { button, html } from "/assets/dom.js";
 import { listen } from "./gestures.js";
 import { HousePainter } from "./painter.js";
@@ -40,20 +40,6 @@ export class SeatMap extends HTMLElement {
   #cost_ms = 0;
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #resting;
-  #repaint = () => {
-    this.#painter?.recolour();
-    this.redraw();
-  };
-
-  connectedCallback() {
-    watchTheme(this.#repaint);
-  }
-
-  disconnectedCallback() {
-    unwatchTheme(this.#repaint);
-    cancelAnimationFrame(this.#frame);
-    cancelAnimationFrame(this.#glide);
-  }
 
   /**
    * @param {Plan} plan
@@ -65,7 +51,10 @@ export class SeatMap extends HTMLElement {
     this.#canvas.setAttribute("aria-label", say("Seat map of {event}", { event: name }));
     this.replaceChildren(this.#canvas, this.#controls());
     this.#painter = new HousePainter(this.#canvas, plan, seats);
-    this.#painter.recolour();
+    watchTheme(() => {
+      this.#painter?.recolour();
+      this.redraw();
+    });
     new ResizeObserver(() => this.#resize()).observe(this.#canvas);
     listen(this.#canvas, {
       onPan: (dx, dy) => this.#set({ ...this.#view, x: this.#view.x + dx, y: this.#view.y + dy }),
