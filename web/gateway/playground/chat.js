@@ -1,7 +1,6 @@
 // Asks the gateway as any OpenAI client would: /v1/chat/completions, as a whole or as a stream.
 
-import { retryAfter_ms } from "../../assets/backoff.js";
-import { Problem, reach } from "../../assets/fetch.js";
+import { Problem, problemFrom, reach } from "../../assets/fetch.js";
 import { EventParser } from "../../assets/sse.js";
 import { CHAT } from "../source.js";
 
@@ -46,10 +45,14 @@ import { CHAT } from "../source.js";
  */
 export async function ask({ model, messages, stream, temperature = 0, isFresh = false, key = "", source = "real" }, { onHead, onText, signal } = {}) {
   const began = performance.now();
-  const response = await send(JSON.stringify({ model, messages, temperature: temperature ?? undefined, stream, ...(stream ? { stream_options: { include_usage: true } } : {}) }), {
-    isFresh,
-    key,
-    source,
+  const response = await reach(CHAT[source], {
+    method: "POST",
+    body: JSON.stringify({ model, messages, temperature: temperature ?? undefined, stream, ...(stream ? { stream_options: { include_usage: true } } : {}) }),
+    headers: {
+      "content-type": "application/json",
+      ...(isFresh ? { "cache-control": "no-cache" } : {}),
+      ...(key === "" ? {} : { authorization: `Bearer ${key}`, "x-api-key": key }),
+    },
     signal,
   });
   let head = headOf(response.headers);
@@ -98,22 +101,9 @@ export function headOf(headers, comments = "") {
  * @returns {Problem}
  */
 export function problemOf(response, text) {
-  /** @type {any} */
-  let body = {};
-  try {
-    body = JSON.parse(text) ?? {};
-  } catch {
-    // Whoever answered does not speak JSON; the status has to do.
-  }
-  const error = body.error ?? body;
-  return new Problem({
-    kind: "http",
-    status: response.status,
-    title: String(error.code ?? error.title ?? response.statusText),
-    detail: String(error.message ?? error.detail ?? ""),
-    request_id: response.headers.get("x-request-id") ?? "",
-    retryAfter_ms: retryAfter_ms(response.headers.get("retry-after"), Date.now()),
-  });
+  const problem = problemFrom(response, text);
+  const { code, message } = problem.body.error ?? problem.body;
+  return new Problem({ ...problem, title: String(code ?? problem.title), detail: String(message ?? problem.detail) });
 }
 
 /** An answer as it comes together. */
@@ -135,10 +125,7 @@ export class Reading {
 
   /** @param {any} document a chat.completion */
   whole(document) {
-    const choice = document?.choices?.[0];
-    this.#text(choice?.message?.content);
-    this.answer.finish_reason = choice?.finish_reason ?? "";
-    this.#common(document);
+    this.#take(document, "message");
     this.isDone = true;
   }
 
@@ -157,20 +144,19 @@ export class Reading {
       throw new Problem({ kind: "garbled", title: String(document.error.code ?? "error"), detail: String(document.error.message ?? "") });
     }
     this.answer.chunks += 1;
-    const choice = document.choices?.[0];
-    this.#text(choice?.delta?.content);
-    this.answer.finish_reason = choice?.finish_reason ?? this.answer.finish_reason;
-    this.#common(document);
+    this.#take(document, "delta");
   }
 
-  /** @param {any} document */
-  #common(document) {
+  /**
+   * @param {any} document
+   * @param {"message" | "delta"} part of the choice that has the text
+   */
+  #take(document, part) {
+    const choice = document?.choices?.[0];
+    this.answer.finish_reason = choice?.finish_reason ?? this.answer.finish_reason;
     this.answer.model = document?.model ?? this.answer.model;
     this.answer.usage = document?.usage ?? this.answer.usage;
-  }
-
-  /** @param {unknown} text */
-  #text(text) {
+    const text = choice?.[part]?.content;
     if (typeof text !== "string" || text === "") return;
     this.answer.first_token_ms ??= performance.now() - this.#began;
     this.answer.text += text;
@@ -203,24 +189,6 @@ async function readEvents(response, reading, onFirstEvent) {
     for (const { data } of events) reading.event(data);
   }
   if (!reading.isDone) throw new Problem({ kind: "garbled", title: "The stream broke off", detail: "It ended without its end mark." });
-}
-
-/**
- * @param {string} body
- * @param {{isFresh: boolean, key: string, source: import("../source.js").Source, signal: AbortSignal | undefined}} options
- * @returns {Promise<Response>}
- */
-function send(body, { isFresh, key, source, signal }) {
-  return reach(CHAT[source], {
-    method: "POST",
-    body,
-    headers: {
-      "content-type": "application/json",
-      ...(isFresh ? { "cache-control": "no-cache" } : {}),
-      ...(key === "" ? {} : { authorization: `Bearer ${key}`, "x-api-key": key }),
-    },
-    signal: signal ?? null,
-  });
 }
 
 /** @returns {never} */

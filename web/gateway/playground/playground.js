@@ -31,15 +31,8 @@ export class GatewayPlayground extends HTMLElement {
   #hint = html("p", { class: "small soft", hidden: true }, "Simulated models: echo repeats your message, story writes a long text.");
   #problems = new ProblemNote();
   #stopping = new AbortController();
-  #isBuilt = false;
   /** @type {readonly string[]} the models that the demo gateway answers */
   #demoModels = [];
-
-  connectedCallback() {
-    if (this.#isBuilt) return;
-    this.#isBuilt = true;
-    this.#build();
-  }
 
   /** @param {Pick<import("../status.js").Status, "models" | "simulatedModels">} offered at /v1; others may be typed */
   offer({ models, simulatedModels }) {
@@ -58,7 +51,7 @@ export class GatewayPlayground extends HTMLElement {
     setDisabled(this.#send, !isOn);
   }
 
-  #build() {
+  connectedCallback() {
     if (this.hasAttribute("data-needs-key")) Object.assign(this.#key, { required: true, placeholder: "required", pattern: "[ -~]*" });
     this.#question.value = FIRST_QUESTION;
     this.#question.addEventListener("keydown", (event) => {

@@ -22,12 +22,7 @@ export class SteadyStream extends HTMLElement {
   connectedCallback() {
     this.#toggle.addEventListener("click", () => (this.#timer === undefined ? this.start() : this.stop()));
     // A hidden tab's timers are slowed down, and its requests would be counted for a rate that is not there.
-    document.addEventListener("visibilitychange", this.#onVisibility);
-  }
-
-  disconnectedCallback() {
-    this.stop();
-    document.removeEventListener("visibilitychange", this.#onVisibility);
+    document.addEventListener("visibilitychange", () => document.hidden && this.stop());
   }
 
   get #toggle() {
@@ -75,13 +70,8 @@ export class SteadyStream extends HTMLElement {
     this.#note(`Stopped. ${counted(answered, "request")} answered, ${count(failed)} failed.`);
   }
 
-  #onVisibility = () => {
-    if (document.hidden) this.stop();
-  };
-
   #change() {
-    if (this.#frame !== 0) return;
-    this.#frame = requestAnimationFrame(() => {
+    this.#frame ||= requestAnimationFrame(() => {
       this.#frame = 0;
       this.#draw();
     });

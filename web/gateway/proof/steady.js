@@ -41,7 +41,7 @@ export class SteadyClient {
   }
 
   /** Sends one request, unless as many as may be are under way. */
-  turn() {
+  async turn() {
     if (this.counts.running >= UNDER_WAY_MAX) {
       this.counts.heldBack += 1;
       this.#onChange();
@@ -54,27 +54,19 @@ export class SteadyClient {
     this.latest.push(asked);
     if (this.latest.length > KEPT_MAX) this.latest.shift();
     this.#onChange();
-    this.#ask(asked.number).then(
-      (origin) => {
-        asked.state = "answered";
-        asked.origin = origin;
-        this.counts.answered += 1;
-        if (origin.from === "cache") this.counts.cached += 1;
-        if (origin.isFallback) this.counts.fellBack += 1;
-        this.#ended();
-      },
-      (error) => {
-        // Who stops has not been failed.
-        const isStopped = error instanceof DOMException && error.name === "AbortError";
-        asked.state = isStopped ? "stopped" : "failed";
-        asked.reason = error instanceof Error ? error.message : String(error);
-        if (!isStopped) this.counts.failed += 1;
-        this.#ended();
-      },
-    );
-  }
-
-  #ended() {
+    try {
+      asked.origin = await this.#ask(asked.number);
+      asked.state = "answered";
+      this.counts.answered += 1;
+      if (asked.origin.from === "cache") this.counts.cached += 1;
+      if (asked.origin.isFallback) this.counts.fellBack += 1;
+    } catch (error) {
+      // Who stops has not been failed.
+      const isStopped = error instanceof DOMException && error.name === "AbortError";
+      asked.state = isStopped ? "stopped" : "failed";
+      asked.reason = error instanceof Error ? error.message : String(error);
+      if (!isStopped) this.counts.failed += 1;
+    }
     this.counts.running -= 1;
     this.#onChange();
   }
