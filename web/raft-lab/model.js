@@ -63,7 +63,7 @@ export class Model {
   }
 
   /**
-   * @param {any} delta is kept in parts: give a copy of what is needed again
+   * @param {any} delta stays unchanged, so several models can share it
    * @param {number} now_ms
    * @returns {RaftEvent[]}
    */
@@ -78,6 +78,17 @@ export class Model {
     if (delta.k !== undefined) this.document.checks = delta.k;
     if (delta.s !== undefined) this.document.scenario = delta.s;
     return this.#news(delta.e ?? []);
+  }
+
+  /**
+   * Takes in several deltas, and returns their messages.
+   * @param {readonly any[]} deltas
+   * @param {number} now_ms
+   * @returns {Message[]}
+   */
+  play(deltas, now_ms) {
+    for (const delta of deltas) this.change(delta, now_ms);
+    return deltas.flatMap(({ m }) => m ?? []);
   }
 
   /** @returns {Model} the same moment, which changes no more with this one */

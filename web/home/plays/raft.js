@@ -43,16 +43,14 @@ export async function set(place, tell) {
     model.begin(structuredClone(first), performance.now());
     model.pace = SLOW;
     const [from, began] = [killed - LEAD_MS, performance.now()];
-    let at = 0;
+    let at = frames.filter((frame) => frame.t < from).length;
+    model.play(frames.slice(0, at), began);
     ring.clear();
     const step = () => {
       const t = from + (performance.now() - began) * SLOW;
-      const messages = [];
-      for (let frame = frames[at]; frame !== undefined && frame.t <= t; frame = frames[at]) {
-        model.change(structuredClone(frame), performance.now());
-        if (frame.t >= from) messages.push(...(frame.m ?? []));
-        at += 1;
-      }
+      const due = frames.slice(at).filter((frame) => frame.t <= t);
+      const messages = model.play(due, performance.now());
+      at += due.length;
       ring.show(model);
       ring.fly(messages, performance.now());
       ring.step(model, performance.now());

@@ -1,38 +1,26 @@
 // The promises, checked after every step: each invariant, and whether clients saw one store.
 
-import { html, one, write } from "/assets/dom.js";
+import { html, one, write, writeIn } from "/assets/dom.js";
 import { count } from "/assets/format.js";
 
 export class Checks {
-  /** @type {Map<string, {item: HTMLElement, mark: HTMLElement, words: HTMLElement, number: HTMLElement}>} */
-  #items = new Map();
   #list = one("#invariants", HTMLElement);
 
   /** @param {any} checks */
   show({ verdict, invariants, linearizable }) {
     const mark = one("#verdict", HTMLElement);
     if (mark.getAttribute("verdict") !== verdict) mark.setAttribute("verdict", verdict);
-    if (this.#items.size !== invariants.length) this.#rebuild(invariants);
-    for (const { name, statement, holds, checked, found } of invariants) {
-      const parts = this.#items.get(name);
-      if (parts === undefined) continue;
-      parts.item.dataset.holds = holds ? "yes" : "no";
-      write(parts.mark, holds ? "✓" : "✗");
-      write(parts.words, found ? `${statement}: ${found}` : statement);
-      write(parts.number, `${count(checked)} checks`);
+    while (this.#list.children.length > invariants.length) this.#list.lastElementChild?.remove();
+    for (const [at, { name, statement, holds, checked, found }] of invariants.entries()) {
+      const item = this.#list.children[at] ?? this.#list.appendChild(html("li", {}, html("b"), html("span"), html("small", { class: "faint" })));
+      item.setAttribute("title", name);
+      item.setAttribute("data-holds", holds ? "yes" : "no");
+      writeIn(item, "b", holds ? "✓" : "✗");
+      writeIn(item, "span", found ? `${statement}: ${found}` : statement);
+      writeIn(item, "small", `${count(checked)} checks`);
     }
     // A recording holds what the nodes did, not what clients saw.
     if (linearizable !== undefined) this.#showLinearizable(linearizable);
-  }
-
-  /** @param {any[]} invariants */
-  #rebuild(invariants) {
-    this.#items.clear();
-    for (const { name } of invariants) {
-      const [mark, words, number] = [html("b"), html("span"), html("small", { class: "faint" })];
-      this.#items.set(name, { item: html("li", { title: name }, mark, words, number), mark, words, number });
-    }
-    this.#list.replaceChildren(...[...this.#items.values()].map(({ item }) => item));
   }
 
   /** @param {any} linearizable */

@@ -86,7 +86,7 @@ export class Lab {
   hear(events) {
     withdrawNotes(events);
     if (events.some(({ kind }) => kind === "fault")) one("#restarted", HTMLElement).hidden = true;
-    this.#controls?.hear(events);
+    this.#controls?.experiments.hear(events);
   }
 
   /** @param {boolean} isOn whether anything can be done */
@@ -106,7 +106,7 @@ export class Lab {
     const stage = one(".stage", HTMLElement);
     stage.toggleAttribute("data-may-kill", may("kill"));
     stage.toggleAttribute("data-may-cut", may("cut"));
-    this.#controls?.offer();
+    this.#controls?.nodes.offer();
     this.enable(this.#isOn);
   }
 
@@ -120,7 +120,7 @@ export class Lab {
     }
     if (event.type !== "delta") return;
     const delta = JSON.parse(event.data);
-    this.#controls?.tick(delta.st ?? []);
+    this.#controls?.ticker.hear(delta.st ?? []);
     this.#heard.onDelta(delta);
   }
 

@@ -18,12 +18,12 @@ import { Ticker } from "./ticker.js";
 export class Controls {
   #model;
   #tabs = one("#expert tab-set", TabSet);
-  #experiments = one("raft-experiments", RaftExperiments);
+  experiments = one("raft-experiments", RaftExperiments);
   #faults = new NamedFaults();
-  #nodes;
+  nodes;
   #network;
   #store = new StorePanel();
-  #ticker = new Ticker();
+  ticker = new Ticker();
 
   /**
    * @param {Model} model
@@ -33,47 +33,30 @@ export class Controls {
   constructor(model, ring, showProblem) {
     this.#model = model;
     this.#network = new NetworkPanel(model);
-    this.#nodes = new NodePanel((id) => {
+    this.nodes = new NodePanel((id) => {
       ring.chosen = id;
     });
-    this.#experiments.model = model;
+    this.experiments.model = model;
     void requestJson(`${API}/topologies`).then(({ data }) => {
-      this.#experiments.offer(data);
-      this.#experiments.show();
+      this.experiments.offer(data);
+      this.experiments.show();
     }, showProblem);
     offerExport();
     void showRules(showProblem);
   }
 
-  /** Offers what the caller may do now. */
-  offer() {
-    this.#nodes.offer();
-  }
-
   /** @param {number} id of a node that was pressed in the ring */
   choose(id) {
     this.#tabs.show("nodes");
-    this.#nodes.choose(id);
+    this.nodes.choose(id);
   }
 
   /** Draws the panels. */
   show() {
-    this.#nodes.show(this.#model);
+    this.nodes.show(this.#model);
     this.#network.show();
     this.#store.show(this.#model);
     this.#faults.show(this.#model);
-    this.#experiments.show();
-  }
-
-  /**
-   * @param {readonly import("../model.js").RaftEvent[]} events
-   */
-  hear(events) {
-    this.#experiments.hear(events);
-  }
-
-  /** @param {readonly import("./ticker.js").Step[]} steps */
-  tick(steps) {
-    this.#ticker.hear(steps);
+    this.experiments.show();
   }
 }

@@ -7,7 +7,7 @@ import { act, tellFailure, until } from "../lab.js";
 
 /** @typedef {import("./guesses.js").Guess} Guess */
 /** @typedef {import("../model.js").Model} Model */
-/** @typedef {{guess: Guess, body: HTMLElement, question: HTMLElement, choices: HTMLElement, run: HTMLButtonElement, said: HTMLElement, asked: string}} Card */
+/** @typedef {{guess: Guess, body: HTMLElement, question: HTMLElement, choices: HTMLElement, run: HTMLButtonElement, said: HTMLElement}} Card */
 
 const LED_WITHIN_MS = 8000;
 /** With a majority, somebody is elected in much less. */
@@ -55,7 +55,7 @@ export class RaftExperiments extends HTMLElement {
     const run = html("button", { type: "button", class: "button button-primary", disabled: true }, "Try it");
     const said = html("div", { class: "found", role: "status" });
     const body = html("details", { name: "experiments", class: "experiment", "data-experiment": guess.name }, html("summary", {}, guess.title), html("fieldset", {}, question, choices), run, said);
-    const card = { guess, body, question, choices, run, said, asked: "" };
+    const card = { guess, body, question, choices, run, said };
     choices.addEventListener("change", () => {
       setDisabled(run, this.#busy);
     });
@@ -67,7 +67,7 @@ export class RaftExperiments extends HTMLElement {
    * @param {Card} card
    * @param {Model} model
    */
-  #ask({ guess, question, choices, run, ...card }, model) {
+  #ask({ guess, question, choices, run }, model) {
     const offered = guess.choices(model);
     const key = JSON.stringify([guess.question(model), offered]);
     if (key === choices.dataset.asked) return;

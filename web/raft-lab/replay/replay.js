@@ -150,7 +150,7 @@ export class Replay {
     this.timelineData.note(model);
     const events = [];
     for (const frame of this.#recording.frames) {
-      events.push(...model.change(structuredClone(frame), 0));
+      events.push(...model.change(frame, 0));
       this.timelineData.note(model);
     }
     this.timelineData.hear(events);
@@ -234,7 +234,7 @@ export class Replay {
     const { model } = this.#shown;
     const played = block.slice(0, wanted - state.step);
     model.begin({ ...this.#start(), ...structuredClone(state), checks: this.#recording.checks, scenario: null, events: [] }, performance.now());
-    for (const { delta } of played) if (delta !== null) model.change(structuredClone(delta), performance.now());
+    for (const { delta } of played) if (delta !== null) model.change(delta, performance.now());
     const found = played.at(-1) ?? null;
     this.#steps.show(found, wanted, this.#recording);
     this.#render(found === null ? [] : sends(found));
@@ -247,7 +247,7 @@ export class Replay {
     this.#shown.onJump();
     const { model } = this.#shown;
     model.begin(this.#start(), performance.now());
-    for (const delta of this.#recording.frames.slice(0, frame)) model.change(structuredClone(delta), performance.now());
+    for (const delta of this.#recording.frames.slice(0, frame)) model.change(delta, performance.now());
     this.#at = frame;
     this.#step = frame === 0 ? 0 : this.#recording.frames[frame - 1].step;
     this.#render([]);
@@ -279,15 +279,10 @@ export class Replay {
       const { frames } = this.#recording;
       const until = began + (performance.now() - began_ms) * speed + skipped;
       skipped += Math.max(0, (frames[this.#at]?.t ?? 0) - until - SILENCE_MAX_MS);
-      const messages = [];
-      while (this.#at < frames.length && frames[this.#at].t <= until && frames[this.#at].t < this.#stop) {
-        const delta = frames[this.#at];
-        model.change(structuredClone(delta), performance.now());
-        messages.push(...(delta.m ?? []));
-        this.#at += 1;
-        this.#step = delta.step;
-      }
-      this.#render(messages);
+      const due = frames.slice(this.#at).filter((/** @type {any} */ { t }) => t <= until && t < this.#stop);
+      this.#at += due.length;
+      this.#step = due.at(-1)?.step ?? this.#step;
+      this.#render(model.play(due, performance.now()));
       if (this.#at < frames.length && frames[this.#at].t < this.#stop) requestAnimationFrame(next);
       else {
         this.#play(false);

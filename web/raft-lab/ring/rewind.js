@@ -58,7 +58,7 @@ export class Rewind {
 
   /** @param {any} delta */
   hear(delta) {
-    this.#frames.push(structuredClone(delta));
+    this.#frames.push(delta);
     if (this.#awaitedTerm > 0) this.failover(this.#awaitedTerm);
     if (this.#frames.length > FRAMES_MAX) this.live();
     if (this.model !== null) return;
@@ -144,7 +144,7 @@ export class Rewind {
     this.model = base.copy();
     this.model.pace = 0;
     one(".stage", HTMLElement).dataset.rewound = "";
-    for (const delta of frames.slice(0, this.#at)) this.model.change(structuredClone(delta), performance.now());
+    for (const delta of frames.slice(0, this.#at)) this.model.change(delta, performance.now());
     one("#rewind-live", HTMLButtonElement).disabled = false;
     this.#show(frames[this.#at - 1]?.m ?? [], true);
   }
@@ -163,19 +163,14 @@ export class Rewind {
     const next = () => {
       if (!this.#isPlaying || this.model !== model || speed !== Number(this.#speed.value)) return;
       const t = began + (performance.now() - began_ms) * speed;
-      const messages = [];
-      let delta = this.#shown.frames[this.#at];
-      while (delta !== undefined && delta.t <= t) {
-        model.change(structuredClone(delta), performance.now());
-        messages.push(...(delta.m ?? []));
-        this.#at += 1;
-        delta = this.#shown.frames[this.#at];
-      }
-      if (t > this.#until || (delta === undefined && speed >= 1)) {
+      const { frames } = this.#shown;
+      const due = frames.slice(this.#at).filter((delta) => delta.t <= t);
+      this.#at += due.length;
+      if (t > this.#until || (this.#at === frames.length && speed >= 1)) {
         this.live();
         return;
       }
-      this.#show(messages, false);
+      this.#show(model.play(due, performance.now()), false);
       requestAnimationFrame(next);
     };
     requestAnimationFrame(next);

@@ -164,9 +164,16 @@ export class RaftRing extends HTMLElement {
       svg("line", { x1, y1, x2, y2, class: "link-hit" }),
       svg("line", { x1, y1, x2, y2, class: "link-line" }),
     );
-    if (there?.cut && back?.cut) group.append(cross(x1, y1, x2, y2, 0.5));
-    else if (there?.cut) group.append(cross(x1, y1, x2, y2, 0.62), arrowHead(x2, y2, x1, y1));
-    else if (back?.cut) group.append(cross(x1, y1, x2, y2, 0.38), arrowHead(x1, y1, x2, y2));
+    /** The transform to a point of the link. @param {number} share of the way from `a` to `b` */
+    const at = (share) => `translate(${x1 + (x2 - x1) * share} ${y1 + (y2 - y1) * share})`;
+    if (kind === "cut") group.append(cross(at(0.5)));
+    if (kind === "half") {
+      // An arrow shows the direction that is left.
+      const angle = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
+      const gap = (NODE + 14) / (Math.hypot(x2 - x1, y2 - y1) || 1);
+      const transform = there?.cut ? `${at(gap)} rotate(${angle + 180})` : `${at(1 - gap)} rotate(${angle})`;
+      group.append(cross(at(there?.cut ? 0.62 : 0.38)), svg("path", { d: "M-8-5L2 0L-8 5", transform, class: "link-arrow" }));
+    }
     return group;
   }
 
@@ -204,28 +211,9 @@ function drawNode(id) {
   return { group, timer, ails, lines };
 }
 
-/**
- * @param {number} x1
- * @param {number} y1
- * @param {number} x2
- * @param {number} y2
- * @param {number} share
- */
-function cross(x1, y1, x2, y2, share) {
-  return svg("path", { d: "M-5-5L5 5M5-5L-5 5", transform: `translate(${x1 + (x2 - x1) * share} ${y1 + (y2 - y1) * share})`, class: "link-cross" });
-}
-
-/**
- * The way that is left, as an arrow: from the first point towards the second.
- * @param {number} x1
- * @param {number} y1
- * @param {number} x2
- * @param {number} y2
- */
-function arrowHead(x1, y1, x2, y2) {
-  const angle = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
-  const share = 1 - (NODE + 14) / (Math.hypot(x2 - x1, y2 - y1) || 1);
-  return svg("path", { d: "M-8-5L2 0L-8 5", transform: `translate(${x1 + (x2 - x1) * share} ${y1 + (y2 - y1) * share}) rotate(${angle})`, class: "link-arrow" });
+/** @param {string} transform */
+function cross(transform) {
+  return svg("path", { d: "M-5-5L5 5M5-5L-5 5", transform, class: "link-cross" });
 }
 
 customElements.define("raft-ring", RaftRing);

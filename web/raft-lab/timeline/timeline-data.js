@@ -35,7 +35,7 @@ export class TimelineData {
     const band = this.bands.at(-1);
     const term = model.leader ? model.nodes.get(model.leader)?.term ?? cluster.term : cluster.term;
     if (band === undefined || band.to !== null || band.leader !== model.leader || (model.leader !== 0 && band.term !== term)) {
-      if (band !== undefined) band.to ??= t;
+      this.#end(this.bands, t);
       this.#push(this.bands, { from: t, to: null, term, leader: model.leader });
     }
     for (const [id, node] of model.nodes) this.#noteNode(id, node.state === "up" ? node.role : node.state, t);
@@ -61,8 +61,7 @@ export class TimelineData {
   begin(events) {
     for (const { t, kind, node, term, text } of events) {
       if (kind !== "role" || node === null || !text.includes("became leader")) continue;
-      const before = this.bands.at(-1);
-      if (before !== undefined) before.to ??= t;
+      this.#end(this.bands, t);
       this.#push(this.bands, { from: t, to: null, term, leader: node });
     }
   }
@@ -85,12 +84,12 @@ export class TimelineData {
     this.lanes.set(id, lane);
     const last = lane.at(-1);
     if (last?.is === is && last.to === null) return;
-    if (last !== undefined) last.to ??= t;
+    this.#end(lane, t);
     this.#push(lane, { from: t, to: null, is });
   }
 
   /**
-   * @param {Stretch[]} lane
+   * @param {Stretch[] | Band[]} lane
    * @param {number} t
    */
   #end(lane, t) {
