@@ -18,6 +18,15 @@ const DEMOS = {
   crash: async (section, say) => (await import("./crash.js")).crash(section, say),
 };
 
+/** The script and the route of each figure that has no script of its own. @type {Record<string, [string, string]>} */
+const SHARED_SCRIPTS = {
+  "frontrow-race": ["frontrow-steps", "/api/frontrow/figures/sale"],
+  "frontrow-flush": ["frontrow-steps", "/api/frontrow/figures/sale"],
+  "frontrow-lost-answer": ["frontrow-steps", "/api/frontrow/figures/claim"],
+  "raft-commit": ["raft-logs", "/api/raft/figures/commit"],
+  "raft-partition": ["raft-logs", "/api/raft/figures/partition"],
+};
+
 if (document.querySelector("host-score") !== null) void retryImport(() => import("/assets/components/host-score.js"));
 
 /** Those that are wanted and not set up yet. @type {Set<HTMLElement>} */
@@ -67,15 +76,16 @@ async function begin(section) {
 }
 
 /**
- * Runs the default export of the figure's own script, then enables its controls.
+ * Runs the default export of the figure's script, then enables its controls.
  * @param {HTMLElement} root
  */
 async function setUpFigure(root) {
+  const [name, url] = SHARED_SCRIPTS[root.dataset.figure ?? ""] ?? [root.dataset.figure];
   const [{ Figure }, script] = await Promise.all([
     retryImport(() => import("./figures/figure.js")),
-    retryImport(() => import(`./figures/${root.dataset.figure}.js`)),
+    retryImport(() => import(`./figures/${name}.js`)),
   ]);
-  await script.default(new Figure(root));
+  await script.default(new Figure(root), url);
   one("fieldset", HTMLFieldSetElement, root).disabled = false;
 }
 

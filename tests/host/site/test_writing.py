@@ -153,7 +153,8 @@ async def test_each_note_points_to_lines_and_each_figure_shows_its_recording(slu
             [link] = note.select(":scope > a.note-mark")
             assert figure.select(f'[data-notes~="{number}"] > {link["href"]}')
     for figure in page.select("[data-figure]"):
-        assert (WRITING / "figures" / f"{figure['data-figure']}.js").is_file()
+        script = re.search(rf'"{figure["data-figure"]}": \["(.+?)"', (WRITING / "writing.js").read_text())
+        assert (WRITING / "figures" / f"{script[1] if script else figure['data-figure']}.js").is_file()
         assert figure.select("[data-source]")[0].text == "Recorded run"
         assert figure.select("fieldset[disabled]")[0].text.strip()
 

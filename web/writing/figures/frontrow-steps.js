@@ -21,7 +21,7 @@ import { html, one, setDisabled, write } from "/assets/dom.js";
  * @param {import("./figure.js").Figure} figure
  * @param {string} url
  */
-export async function operate(figure, url) {
+export default async function operate(figure, url) {
   const { root } = figure;
   /** @type {Outcome} */
   const recorded = await figure.recording();

@@ -6,7 +6,7 @@ import { html, one, write } from "/assets/dom.js";
  * @param {import("./figure.js").Figure} figure
  * @param {string} url
  */
-export async function playLogs(figure, url) {
+export default async function playLogs(figure, url) {
   let shown = await figure.recording();
   let presses = Promise.resolve();
 
