@@ -5,7 +5,7 @@ import io
 import json
 from typing import Any
 
-import pypdfium2
+import pypdfium2  # type: ignore[import-untyped]
 import pytest
 from PIL import Image, ImageDraw
 from playwright.sync_api import Page, expect

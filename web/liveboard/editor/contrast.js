@@ -7,8 +7,9 @@ import { draftOf } from "./editor_state.js";
 const GREYS = [0x919191, 0xc8c8c8];
 const CONTRAST_MIN = 3;
 const BLACK_LUMINANCE_MAX = 0.02;
-/** The ground is averaged in cells, so that the print on a worksheet does not count as dark. */
+/** The ground is the median of nine cells, so that the print on a worksheet does not count as dark. */
 const [CELL_PX_MIN, CELLS_MAX] = [12, 64];
+const NEAR = new Float64Array([-CELLS_MAX, 0, CELLS_MAX].flatMap((row) => [row - 1, row, row + 1]));
 /** This share of a mark may have less contrast. */
 const FAINT_SHARE = 0.15;
 
@@ -32,7 +33,9 @@ export function readableColor({ stage, pixel }, body) {
     return Array.from({ length: CELLS_MAX ** 2 }, (_, at) => cells.getUint32(4 * at));
   };
   const covered = paint([draftOf({ ...body, ...(body.kind === "text" ? { fill: 1 } : { size: cell / 2 }) })], "#0000");
-  const levels = paint(grounds, stage.paper).flatMap((rgba, at) => (covered[at] ? luminanceOf(rgba >>> 8) : []));
+  const ground = paint(grounds, stage.paper);
+  const levelAt = (/** @type {number} */ at) => luminanceOf((ground[at] ?? 0xffffffff) >>> 8);
+  const levels = covered.flatMap((isOn, at) => (isOn ? Number(NEAR.map((by) => levelAt(at + by)).sort()[4]) : []));
   const contrastOf = (/** @type {number} */ color) => {
     const ratios = levels.map((level) => (level + 0.05) / (luminanceOf(color) + 0.05));
     const sorted = Float64Array.from(ratios, (ratio) => Math.max(ratio, 1 / ratio)).sort();
