@@ -105,7 +105,7 @@ def quartet_setup(ctx: PluginContext) -> Liveboard:
 def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Page]:
     """The API, the socket, and the page of the board."""
     settings = state.settings
-    operations = [*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration, PdfRoutes)]
+    operations = [*room_routes.OPERATIONS, *fault_routes.OPERATIONS, *operations_of(Administration)]
     if settings.shares_demo:
         operations += operations_of(DemoRoutes)
     if not settings.demo:
@@ -114,10 +114,18 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
         "/api/liveboard",
         state.router,
         tuple(map(room_routes.with_room_headers, operations)),
-        content_types=("application/json", "application/pdf", *IMAGE_TYPES),
-        body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max, settings.pdf_bytes_max),
+        content_types=("application/json", *IMAGE_TYPES),
+        body_bytes_max=max(BODY_BYTES_MAX, settings.image_bytes_max),
         request_timeout_s=PROOF_TIMEOUT_S,
         websocket=WebSocketPolicy(high_water_bytes=settings.send_bytes_max),
+    )
+    yield Mount(
+        "/api/liveboard/pdf",
+        state.router,
+        tuple(map(room_routes.with_room_headers, operations_of(PdfRoutes))),
+        content_types=("application/pdf",),
+        body_bytes_max=settings.pdf_bytes_max or None,
+        request_timeout_s=PROOF_TIMEOUT_S,
     )
     yield from board_pages(settings)
 

@@ -72,7 +72,7 @@ def test_long_file_comes_in_parts_and_a_failure_keeps_the_earlier_pages(open_pag
             route.fulfill(json=answer | {"pages": answer["pages"][:1]})
 
     page = enter(open_page, "long-worksheet", service_workers="block")
-    page.route("**/pdf?first=*", one_page)
+    page.route("**/pdf/*", one_page)
     said = _open(page, [("long.pdf", "application/pdf", worksheet(3))])
     expect(said).to_contain_text("Only 2 of 3 pages were added. long.pdf:", timeout=60_000)
     assert len({mark["sha256"] for mark in marks(page, tmp_path) if mark["kind"] == "image"}) == 2

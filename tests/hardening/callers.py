@@ -203,7 +203,7 @@ POST /api/frontrow/payments/stripe
 POST /api/frontrow/quotes
 POST /api/liveboard/rooms/{room}/crash
 POST /api/liveboard/rooms/{room}/images
-POST /api/liveboard/rooms/{room}/pdf
+POST /api/liveboard/pdf/{room}
 POST /api/liveboard/rooms/{room}/links/{link}
 PUT /api/liveboard/rooms/{room}/kept
 WEBSOCKET /api/liveboard/rooms/{room}/socket

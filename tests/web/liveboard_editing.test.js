@@ -135,7 +135,7 @@ test("copies and files keep the words, the bends, the turn and the heads of a ma
   assert.deepEqual(skipped, []);
   for (const body of withSettings(bodies, other)) other.make(body);
   const [copy, bent] = [...other.picture.shown()];
-  assert.deepEqual([copy?.features?.words, copy?.features?.values], ["Hello", { turn: 4500, dash: 1 }]);
+  assert.deepEqual([copy?.features?.words, copy?.features?.values], ["Hello", { turn: 4500, dash: 1, locked: 1 }]);
   assert.deepEqual(Array.from(bent?.features?.points ?? []), [8, 16, 908, 16, 908, 916]);
   const damaged = text.replace('"turn":4500', '"turn":-1');
   assert.equal(importBoard(damaged).bodies.length, 1);

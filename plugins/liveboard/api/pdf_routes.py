@@ -26,7 +26,7 @@ class PdfRoutes:
 
     @Operation(
         "POST",
-        "/api/liveboard/rooms/{room}/pdf",
+        "/api/liveboard/pdf/{room}",
         "Store the pages of a PDF as images. Send the file as the body. A long one needs several calls.",
         parameters=({"name": "first", "in": "query", "schema": _Query.model_json_schema()["properties"]["first"]},),
         responses={

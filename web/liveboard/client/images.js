@@ -11,12 +11,12 @@ const PDF_TIMEOUT_MS = 130_000;
 /** What the host says of an image it keeps. @typedef {{sha256: string, bytes: number, type: string, url: string}} KeptImage */
 
 export class Images {
-  #url;
+  #room;
   #headers;
 
   /** @param {string} room @param {Record<string, string>} headers of the room's key and password, if it has them */
   constructor(room, headers) {
-    this.#url = `/api/liveboard/rooms/${room}`;
+    this.#room = room;
     this.#headers = headers;
   }
 
@@ -27,7 +27,7 @@ export class Images {
    * @throws {Problem} 413: too large, or too many in this room; 415: none of png, jpeg, webp and gif
    */
   async put(file) {
-    const response = await this.#fetch(`${this.#url}/images`, { method: "POST", body: file, headers: { "content-type": file.type } });
+    const response = await this.#fetch(`/api/liveboard/rooms/${this.#room}/images`, { method: "POST", body: file, headers: { "content-type": file.type } });
     return response.json();
   }
 
@@ -36,14 +36,14 @@ export class Images {
    * @returns {Promise<{total: number, pages: (KeptImage & {width: number, height: number})[]}>}
    */
   async putPdf(file, first) {
-    const response = await this.#fetch(`${this.#url}/pdf?first=${first}`, { method: "POST", body: file, headers: { "content-type": "application/pdf" } }, PDF_TIMEOUT_MS);
+    const response = await this.#fetch(`/api/liveboard/pdf/${this.#room}?first=${first}`, { method: "POST", body: file, headers: { "content-type": "application/pdf" } }, PDF_TIMEOUT_MS);
     return response.json();
   }
 
   /** An image's file; null when it is not there, or is not what its hash says. @param {string} hash @returns {Promise<Uint8Array<ArrayBuffer> | null>} */
   async file(hash) {
     try {
-      const response = await this.#fetch(`${this.#url}/images/${hash}`, { headers: {} });
+      const response = await this.#fetch(`/api/liveboard/rooms/${this.#room}/images/${hash}`, { headers: {} });
       const bytes = new Uint8Array(await response.arrayBuffer());
       return toHex(sha256(bytes)) === hash ? bytes : null;
     } catch {

@@ -9,7 +9,7 @@ from pypdf import PdfWriter
 
 from host.api import HttpProblem, JobLimits
 from plugins.liveboard.pdf_pages import render_pages
-from tests.plugins.liveboard.api.kit import ROOMS, make
+from tests.plugins.liveboard.api.kit import make
 from tests.plugins.liveboard.open_rooms import host, open_host
 
 __all__ = ["host"]
@@ -35,7 +35,8 @@ def _changed(change):
 
 async def _post(host, board, data, link="edit", **query):
     headers = {"x-liveboard-key": board[f"{link}_key"], "content-type": "application/pdf"}
-    return await host.http.post(f"{ROOMS}/{board['room']}/pdf", content=data, headers=headers, params=query, timeout=60)
+    url = f"/api/liveboard/pdf/{board['room']}"
+    return await host.http.post(url, content=data, headers=headers, params=query, timeout=60)
 
 
 async def test_pages_become_images_that_viewers_see(host):

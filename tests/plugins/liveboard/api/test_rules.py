@@ -69,7 +69,8 @@ async def test_rules_bind_requests_and_plugins(host) -> None:
         assert await statuses("edit") == (200, 201)
         await rule(host, made, frozen=True, others=False)
         assert [await statuses("edit"), await statuses("owner")] == [(423, 423), (200, 201)]
-        assert (await ask(host, "POST", made["room"], made["edit_key"], "/pdf")).status_code == 423
+        pdf = await host.http.post(f"/api/liveboard/pdf/{made['room']}", headers={"x-liveboard-key": made["edit_key"]})
+        assert pdf.status_code == 423
         with pytest.raises(BoardError, match="frozen"):
             await board.add("note", text="early")
         await rule(host, made, frozen=False)
