@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { ago, count, counted, figure, MISSING, shortMoment, span, toDate, uptime } from "../../web/assets/format.js";
+import { ago, count, counted, figure, MISSING, percent, shortMoment, span, toDate, uptime } from "../../web/assets/format.js";
 
 const plain = (text) => text.replaceAll("\u202f", " ");
 
@@ -45,7 +45,8 @@ test("a moment of another day is named by its day", () => {
   assert.match(shortMoment(new Date(2025, 10, 22, 9, 5, 7), now), /^09:05:07$/);
 });
 
-test("counted nouns", () => {
+test("shares and counted nouns", () => {
+  assert.equal(plain(percent(0.999)), "99.9 %");
   assert.equal(counted(1, "seat"), "1 seat");
   assert.equal(counted(5, "seat"), "5 seats");
 });

@@ -22,12 +22,19 @@ export function figure(value) {
   if (typeof value === "string" && value !== "") return value;
   if (!isNumber(value)) return MISSING;
   if (Number.isInteger(value)) return counts.format(value);
-  return counts.format(Number(threeDigits(value)));
+  const digits = Math.abs(value) >= 100 ? 0 : Math.abs(value) >= 10 ? 1 : 2;
+  return counts.format(Number(value.toFixed(digits)));
 }
 
-/** @param {number} value */
-function threeDigits(value) {
-  return value.toFixed(Math.abs(value) >= 100 ? 0 : Math.abs(value) >= 10 ? 1 : 2);
+/**
+ * A span of time as number and unit, apart so that each can be set in its own type.
+ * @param {unknown} ms
+ * @returns {{value: string, unit: string}}
+ */
+export function spanParts(ms) {
+  if (!isNumber(ms)) return { value: MISSING, unit: "ms" };
+  if (Math.abs(ms) >= 1000) return { value: (ms / 1000).toFixed(2), unit: "s" };
+  return { value: ms.toFixed(Math.abs(ms) >= 100 ? 0 : Math.abs(ms) >= 10 ? 1 : 2), unit: "ms" };
 }
 
 /**
@@ -36,8 +43,8 @@ function threeDigits(value) {
  * @returns {string}
  */
 export function span(ms) {
-  if (!isNumber(ms)) return MISSING;
-  return Math.abs(ms) >= 1000 ? `${(ms / 1000).toFixed(2)}${NARROW_SPACE}s` : `${threeDigits(ms)}${NARROW_SPACE}ms`;
+  const { value, unit } = spanParts(ms);
+  return value === MISSING ? MISSING : value + NARROW_SPACE + unit;
 }
 
 /**
@@ -121,6 +128,15 @@ export function shortMoment(date, now) {
   if (date === null) return MISSING;
   if (date.toDateString() === now.toDateString()) return timeOfDay(date);
   return date.toLocaleDateString("en-GB", { day: "numeric", month: "short" });
+}
+
+/**
+ * The share of something: "99.9 %".
+ * @param {unknown} ratio 0 to 1
+ * @returns {string}
+ */
+export function percent(ratio) {
+  return isNumber(ratio) ? figure(ratio * 100) + NARROW_SPACE + "%" : MISSING;
 }
 
 /**

@@ -48,12 +48,20 @@ export class ProblemNote extends HTMLElement {
     followPlugin(plugin, (state, reason) => {
       const isBack = !this.isPluginUp && RUNNING.has(state);
       this.isPluginUp = RUNNING.has(state);
-      const detail = `${name} is ${state}${reason === "" ? "" : `: ${reason}`}.`;
-      if (!this.isPluginUp) this.report(new Problem({ kind: "http", status: 503, detail }));
-      // A plugin's return takes only the note of an outage away.
-      else if (isBack && this.#reported instanceof Problem && this.#reported.status === 503) this.report(null);
+      if (!this.isPluginUp) this.reportOutage(name, state, reason);
+      else if (isBack && this.showsOutage) this.report(null);
       onState(isBack);
     });
+  }
+
+  /** Reports that a plugin does not run. @param {string} name @param {string} state @param {string} reason */
+  reportOutage(name, state, reason) {
+    this.report(new Problem({ kind: "http", status: 503, detail: `${name} is ${state}${reason === "" ? "" : `: ${reason}`}.` }));
+  }
+
+  /** Whether the last report was a 503. A plugin's return takes only such a note away. */
+  get showsOutage() {
+    return this.#reported instanceof Problem && this.#reported.status === 503;
   }
 }
 
