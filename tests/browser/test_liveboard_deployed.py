@@ -99,7 +99,10 @@ def expect_state(page: Page, state: str) -> None:
 
 
 def saved_notes(page: Page) -> set[str]:
-    return {mark["text"] for mark in json.loads(exported(page, "save-json"))["marks"] if "text" in mark}
+    # The pages of earlier releases have this key, but no export dialog.
+    with page.expect_download() as download:
+        page.locator("#above").press("Control+s")
+    return {mark["text"] for mark in json.loads(download.value.path().read_text())["marks"] if "text" in mark}
 
 
 def use_panels(page: Page) -> None:

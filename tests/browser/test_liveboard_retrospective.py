@@ -165,7 +165,7 @@ def test_every_route_adds_in_sight_and_ready_to_move(open_page: Open, tmp_path: 
     svg = '<svg xmlns="http://www.w3.org/2000/svg"><rect x="9000" width="90" height="90" fill="red"/></svg>'
     box = {"id": "a", "type": "rectangle", "x": 9000, "y": 0, "width": 90, "height": 90}
     scene = json.dumps({"type": "excalidraw", "elements": [box]})
-    pointer, middle = (600, 250), (450, 350)
+    pointer, middle = (600, 250), (450, 320)
     routes = {
         "drop a board": (lambda: page.evaluate(GIVE, [file.read_text(), "application/json", pointer]), pointer),
         "drop a scene": (lambda: page.evaluate(GIVE, [scene, "application/json", pointer]), pointer),
