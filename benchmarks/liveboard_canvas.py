@@ -6,7 +6,7 @@ A host of its own, a board of random strokes opened from a file, and the system'
 graphics processor. Each gesture is one event a frame, dispatched to the board, which does the rest as for a hand.
 The gestures take turns, and each gets `--seconds` in all.
 Prints one JSON object: per gesture `frames`, `fps`, and `p50_ms`, `p99_ms`, `max_ms` between frames; `redraw_ms` is how
-long all tiles take to be drawn after a zoom, off the page's thread; `idle` the same clock with nothing to do, the floor.
+long all tiles take to paint after a zoom, off the page's thread; `idle` the same clock with nothing to do, the floor.
 
 A new browser then opens a board of `--large` strokes, in turns with the last release. `large.open_ms` is the wait until
 the board is fully painted. `large.cpu_s` is the processor time of all the browser's processes until they are quiet
