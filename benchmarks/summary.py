@@ -42,7 +42,7 @@ SENTENCES: Final = {
         ("stampede", "median_ms"),
         ("http_stampede", "total_ms"),
     ),
-    "A busy board sends in batches, so a saved stroke reaches 100 screens in {} (p99).": (
+    "On a busy board, a saved stroke reaches 100 screens in {} (p99).": (
         ("liveboard", "busy.ours.stroke_p99_ms"),
     ),
 }

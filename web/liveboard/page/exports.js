@@ -86,7 +86,8 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
   const pageOf = (/** @type {Shown} */ { operation }) =>
     around(editor.marksOf(withContents(scene, [keyOf(operation)])));
   const [drawn, box, frames] = [labelled(marks), around(marks), isSelection ? [] : framesOf(scene).map(pageOf)];
-  const isDocument = () => marks.some(isPage) && marks.every((shown) => frames.some((page) => holds(page, boxOf(shown, measure))));
+  const isDocument = () =>
+    marks.some(isPage) && marks.every((shown) => frames.some((page) => holds(page, boxOf(shown, measure))));
   const polls = pollsForFile(editor.picture, marks);
   const about = { title: board.title, rev: board.replica.rev, digest: board.replica.saved.digest, polls };
   const what = isSelection

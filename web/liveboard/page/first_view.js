@@ -24,7 +24,8 @@ export function keepContentInSight({ editor, look, place }) {
     if (isTouched || editor.isDown || editor.draft.length || !bounds) return;
     if (isReturning ? seesContent(editor) : holds(view.sight, bounds)) return;
     // A PDF opens on its first page.
-    const first = withGroups(stage.scene, framesOf(stage.scene).slice(0, 1).map(({ operation }) => keyOf(operation)));
+    const [frame] = framesOf(stage.scene);
+    const first = frame ? withGroups(stage.scene, [keyOf(frame.operation)]) : [];
     if (editor.marksOf(first).some(isPage)) view.fit(stage.around(first) ?? bounds);
     else fitContent(editor);
     look(false);

@@ -11,14 +11,15 @@ import { makingWay } from "../editor/clipboard.js";
 const UNITS_PER_DOT = UNITS_PER_PIXEL / 2;
 const GAP_UNITS = 64 * UNITS_PER_PIXEL;
 const PROGRESS_MS = 3000;
-const FRAME = /** @type {const} */ ({ kind: "shape", form: "rectangle", color: 0x7a756b, size: 8, opacity: 100, fill: 0 });
+const OUTLINE = { color: 0x7a756b, size: 8, opacity: 100, fill: 0 };
 
 /** Adds the pages in one undo step, and returns a report. @param {import("./commands.js").App} app @param {File} file @param {number[]} place */
 export async function openPdf({ editor, images, look }, file, place) {
   const { board, stage, view } = editor;
   const pages = [];
   let [total, failure] = [1, ""];
-  const sayProgress = () => editor.say(pages.length ? `Opening ${file.name}: ${pages.length} of ${total} pages …` : `Opening ${file.name} …`);
+  const sayProgress = () =>
+    editor.say(pages.length ? `Opening ${file.name}: ${pages.length} of ${total} pages …` : `Opening ${file.name} …`);
   const progress = setInterval(sayProgress, PROGRESS_MS);
   try {
     while (pages.length < total) {
@@ -36,15 +37,17 @@ export async function openPdf({ editor, images, look }, file, place) {
   let [x = 0, y = 0] = place.map(Math.round);
   /** @type {Mark[]} */
   const marks = [];
-  for (const [at, page] of pages.entries()) {
-    const [width, height] = [page.width * UNITS_PER_DOT, page.height * UNITS_PER_DOT];
+  for (const [at, { sha256, bytes, ...dots }] of pages.entries()) {
+    const [width, height] = [dots.width * UNITS_PER_DOT, dots.height * UNITS_PER_DOT];
     const set = { locked: 1, groupName: `Page ${at + 1}` };
-    marks.push({ kind: "image", type: "image/webp", sha256: page.sha256, fileBytes: page.bytes, x, y, width, height, set });
-    marks.push({ ...FRAME, x0: x, y0: y, x1: x + width, y1: y + height, set: { ...set, frame: 1, words: set.groupName } });
+    const frame = { x0: x, y0: y, x1: x + width, y1: y + height, set: { ...set, frame: 1, words: set.groupName } };
+    marks.push({ kind: "image", type: "image/webp", sha256, fileBytes: bytes, x, y, width, height, set });
+    marks.push({ kind: "shape", form: "rectangle", ...OUTLINE, ...frame });
     y += height + GAP_UNITS;
   }
   const keys = board.doAll(withSettings(makingWay(editor, marks), board.replica));
   view.fit(stage.around(keys.slice(0, 2)) ?? view.sight);
   look(true);
-  return failure ? `Only ${pages.length} of ${total} pages were added. ${failure}` : `Added ${total === 1 ? "1 locked page" : `${total} locked pages`} to write on.`;
+  if (failure) return `Only ${pages.length} of ${total} pages were added. ${failure}`;
+  return `Added ${total === 1 ? "1 locked page" : `${total} locked pages`} to write on.`;
 }
