@@ -144,28 +144,26 @@ export const erasing = {
   },
 };
 
-const RESTYLED = /** @type {const} */ (["color", "size", "opacity", "fill"]);
-const LEAST = [0, 1, 1, 0];
-const MOST = [0xffffff, 65_535, 100, 0x1000000];
+/** At least one of these numbers, after bits that say which. @param {Record<string, [least: number, most: number]>} ranges @returns {Field} */
+export function someOf(ranges) {
+  const all = Object.entries(ranges);
+  return {
+    write(writer, operation) {
+      writer.varint(all.reduce((bits, [name], at) => bits + (operation[name] === undefined ? 0 : 1 << at), 0), 1);
+      for (const [name, [least, most]] of all) {
+        if (operation[name] !== undefined) writer[least < 0 ? "signed" : "varint"](operation[name], least, most, name);
+      }
+    },
+    read(reader, operation) {
+      const bits = reader.varint(1, 2 ** all.length - 1);
+      all.forEach(([name, [least, most]], at) => {
+        if (bits & (1 << at)) operation[name] = reader[least < 0 ? "signed" : "varint"](least, most, name);
+      });
+    },
+  };
+}
 
-/** @type {Field} */
-export const restyling = {
-  write(writer, operation) {
-    writer.varint(
-      RESTYLED.reduce((bits, name, at) => bits + (operation[name] === undefined ? 0 : 1 << at), 0),
-      1,
-    );
-    RESTYLED.forEach((name, at) => {
-      if (operation[name] !== undefined) writer.varint(operation[name], LEAST[at], MOST[at], name);
-    });
-  },
-  read(reader, operation) {
-    const bits = reader.varint(1, 15);
-    RESTYLED.forEach((name, at) => {
-      if (bits & (1 << at)) operation[name] = reader.varint(LEAST[at], MOST[at], name);
-    });
-  },
-};
+export const restyling = someOf({ color: [0, 0xffffff], size: [1, 65_535], opacity: [1, 100], fill: [0, 0x1000000] });
 
 /** The version vector that a clearing's author saw. @type {Field} */
 export const clearing = {

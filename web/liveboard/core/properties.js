@@ -1,7 +1,7 @@
 // Encodes property operations; see plugins/liveboard/core/properties.py.
 
 import { CodecError, INTEGER_MAX, SITE_BYTES } from "./bytes.js";
-import { integer, targets, text } from "./fields.js";
+import { integer, someOf, targets, text } from "./fields.js";
 import { COORDINATE_MAX, OPERATION_BYTES_MAX, TARGETS_MAX, TEXT_BYTES_MAX } from "./operations.js";
 
 /** @typedef {import("./types.d.ts").Field} Field */
@@ -78,22 +78,7 @@ export const boxes = perTarget({
   read: (reader, each) => (each.box = [0, 0, 0, 0].map(() => reader.signed(-COORDINATE_MAX, COORDINATE_MAX, "a side"))),
 });
 
-/** @type {Field} */
-export const arranging = {
-  write(writer, operation) {
-    const names = Object.keys(FEATURES);
-    writer.varint(names.reduce((bits, name, at) => bits + (operation[name] === undefined ? 0 : 1 << at), 0), 1);
-    for (const [name, [least, most]] of Object.entries(FEATURES)) {
-      if (operation[name] !== undefined) writer[least < 0 ? "signed" : "varint"](operation[name], least, most, name);
-    }
-  },
-  read(reader, operation) {
-    const bits = reader.varint(1, 255);
-    Object.entries(FEATURES).forEach(([name, [least, most]], at) => {
-      if (bits & (1 << at)) operation[name] = reader[least < 0 ? "signed" : "varint"](least, most, name);
-    });
-  },
-};
+export const arranging = someOf(FEATURES);
 
 const tie = [id, integer("x", 0, ANCHOR_MAX), integer("y", 0, ANCHOR_MAX)];
 /** @type {Field} */
