@@ -16,17 +16,12 @@ export class Scene {
   #marks = new Map();
   /** The highest mark that was ever there. @type {Shown | null} */
   #top = null;
-  #measure;
   /** Counts changes: what was computed of the scene holds as long as this is the same. */
   version = 0;
 
   /** @param {Measure} measure */
   constructor(measure) {
-    this.#measure = measure;
-  }
-
-  get measure() {
-    return this.#measure;
+    this.measure = measure;
   }
 
   get size() {
@@ -69,13 +64,18 @@ export class Scene {
       this.#index.delete(key);
       return changes;
     }
-    const box = boxOf(shown, this.#measure);
+    const box = boxOf(shown, this.measure);
     this.#marks.set(key, shown);
     this.#index.set(key, box);
     const isOnTop = !this.#top || compareRanks(this.#top, shown) < 0;
     if (isOnTop) this.#top = shown;
     changes.push({ key, box, isOnTop: isOnTop && !before });
     return changes;
+  }
+
+  /** Computes all boxes again, because another font gives texts other sizes. */
+  remeasure() {
+    for (const [key, shown] of this.#marks) this.put(key, shown);
   }
 
   /**

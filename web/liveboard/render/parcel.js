@@ -40,11 +40,6 @@ export function unpack({ sites, heads, points, pressures }) {
     const [seq, lamport, end, hasPressures, dx, dy, color, size, opacity] = /** @type {any} */ (
       heads.subarray(HEAD * at, HEAD * (at + 1))
     );
-    const shape = {
-      points: points.subarray(2 * first, 2 * end),
-      pressures: hasPressures ? pressures.subarray(first, end) : null,
-    };
-    first = end;
     /** @type {ShownStroke["operation"]} */
     const operation = {
       kind: "stroke",
@@ -55,9 +50,10 @@ export function unpack({ sites, heads, points, pressures }) {
       color,
       size,
       opacity,
-      points: shape.points,
-      pressures: shape.pressures,
+      points: points.subarray(2 * first, 2 * end),
+      pressures: hasPressures ? pressures.subarray(first, end) : null,
     };
+    first = end;
     return [keyOf(operation), { operation, dx, dy, color, size, opacity, fill: null, removed: [], features: null }];
   });
 }

@@ -66,9 +66,9 @@ export class Renderer {
    * @param {Part} part @param {(bitmap: ImageBitmap) => void} done
    * @returns {number} of this job
    */
-  draw({ only = null, ...part }, done) {
+  draw(part, done) {
     const id = this.#job(done);
-    this.#ask({ type: "tile", id, ...part, only });
+    this.#ask({ type: "tile", id, ...part });
     return id;
   }
 

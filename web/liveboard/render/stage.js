@@ -1,6 +1,5 @@
 // The two canvases, with their scene, fonts and images.
 
-import { keyOf } from "../core/operations.js";
 import { united } from "../geometry/boxes.js";
 import { authorOf } from "../geometry/labels.js";
 import { measureIn } from "../geometry/text_layout.js";
@@ -44,7 +43,7 @@ export class Stage extends EventTarget {
     this.#marks = marks;
     this.#above = above;
     this.#view = view;
-    this.painter = new Painter(this.font, (text, size) => this.#measure(text, size), (sha256) => this.#images.get(sha256));
+    this.painter = new Painter(this.font, this.measure, (sha256) => this.#images.get(sha256));
     this.scene = new Scene(this.measure);
     this.bindings = new Bindings(this.measure);
     this.#tiles = new Tiles(this.renderer, this.painter, (key) => this.scene.get(key), () => this.dispatchEvent(new Event("tiles")));
@@ -64,8 +63,7 @@ export class Stage extends EventTarget {
     this.#measure = measureIn(font);
     this.renderer.setFont(font);
     this.#tiles.invalidateAll();
-    // Widths of texts may be others now.
-    for (const shown of [...this.scene.marks()]) this.scene.put(keyOf(shown.operation), shown);
+    this.scene.remeasure();
   }
 
   resize() {

@@ -1,6 +1,5 @@
 // A worker that draws tiles of the board, so that the page never waits for ten thousand strokes.
 
-import { keyOf } from "../core/operations.js";
 import { boxBetween } from "../geometry/boxes.js";
 import { measureIn } from "../geometry/text_layout.js";
 import { loadFonts } from "./fonts.js";
@@ -18,27 +17,20 @@ import { Scene } from "../geometry/scene.js";
  *   | {type: "font", font: string}
  *   | {type: "letters", id: number, text: string}
  *   | {type: "image", sha256: string, bitmap?: ImageBitmap | undefined}
- *   | {type: "tile", id: number, scale: number, x: number, y: number, width: number, height: number, only: string[] | null, beneath?: ImageBitmap}} Ask
+ *   | {type: "tile", id: number} & import("./renderer.js").Part} Ask
  */
 
 /** @type {Map<string, ImageBitmap>} */
 const images = new Map();
-/** @type {Map<string, Shown["operation"]>} */
-const operations = new Map();
 let measure = measureIn("sans-serif");
-let scene = new Scene(measure);
-const painter = new Painter("sans-serif", (text, size) => measure(text, size), (sha256) => images.get(sha256));
+const scene = new Scene((text, size) => measure(text, size));
+const painter = new Painter("sans-serif", scene.measure, (sha256) => images.get(sha256));
 
 /** @param {Ask & {type: "marks"}} ask */
 function take({ marks, strokes }) {
-  for (const [key, shown] of unpack(strokes)) {
-    operations.set(key, shown.operation);
-    scene.put(key, shown);
-  }
+  for (const [key, shown] of unpack(strokes)) scene.put(key, shown);
   for (const { key, operation, look } of marks) {
-    if (operation) operations.set(key, operation);
-    if (!look) operations.delete(key);
-    const known = operations.get(key);
+    const known = operation ?? scene.get(key)?.operation;
     scene.put(key, look && known ? { ...look, operation: known } : undefined);
   }
 }
@@ -47,10 +39,7 @@ function take({ marks, strokes }) {
 function setFont({ font }) {
   painter.font = font;
   measure = measureIn(font);
-  // Other letters take other room.
-  const before = scene;
-  scene = new Scene(measure);
-  for (const shown of before.marks()) scene.put(keyOf(shown.operation), shown);
+  scene.remeasure();
 }
 
 /** @param {Ask & {type: "tile"}} ask */
