@@ -118,7 +118,7 @@ class Carets {
     const key = caret.mark ? keyOf(caret.mark) : "";
     const preview = board.others.previews.get(number)?.operations.find(({ kind }) => kind === "text");
     const open = key && this.open?.key === key ? this.open : null;
-    const mark = key ? (stage.lookOf(key) ?? stage.scene.get(key)) : preview && draftOf(preview);
+    const mark = key ? (stage.looks.get(key) ?? stage.scene.get(key)) : preview && draftOf(preview);
     // In History the scene has another text than the picture.
     if (!mark || this.#editor.isReadOnly) return null;
     const inputs = [bytes.join(), key ? mark : preview, open, stage.font];

@@ -89,12 +89,11 @@ export class Snapping {
 
   #inSight() {
     const { view, stage } = this.#editor;
-    const { x, y, width, height } = view.box;
-    const sight = [stage.scene.version, x, y, width, height].join();
+    const sight = JSON.stringify([stage.scene.version, view.sight]);
     if (sight !== this.#sight) {
       this.#sight = sight;
       this.#boxes = stage.scene
-        .in({ x0: x, y0: y, x1: x + width, y1: y + height })
+        .in(view.sight)
         .filter(
           (shown) => shown.operation.kind !== "stroke" && !isOpenLine(shown) && !this.#own.has(keyOf(shown.operation)),
         )

@@ -45,7 +45,7 @@ export function showLinkBadges(editor) {
 
   /** Where the badges of a mark end, on the canvas; null when the mark is out of view. @param {string} key */
   function spotOf(key) {
-    const [shown, box] = [stage.lookOf(key), stage.boxOf(key)];
+    const [shown, box] = [stage.looks.get(key), stage.looks.boxOf(key)];
     if (!shown || !box) return null;
     const [[x0, y0], [x1, y1]] = [view.toCanvas(box.x0, box.y0), view.toCanvas(box.x1, box.y1)];
     if (x1 < 0 || y1 < 0 || x0 > view.width || y0 > view.height) return null;

@@ -183,7 +183,7 @@ export class Search {
   /** @param {string} key */
   #patchesOf(key) {
     const { stage } = this.#app.editor;
-    const shown = stage.lookOf(key);
+    const shown = stage.looks.get(key);
     return shown ? patchesOf(shown, this.#index.phrase, stage.measure) : [];
   }
 
@@ -193,7 +193,7 @@ export class Search {
     if (!this.#order) this.#showCount();
     const [[x0, y0], [x1, y1]] = [view.toBoard(0, 0), view.toBoard(view.width, view.height)];
     const inView = this.#sorted().filter((key) => {
-      const box = stage.boxOf(key);
+      const box = stage.looks.boxOf(key);
       return key !== this.#current && box && box.x1 > x0 && box.x0 < x1 && box.y1 > y0 && box.y0 < y1;
     });
     for (const key of [...inView.slice(0, HIGHLIGHTS_MAX), this.#current]) {

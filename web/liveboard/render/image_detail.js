@@ -78,8 +78,7 @@ export class ImageDetail {
   /** The longer side that each image needs, by hash; those in view and on top first. */
   #wanted() {
     const { view } = this.#editor;
-    const { x, y, width, height } = view.box;
-    const sight = { x0: x, y0: y, x1: x + width, y1: y + height };
+    const { sight } = view;
     const marks = this.#marks().sort((one, other) => other.rank - one.rank);
     /** @type {Map<string, number>} */
     const wanted = new Map();

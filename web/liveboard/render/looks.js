@@ -36,7 +36,7 @@ export class Looks {
     this.#altered = new Scene(stage.measure);
   }
 
-  /** @param {string} key */
+  /** A mark as it is drawn, also in mid-gesture. @param {string} key */
   get(key) {
     return this.#sceneOf(key).get(key);
   }
@@ -95,7 +95,7 @@ export class Looks {
     if (all && !this.#paint(context, view, [all])) this.#paint(context, view, boxes);
   }
 
-  /** A picture of the board's own marks, for an export. The worker answers in order. @param {import("./renderer.js").Part} part */
+  /** A picture of the board's own marks, without anybody's gesture. The worker answers in order. @param {import("./renderer.js").Part} part */
   plainPicture(part) {
     const { renderer, scene } = this.#stage;
     const keys = [...this.#keys, ...this.#unsent.keys()];

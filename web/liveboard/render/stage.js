@@ -29,7 +29,6 @@ export class Stage extends EventTarget {
   #images = new Map();
   /** The marks of the scene that are images. @type {Set<string>} */
   imageKeys = new Set();
-  #looks;
   renderer = new Renderer();
   #tiles;
   #marks;
@@ -47,7 +46,7 @@ export class Stage extends EventTarget {
     this.scene = new Scene(this.measure);
     this.bindings = new Bindings(this.measure);
     this.#tiles = new Tiles(this.renderer, this.painter, (key) => this.scene.get(key), () => this.dispatchEvent(new Event("tiles")));
-    this.#looks = new Looks(this, this.#tiles);
+    this.looks = new Looks(this, this.#tiles);
     this.#applyFonts();
   }
 
@@ -90,24 +89,14 @@ export class Stage extends EventTarget {
     }
     this.renderer.put(marks);
     this.#tiles.change(changes);
-    this.#looks.follow(marks.keys());
+    this.looks.follow(marks.keys());
     this.#fetchFonts(marks);
   }
 
   /** Draws marks as gestures would leave them, until the next call. The scene stays as it is. @param {Map<string, Shown | undefined>} marks */
   preview(marks) {
-    this.#looks.preview(marks);
+    this.looks.preview(marks);
     this.#fetchFonts(marks);
-  }
-
-  /** A mark as it is drawn, also in mid-gesture. @param {string} key */
-  lookOf(key) {
-    return this.#looks.get(key);
-  }
-
-  /** The box of that. @param {string} key */
-  boxOf(key) {
-    return this.#looks.boxOf(key);
   }
 
   /** Whether the tiles of the last frame were up to date. */
@@ -143,18 +132,13 @@ export class Stage extends EventTarget {
    * @param {(shown: Shown) => Shown | undefined} look
    */
   overrideAppearance(keys, look) {
-    this.#looks.override([...keys].filter((key) => this.scene.get(key)), look);
+    this.looks.override([...keys].filter((key) => this.scene.get(key)), look);
     this.dispatchEvent(new Event("tiles"));
   }
 
   restoreAppearance() {
-    this.#looks.restore();
+    this.looks.restore();
     this.dispatchEvent(new Event("tiles"));
-  }
-
-  /** A part of the board without anybody's gesture. @param {import("./renderer.js").Part} part */
-  plainPicture(part) {
-    return this.#looks.plainPicture(part);
   }
 
   /** Replaces or frees the pixels of an image. @param {string} sha256 @param {ImageBitmap} [bitmap] @param {Box[]} [boxes] where it shows */
@@ -174,7 +158,7 @@ export class Stage extends EventTarget {
 
   /** Draws the lower canvas; whether it shows the board as it is. */
   drawMarks() {
-    this.#looks.draw(contextOf(this.#marks), this.#view);
+    this.looks.draw(contextOf(this.#marks), this.#view);
     return this.#tiles.isWhole;
   }
 
