@@ -29,7 +29,7 @@ export function lineHandles(editor, line) {
   const points = isElbow(line) ? endsOnly(verticesOf(line)) : verticesOf(line);
   const mayBend = !isElbow(line) && points.length <= VERTICES_MAX;
   /** @param {Point[]} all @param {number} at @param {Handle["form"]} form @returns {Handle} */
-  const handle = (all, at, form) => ({ point: /** @type {Point} */ (all[at]), form, cursor: "move", grab: (from) => new VertexMover(editor, line, all, at, from) });
+  const handle = (all, at, form) => ({ point: /** @type {Point} */ (all[at]), form, cursor: "move", grab: (from) => vertexMover(editor, line, all, at, from) });
   const bends = points.slice(1, mayBend ? -1 : 1).map((_, at) => ({
     ...handle(points, at + 1, "round"),
     remove: () => void editor.board.doAll(settled(editor, reshaping(line, points.toSpliced(at + 1, 1)))),
@@ -49,60 +49,48 @@ export function stepped([x, y], [toX, toY]) {
   return [Math.round(x + far * Math.cos(turn)), Math.round(y + far * Math.sin(turn))];
 }
 
-/** Drags one point of a line. An end binds to the shape that it is near. @implements {Gesture} */
-class VertexMover {
-  #editor;
-  #line;
-  #points;
-  #at;
-  #from;
-  #snapping;
+/**
+ * Drags one point of a line. An end binds to the shape that it is near.
+ * @param {EditorState} editor @param {Shown} line @param {Point[]} points @param {number} at @param {Spot} from @returns {Gesture}
+ */
+function vertexMover(editor, line, points, at, from) {
+  const snapping = new Snapping(editor);
   /** @type {import("../../core/types.d.ts").Anchor | null} */
-  #anchor = null;
-
-  /** @param {EditorState} editor @param {Shown} line @param {Point[]} points @param {number} at @param {Spot} from */
-  constructor(editor, line, points, at, from) {
-    this.#editor = editor;
-    this.#line = line;
-    this.#points = points;
-    this.#at = at;
-    this.#from = from;
-    this.#snapping = new Snapping(editor);
-  }
+  let anchor = null;
 
   /** @param {Spot} spot */
-  drag(spot) {
-    const [editor, points, at] = [this.#editor, this.#points, this.#at];
+  function drag(spot) {
     const [x, y] = /** @type {Point} */ (points[at]);
     /** @type {Point} */
-    const held = [x + spot.x - this.#from.x, y + spot.y - this.#from.y];
+    const held = [x + spot.x - from.x, y + spot.y - from.y];
     const to = spot.isStraight ? stepped(points[at ? at - 1 : 1] ?? held, held) : held;
     const isEnd = at === 0 || at === points.length - 1;
-    const bodies = isEnd ? this.#end(spot, to) : this.#bend(spot, to);
-    propose(editor, editor.stillChangeable([this.#line]).length ? settled(editor, bodies) : []);
+    const bodies = isEnd ? moveEnd(spot, to) : moveBend(spot, to);
+    propose(editor, editor.stillChangeable([line]).length ? settled(editor, bodies) : []);
   }
 
   /** @param {CanvasRenderingContext2D} context */
-  draw(context) {
-    this.#snapping.draw(context);
-    highlight(context, this.#editor, this.#anchor);
+  function draw(context) {
+    snapping.draw(context);
+    highlight(context, editor, anchor);
   }
 
   /** @param {Spot} spot @param {Point} to @returns {import("../../core/types.d.ts").Body[]} */
-  #end(spot, to) {
-    const { operation: { site, seq }, features } = this.#line;
-    const other = this.#at ? features?.start : features?.end;
-    const anchor = anchorFor(this.#editor, spot, to, this.#points.at(this.#at ? 0 : -1));
-    this.#anchor = anchor && other && keyOf(anchor) === keyOf(other) ? null : anchor;
-    const end = this.#snapping.snap(to, spot.isFree || spot.isStraight || this.#anchor !== null);
-    return [...reshaping(this.#line, this.#points.with(this.#at, end)), { kind: "bind", targets: [{ site, seq }], ends: this.#at ? 2 : 1, anchor: this.#anchor }];
+  function moveEnd(spot, to) {
+    const { operation: { site, seq }, features } = line;
+    const other = at ? features?.start : features?.end;
+    const near = anchorFor(editor, spot, to, points.at(at ? 0 : -1));
+    anchor = near && other && keyOf(near) === keyOf(other) ? null : near;
+    const end = snapping.snap(to, spot.isFree || spot.isStraight || anchor !== null);
+    return [...reshaping(line, points.with(at, end)), { kind: "bind", targets: [{ site, seq }], ends: at ? 2 : 1, anchor }];
   }
 
   /** @param {Spot} spot @param {Point} to */
-  #bend(spot, to) {
-    const [points, at] = [this.#points, this.#at];
-    const isStraight = !spot.isFree && distanceToSegment(...to, ...(points[at - 1] ?? to), ...(points[at + 1] ?? to)) < STRAIGHT_PX * this.#editor.pixel;
-    const bend = this.#snapping.snap(to, spot.isFree || spot.isStraight || isStraight);
-    return reshaping(this.#line, isStraight ? points.toSpliced(at, 1) : points.with(at, bend));
+  function moveBend(spot, to) {
+    const isStraight = !spot.isFree && distanceToSegment(...to, ...(points[at - 1] ?? to), ...(points[at + 1] ?? to)) < STRAIGHT_PX * editor.pixel;
+    const bend = snapping.snap(to, spot.isFree || spot.isStraight || isStraight);
+    return reshaping(line, isStraight ? points.toSpliced(at, 1) : points.with(at, bend));
   }
+
+  return { drag, draw };
 }

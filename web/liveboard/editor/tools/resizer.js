@@ -28,7 +28,7 @@ export function boxHandles(editor, marks, extent, margin) {
   /** @type {Handle[]} */
   const handles = cornersOf(box, extent.turn).map((point, corner) => {
     const cursor = (point[0] - x) * (point[1] - y) > 0 ? "nwse" : "nesw";
-    return { point, form: "square", cursor, grab: (from) => new Resizer(editor, marks, extent, corner, from) };
+    return { point, form: "square", cursor, grab: (from) => resizer(editor, marks, extent, corner, from) };
   });
   // Frames stand upright.
   if (marks.some(({ features }) => features?.values.frame)) return handles;
@@ -36,32 +36,19 @@ export function boxHandles(editor, marks, extent, margin) {
   return [...handles, { point, form: "round", cursor: "move", grab: (from) => rotator(editor, marks, extent, from) }];
 }
 
-/** A corner moves as far as the pointer does, and the opposite corner stays. @implements {Gesture} */
-export class Resizer {
-  #editor;
-  #marks;
-  #extent;
-  #corner;
-  #from;
-  #snapping;
-
-  /** @param {EditorState} editor @param {Shown[]} marks @param {Extent} extent @param {number} corner as in `cornersOf` @param {Spot} from */
-  constructor(editor, marks, extent, corner, from) {
-    this.#editor = editor;
-    this.#marks = marks;
-    this.#extent = extent;
-    this.#corner = corner;
-    this.#from = from;
-    this.#snapping = new Snapping(editor, new Set(marks.map(({ operation }) => keyOf(operation))));
-  }
+/**
+ * A corner moves as far as the pointer does, and the opposite corner stays.
+ * @param {EditorState} editor @param {Shown[]} marks @param {Extent} extent @param {number} corner as in `cornersOf` @param {Spot} from @returns {Gesture}
+ */
+function resizer(editor, marks, { box, turn }, corner, from) {
+  const snapping = new Snapping(editor, new Set(marks.map(({ operation }) => keyOf(operation))));
+  const corners = cornersOf(box, turn);
+  const opposite = (corner + 2) % 4;
+  const [held, origin] = /** @type {[Point, Point]} */ ([corners[corner], corners[opposite]]);
 
   /** @param {Spot} spot */
-  drag(spot) {
-    const [editor, { box, turn }] = [this.#editor, this.#extent];
-    const corners = cornersOf(box, turn);
-    const opposite = (this.#corner + 2) % 4;
-    const [held, origin] = /** @type {[Point, Point]} */ ([corners[this.#corner], corners[opposite]]);
-    const to = this.#snapping.snap([held[0] + spot.x - this.#from.x, held[1] + spot.y - this.#from.y], spot.isFree || turn !== 0);
+  function drag(spot) {
+    const to = snapping.snap([held[0] + spot.x - from.x, held[1] + spot.y - from.y], spot.isFree || turn !== 0);
     const [before, after] = [turned(held, origin, -turn), turned(to, origin, -turn)];
     // A side without length has no factor.
     const factors = /** @type {const} */ ([0, 1]).map((axis) => {
@@ -69,18 +56,15 @@ export class Resizer {
       return Math.abs(side) < 0.5 ? undefined : Math.max((after[axis] - origin[axis]) / side, Math.min((LEAST_PX * editor.pixel) / Math.abs(side), 1));
     });
     let [byX = 1, byY = 1] = factors;
-    if (isProportional(this.#marks) || spot.isStraight) byX = byY = Math.max(factors[0] ?? 0, factors[1] ?? 0) || 1;
+    if (isProportional(marks) || spot.isStraight) byX = byY = Math.max(factors[0] ?? 0, factors[1] ?? 0) || 1;
     const [x, y] = [origin[0] + (held[0] - origin[0]) * byX, origin[1] + (held[1] - origin[1]) * byY];
-    this.#snapping.guide({ x0: x, y0: y, x1: x, y1: y });
-    const [marks, stretch] = [editor.stillChangeable(this.#marks), { corner: opposite, byX, byY }];
-    const brief = recipe("stretch", marks, { x: origin[0], y: origin[1], ...stretch });
-    propose(editor, stretching(editor, marks, { origin, ...stretch }, this.#marks.length === 1), { brief });
+    snapping.guide({ x0: x, y0: y, x1: x, y1: y });
+    const [left, stretch] = [editor.stillChangeable(marks), { corner: opposite, byX, byY }];
+    const brief = recipe("stretch", left, { x: origin[0], y: origin[1], ...stretch });
+    propose(editor, stretching(editor, left, { origin, ...stretch }, marks.length === 1), { brief });
   }
 
-  /** @param {CanvasRenderingContext2D} context */
-  draw(context) {
-    this.#snapping.draw(context);
-  }
+  return { drag, draw: (context) => snapping.draw(context) };
 }
 
 /** The marks turn as far as the pointer goes around their middle. @param {EditorState} editor @param {Shown[]} marks @param {Extent} extent @param {Spot} from @returns {Gesture} */
