@@ -24,9 +24,7 @@ export class Pointers {
   #down = new Map();
   /** The tool that this press works with; null when it moves the view. @type {Tool | null} */
   #tool = null;
-  #drawing = -1;
   #isPanning = false;
-  #isSpace = false;
   #penAt = -Infinity;
   /** The pen that is down; -1: none. */
   #pen = -1;
@@ -99,7 +97,6 @@ export class Pointers {
 
   #end() {
     this.#tool = this.#latest = null;
-    this.#drawing = -1;
     this.#editor.isDown = false;
   }
 
@@ -121,12 +118,11 @@ export class Pointers {
       // A second finger: it was no stroke.
       this.cancel();
       this.#isPanning = true;
-    } else if (event.button === MIDDLE_BUTTON || this.#isSpace || isPalm || !this.#mayUseTool) {
+    } else if (event.button === MIDDLE_BUTTON || "space" in this.#canvas.dataset || isPalm || !this.#mayUseTool) {
       this.#isPanning = true;
       this.#canvas.dataset.grabbing = "";
     } else if (event.button === 0 || event.buttons & ERASER_END) {
       this.#tool = this.#toolOf(event.buttons & ERASER_END ? "eraser" : this.#editor.tool);
-      this.#drawing = event.pointerId;
       this.#editor.isDown = true;
       this.#keys = this.#latest = event;
       this.#tool.press(this.#spotOf(event));
@@ -176,7 +172,7 @@ export class Pointers {
     this.#keys = event;
     this.#taps.move(event);
     if (before && this.#isPanning) this.#drag(event, before);
-    else if (this.#tool && event.pointerId === this.#drawing) {
+    else if (this.#tool && event.pointerId === this.#latest?.pointerId) {
       this.#latest = event;
       const events = event.getCoalescedEvents?.() ?? [];
       this.#tool.drag((events.length ? events : [event]).map((each) => this.#spotOf(each)));
@@ -194,7 +190,7 @@ export class Pointers {
     this.#down.delete(event.pointerId);
     this.#keys = event;
     if (event.pointerId === this.#pen) this.#pen = -1;
-    if (event.pointerId === this.#drawing) {
+    if (event.pointerId === this.#latest?.pointerId) {
       const tool = this.#tool;
       this.#end();
       if (isDone) tool?.lift(this.#spotOf(event));
@@ -264,9 +260,7 @@ export class Pointers {
   #space(event, isDown) {
     if ((event.key !== " " && event.code !== "Space") || (isDown && event.target !== this.#canvas && event.target !== document.body)) return;
     if (isDown) event.preventDefault();
-    this.#isSpace = isDown;
-    if (isDown) this.#canvas.dataset.space = "";
-    else delete this.#canvas.dataset.space;
+    this.#canvas.toggleAttribute("data-space", isDown);
   }
 
   /** Where on the canvas: browsers differ in the offsets of coalesced events. @param {PointerEvent | MouseEvent} event */

@@ -132,9 +132,8 @@ export class EraserTool {
     const near = pointsNear(shown, x, y, reach);
     if (near.length === 0 || shown.operation.kind !== "stroke") return;
     const count = shown.operation.points.length / 2;
-    const copy = (/** @type {Range[]} */ ranges) => ranges.map(([start, length]) => /** @type {Range} */ ([start, length]));
-    const removed = united([...copy(this.#touched.get(key) ?? []), ...near], count);
+    const removed = united([...(this.#touched.get(key) ?? []), ...near], count);
     this.#touched.set(key, removed);
-    this.#editor.stage.overrideAppearance([key], (mark) => ({ ...mark, removed: united([...copy(mark.removed), ...copy(removed)], count) }));
+    this.#editor.stage.overrideAppearance([key], (mark) => ({ ...mark, removed: united([...mark.removed, ...removed], count) }));
   }
 }

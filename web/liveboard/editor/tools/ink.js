@@ -39,10 +39,7 @@ export class InkTool {
 
   /** @param {Spot} spot */
   press(spot) {
-    this.line = new Smoother(this.#editor.pixel, spot.isPen);
-    // Reserved now: it does not come to lie above what others draw while it is drawn.
-    this.#lamport = this.#editor.board.replica.nextLamport;
-    this.strokes += 1;
+    this.#begin(spot.isPen);
     const { size, pixel, style: { color } } = this.#editor;
     const points = [spot.x - PROBE_PX * pixel, spot.y, spot.x + PROBE_PX * pixel, spot.y];
     this.#color = this.colorOf(this.#editor, { kind: "stroke", color, size, points, pressures: null });
@@ -53,7 +50,12 @@ export class InkTool {
   drag(spots) {
     for (const { x, y, pressure, time } of spots) {
       this.line?.add(x, y, pressure, time);
-      if ((this.line?.count ?? 0) >= STROKE_POINTS_MAX) this.#turnOver(x, y, pressure, time);
+      if (!this.line || this.line.count < STROKE_POINTS_MAX) continue;
+      // A stroke may have so many points; the next begins where it ends.
+      const { isPen } = this.line;
+      this.finish();
+      this.#begin(isPen);
+      this.line.add(x, y, pressure, time);
     }
     this.#show();
   }
@@ -90,14 +92,12 @@ export class InkTool {
     return { kind: "stroke", tool: "highlighter", ...look, points, pressures: null };
   }
 
-  /** A stroke may have so many points; the next begins where it ends. @param {number} x @param {number} y @param {number} pressure @param {number} time */
-  #turnOver(x, y, pressure, time) {
-    const isPen = this.line?.isPen ?? false;
-    this.finish();
+  /** @param {boolean} isPen */
+  #begin(isPen) {
     this.line = new Smoother(this.#editor.pixel, isPen);
+    // Reserved now: it does not come to lie above what others draw while it is drawn.
     this.#lamport = this.#editor.board.replica.nextLamport;
     this.strokes += 1;
-    this.line.add(x, y, pressure, time);
   }
 
   #show() {

@@ -103,10 +103,6 @@ export class TextEditor {
     });
   }
 
-  get isOpen() {
-    return this.#open !== null;
-  }
-
   /** Whether the field has text that is no operation yet. The editor dispatches `writing` when this may have changed. */
   get hasUnsavedText() {
     const { body, shared, loss } = this.#open ?? {};
