@@ -34,6 +34,7 @@ const ARRANGED = ["front", "back", "group", "ungroup", "lock", "frame", "turn", 
 export function commandsOf(app) {
   const { editor, toolbar } = app;
   const search = lazy(async () => new (await popup(import("../panels/search.js"))).Search(app));
+  const proof = lazy(async () => new (await panel(import("../panels/proof.js"))).Proof(editor, app.place));
   return {
     ...viewing(app),
     ...editing(app),
@@ -50,11 +51,11 @@ export function commandsOf(app) {
     rooms: () => void panel(import("../panels/boards.js")).then(({ showRooms }) => showRooms(app)),
     "new-board": () => app.leave(() => import("../panels/boards.js").then(({ makeRoom }) => makeRoom(editor, {}))),
     keep: () => app.leave(),
-    share: () => void panel(import("../panels/boards.js")).then(({ showSharing }) => showSharing(editor, app.place.room)),
+    share: () => void panel(import("../panels/sharing.js")).then(({ openSharing }) => openSharing(editor.board)),
     travel: () => void panel(import("../panels/history.js")).then(({ showHistory }) => showHistory(app)),
     present: () => void import("../panels/presentation.js").then(({ present }) => present(app)),
     listing: () => void panel(import("../panels/object_list.js")).then(({ showObjectList }) => showObjectList(app)),
-    proof: () => void panel(import("../panels/proof.js")).then(({ toggleProof }) => toggleProof(editor, app.place)),
+    proof: () => void proof().then((drawer) => drawer.toggle()),
     comments: () => typeAhead(app.meeting().then(({ comments }) => comments.open())),
     vote: () => void app.meeting().then(({ voting }) => voting.open()),
     timer: () => void app.meeting().then(({ timer }) => timer.open()),

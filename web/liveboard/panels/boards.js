@@ -6,7 +6,6 @@ import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet, showTitle } from "../page/elements.js";
 import { askBoard } from "../page/address.js";
 import { listMyBoards } from "./my_boards.js";
-import { openSharing } from "./sharing.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 
@@ -47,9 +46,6 @@ export async function renameRoom(editor, room, title) {
     editor.say(inWords(error));
   }
 }
-
-/** The links into this board. @param {EditorState} editor @param {string} _room that of the editor's board */
-export const showSharing = (editor, _room) => openSharing(editor.board);
 
 /** Makes a board, and returns its name and links. Throws `Problem`. @param {object} wish */
 export const createRoom = async (wish) => (await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } })).data;

@@ -1,47 +1,34 @@
 // The proof drawer: this page's digest beside everybody's and the server's.
 
 import "/assets/components/verdict-mark.js";
-import { html } from "/assets/dom.js";
+import { html, write } from "/assets/dom.js";
 import { byId } from "../page/elements.js";
 import { askBoard } from "../page/address.js";
+import { certificates } from "./certificates.js";
+import { setUpFaults } from "./faults.js";
 
-/** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {{who: string, rev: number, digest: string}} Row */
 /** @typedef {ReturnType<typeof import("../page/address.js").placeOf>} Place */
 
 const ASK_EVERY_MS = 1000;
 
-/** @type {Proof | null} */
-let proof = null;
-
-/** Opens the drawer, or closes it. @param {EditorState} editor @param {Place} place */
-export function toggleProof(editor, place) {
-  proof ??= new Proof(editor, place);
-  proof.toggle();
-}
-
-class Proof {
+export class Proof {
   #board;
   /** The server's digest at the revision that this page had when it asked. @type {Row | null} */
   #server = null;
-  /** Makes the drawer's buttons work, once. @type {(() => Promise<void>) | null} */
-  #load;
   #drawer = byId("proof");
   #opener = byId("open-proof");
 
   /** @param {EditorState} editor @param {Place} place */
   constructor(editor, place) {
     this.#board = editor.board;
-    byId("close-proof").addEventListener("click", () => void this.#open(false));
+    byId("close-proof").addEventListener("click", () => this.toggle(false));
     this.#drawer.addEventListener("keydown", (event) => {
-      if (event.key === "Escape") void this.#open(false);
+      if (event.key === "Escape") this.toggle(false);
     });
-    this.#load = async () => {
-      const [{ setUpFaults }, { certificates }] = await Promise.all([import("./faults.js"), import("./certificates.js")]);
-      if (document.getElementById("faults")) setUpFaults(editor, place);
-      certificates(editor);
-    };
+    if (document.getElementById("faults")) setUpFaults(editor, place);
+    certificates(editor);
     for (const type of ["change", "people"]) this.#board.addEventListener(type, () => this.draw());
     setInterval(() => void this.#ask(), ASK_EVERY_MS);
   }
@@ -76,7 +63,7 @@ class Proof {
     else if (waiting) [verdict, said] = ["running", `${waiting} of ${count + 1} copies are at another revision.`];
     const mark = byId("verdict");
     if (mark.getAttribute("verdict") !== verdict) mark.setAttribute("verdict", verdict);
-    if (byId("verdict-words").textContent !== said) byId("verdict-words").textContent = said;
+    write(byId("verdict-words"), said);
   }
 
   async #ask() {
@@ -100,15 +87,8 @@ class Proof {
     this.draw();
   }
 
-  toggle() {
-    void this.#open(this.#drawer.hidden === true);
-  }
-
-  /** @param {boolean} isOpen */
-  async #open(isOpen) {
-    const load = this.#load;
-    this.#load = null;
-    await load?.();
+  /** Opens the drawer, or closes it. */
+  toggle(isOpen = this.#drawer.hidden === true) {
     this.#drawer.hidden = !isOpen;
     this.#opener.setAttribute("aria-expanded", String(isOpen));
     (isOpen ? byId("close-proof") : this.#opener.offsetParent ? this.#opener : byId("open-menu")).focus();
