@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
+_BOARD: Final = f"{_WEB}liveboard{os.sep}"
 _COMMENTS: Final = re.compile(rb"\A(?:// [^\n]*\n)+|/\*\*\s.*?\*/", re.DOTALL)
 
 
@@ -27,7 +28,7 @@ def is_for_outdated_board(real_path: str, headers: Mapping[str, str]) -> bool:
     Only the service worker of such a page passes an import on with the importing module as its referrer. The worker
     has the page's own modules, and uses them after a network error.
     """
-    if not (real_path.startswith(_WEB) and real_path.endswith(".js")) or headers.get("sec-fetch-dest") != "empty":
+    if not (real_path.startswith(_BOARD) and real_path.endswith(".js")) or headers.get("sec-fetch-dest") != "empty":
         return False
     referrer = headers.get("referer", "")
-    return "/liveboard/" in referrer and referrer.endswith(".js") and not referrer.endswith("/service-worker.js")
+    return referrer.endswith(".js") and not referrer.endswith("/service-worker.js")

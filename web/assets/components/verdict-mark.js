@@ -1,6 +1,7 @@
 // <verdict-mark verdict="holds|broke|unknown|refused|running|none">: a verdict as shape, word and colour together.
 
-import { html, icon } from "../dom.js";
+// A board that is open since 0.1.2 loads this file late, so import only what its dom.js had.
+import { html, svg } from "../dom.js";
 
 export const WORDS = /** @type {Record<string, string>} */ ({
   holds: "Passed",
@@ -41,8 +42,9 @@ export class VerdictMark extends HTMLElement {
   }
 
   #draw() {
+    const shape = svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: SHAPES[this.verdict] ?? "" }));
     this.dataset.verdict = this.verdict;
-    this.replaceChildren(icon(SHAPES[this.verdict] ?? ""), html("span", {}, WORDS[this.verdict] ?? ""));
+    this.replaceChildren(shape, html("span", {}, WORDS[this.verdict] ?? ""));
   }
 }
 
