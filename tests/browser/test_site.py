@@ -21,7 +21,7 @@ ALIVE = {
     "overview",
     "frontrow",
     "raft-lab",
-    "liveboard-room",
+    "liveboard",
     "gateway",
     "writing-trio-host",
     "host",
