@@ -378,9 +378,7 @@ class RoomRoutes:
             return None
 
     async def _enter_to_rename(self, request: Request) -> Room:
-        row, key = await self.admit_editor(request), request.headers.get("x-liveboard-key", "")
-        if row.owned_by == "owner" and not permissions.may_change_others(row, key):
-            raise HttpProblem(403, "only the owner can rename a board on which people edit only their own drawings")
+        await self.admit_editor(request)
         return await open_room(self.rooms, request)
 
     async def _admit(self, request: Request, role: int = VIEW) -> RoomRow:

@@ -194,10 +194,6 @@ class Session:
         self._redaction: Redaction | None = None
 
     @property
-    def _may_change_others(self) -> bool:
-        return self.room.row.others or self._is_owner
-
-    @property
     def _is_frozen(self) -> bool:
         return self.room.row.frozen and not self._is_owner
 
@@ -292,7 +288,7 @@ class Session:
             log.rev,
             room.row.floor,
             is_resync,
-            self._may_change_others,
+            permissions.may_change_others(room.row, hello.key),
             room.row.title,
             versions,
         )
@@ -402,7 +398,7 @@ class Session:
             if refusal is not None:
                 self._refused(entry, Refused(refusal))
                 continue
-            may_change = None if self._may_change_others or receipt is not None else self._author.may_change
+            may_change = None if self.room.row.others or self._is_owner or is_restore else self._author.may_change
             offered.append(Offered(entry, self._known, self._refused, may_change))
         await self._author.look_up(each.entry.operation for each in offered if each.may_change)
         wait_s = self._operations.take(len(operations), trio.current_time())

@@ -1,4 +1,4 @@
-"""Renames a board. Anybody who may edit it may rename it, unless the owner has frozen or limited it."""
+"""Renames a board. Anybody who may edit it may rename it, unless the owner has frozen it."""
 
 from collections.abc import Awaitable, Callable
 from dataclasses import replace

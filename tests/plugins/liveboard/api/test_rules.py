@@ -74,8 +74,16 @@ async def test_rules_bind_requests_and_plugins(host) -> None:
         with pytest.raises(BoardError, match="frozen"):
             await board.add("note", text="early")
         await rule(host, made, frozen=False)
-        assert await statuses("edit") == (403, 201)
+        assert await statuses("edit") == (200, 201)
         await board.add("note", text="late")
+
+
+async def test_restore_brings_nothing_new_past_a_freeze(host) -> None:
+    made = await make(host)
+    await rule(host, made, frozen=True)
+    async with joined(page(), host, made) as pupil:
+        await pupil.send(f.Restore(((bytes(f.RECEIPT_BYTES), pupil.make(stroke()).data),)))
+        assert await refusal(pupil) == (Refusal.SITE, 0)
 
 
 async def test_only_a_sole_owner_sets_valid_rules(host, postgres_url) -> None:
