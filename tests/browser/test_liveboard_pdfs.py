@@ -1,10 +1,12 @@
 """A PDF opens as locked pages, and a file that the board cannot open is named."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 from pypdf import PdfReader
 
-from tests.browser.liveboard import draw, enter, marks, picture, settle
+from tests.browser.liveboard import choose, draw, enter, marks, picture, settle
 from tests.browser.liveboard_files import PNG, drop, exported, saved
 from tests.plugins.liveboard.api.test_pdfs import worksheet
 
@@ -25,7 +27,8 @@ def test_pages_outlast_delete_and_stay_locked_in_a_file(open_page, tmp_path):
     draw(page, (600, 400), (700, 400))
     first, _, second, _, stroke = marks(page, tmp_path)
     assert first["y"] < stroke["points"][1] < first["y"] + first["height"] < second["y"]
-    assert len(PdfReader(saved(page, "save-pdf")).pages) == 2
+    # The pages keep their own resolution: A4 at 288 pixels per inch of the board would be 2,760 wide.
+    assert [each.images[0].image.width < 2000 for each in PdfReader(saved(page, "save-pdf")).pages] == [True, True]
 
     other = enter(open_page, "worksheet-again")
     drop(other, "lesson.json", exported(page, "save-json"))
@@ -92,3 +95,70 @@ def test_each_unreadable_file_is_named_beside_those_that_open(open_page):
         expect(said).to_contain_text(words)
     expect(said).to_contain_text("cut.json: This file is not valid JSON")
     assert settle(page) == 1
+
+
+def _lesson(open_page, room):
+    page = enter(open_page, room)
+    expect(_open(page, [("a.pdf", "application/pdf", worksheet(3))])).to_contain_text("Added", timeout=60_000)
+    return page
+
+
+def test_pages_take_comments_and_the_keyboard_removes_one_or_all(open_page, tmp_path):
+    def left_after_deleting():
+        page.keyboard.press("Control+Shift+l")
+        expect(page.locator("#say")).to_have_text("Unlocked.")
+        page.keyboard.press("Delete")
+        return len(marks(page, tmp_path))
+
+    page = _lesson(open_page, "old-lesson")
+    page.keyboard.press("v")
+    page.mouse.click(640, 400)
+    page.keyboard.press("c")
+    expect(page.get_by_text("About: ")).to_be_visible()
+    page.keyboard.press("Escape")
+
+    choose(page, "listing")
+    page.get_by_role("button", name="Page 2").press("Enter")
+    page.keyboard.press("Escape")
+    assert left_after_deleting() == 4
+    page.keyboard.press("Control+a")
+    assert left_after_deleting() == 0
+
+
+@pytest.mark.parametrize("meanwhile", ["history", "stroke"])
+def test_late_pages_cover_no_drawing(open_page, tmp_path, meanwhile):
+    page, uploads = enter(open_page, f"late-pages-{meanwhile}", service_workers="block"), []
+    page.route("**/pdf/*", lambda route, _request: uploads.append(route))
+    with page.expect_request("**/pdf/*"):
+        said = _open(page, [("a.pdf", "application/pdf", worksheet(1))])
+    page.mouse.move(700, 500)
+    page.mouse.down()
+    page.mouse.move(800, 550, steps=4)
+    if meanwhile == "history":
+        page.mouse.up()
+        settle(page)
+        choose(page, "travel")
+        page.locator("#travel-rev").fill("0")
+    uploads[0].continue_()
+    expect(said).to_contain_text("Added", timeout=60_000)
+    page.mouse.up()
+    found = {mark["kind"]: mark for mark in marks(page, tmp_path)}
+    assert max(found["stroke"]["points"][::2]) < found["image"]["x"]
+
+
+def test_following_phone_shows_the_page_large_and_ink_beside_it(open_page):
+    teacher = _lesson(open_page, "followed-lesson")
+    phone = enter(open_page, "followed-lesson", width=390, height=600, has_touch=True, is_mobile=True)
+    phone.get_by_role("button", name="see what they see").tap()
+    expect(phone.locator("#zoom-reset")).to_have_text(re.compile(r"^4\d%"))
+    draw(teacher, (1000, 400), (1200, 400))
+    expect(phone.locator("#zoom-reset")).to_have_text(re.compile(r"^[12]\d%"))
+
+
+def test_file_above_the_limit_gets_advice(open_page, tmp_path):
+    page, file = enter(open_page, "large-pdf", allowed=("413",)), tmp_path / "scan.pdf"
+    file.write_bytes(bytes(65 << 20))
+    with page.expect_file_chooser() as chooser:
+        page.keyboard.press("Control+o")
+    chooser.value.set_files(file)
+    expect(page.locator("#say")).to_contain_text("up to 64 MiB. Split", timeout=60_000)

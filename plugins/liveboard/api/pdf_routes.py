@@ -49,8 +49,13 @@ class PdfRoutes:
                     total, pages = await self.renderer.call(render_pages, data, first, settings.image_bytes_max)
             except OverLimit as limit:
                 raise HttpProblem(422, f"this PDF is too complex: it needs more than {limit}") from None
-            images = [
-                await routes.keep_image(request, row, "image/webp", file) | {"width": width, "height": height}
-                for file, width, height in pages
-            ]
+            images = []
+            try:
+                for file, width, height in pages:
+                    image = await routes.keep_image(request, row, "image/webp", file)
+                    images.append(image | {"width": width, "height": height})
+            except HttpProblem:
+                # Stored pages take up space, so the client gets them. Its next call gets the refusal.
+                if not images:
+                    raise
         return json_response({"total": total, "pages": images}, status=201)

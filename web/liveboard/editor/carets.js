@@ -91,21 +91,19 @@ class Carets {
       context.globalAlpha = 1;
       context.translate(caret.x * scale - CARET_PX / 2, caret.y * scale);
       context.fillRect(0, 0, CARET_PX, height);
-      if (!board.others.hasTag(number, view)) {
-        context.restore();
-        continue;
+      if (board.others.hasTag(number, view)) {
+        if (caret.y * scale < FLAG_DISTANCE_PX_MAX) {
+          const row = rows.get(box.corner.join()) ?? 0;
+          rows.set(box.corner.join(), row + 1);
+          context.translate(0, -caret.y * scale - FLAG_GAP_PX - row * (FLAG_PX + 1));
+        }
+        context.font = `600 ${NAME_PX}px ${stage.font}`;
+        context.beginPath();
+        context.roundRect(0, CARET_PX - FLAG_PX, context.measureText(person.name).width + 8, FLAG_PX, [4, 4, 4, 0]);
+        context.fill();
+        context.fillStyle = stage.paper;
+        context.fillText(person.name, 4, -2);
       }
-      if (caret.y * scale < FLAG_DISTANCE_PX_MAX) {
-        const row = rows.get(box.corner.join()) ?? 0;
-        rows.set(box.corner.join(), row + 1);
-        context.translate(0, -caret.y * scale - FLAG_GAP_PX - row * (FLAG_PX + 1));
-      }
-      context.font = `600 ${NAME_PX}px ${stage.font}`;
-      context.beginPath();
-      context.roundRect(0, CARET_PX - FLAG_PX, context.measureText(person.name).width + 8, FLAG_PX, [4, 4, 4, 0]);
-      context.fill();
-      context.fillStyle = stage.paper;
-      context.fillText(person.name, 4, -2);
       context.restore();
     }
   }

@@ -225,9 +225,10 @@ export class EditorState extends EventTarget {
     return bindings.released(gone, scene).filter((body) => "targets" in body && body.targets.every(this.#isAllowed));
   }
 
-  /** Those of the marks that this page may change; says so when some are not among them. @param {Shown[]} marks */
+  /** Those of the marks that this page may change; if all are locked, those that it may unlock. Says so when some are left out. @param {Shown[]} marks */
   changeable(marks) {
-    const mine = marks.filter(({ operation }) => this.mayChange(operation) || (this.isLocked(operation) && this.#isAllowed(operation) && marks.length === 1));
+    const free = marks.filter(({ operation }) => this.mayChange(operation));
+    const mine = free.length ? free : marks.filter(({ operation }) => this.isLocked(operation) && this.#isAllowed(operation));
     if (mine.length < marks.length && !this.board.isFrozen) this.say(this.board.mayChangeOthers ? LOCKED : NOT_YOURS);
     return mine.map(({ operation }) => keyOf(operation));
   }

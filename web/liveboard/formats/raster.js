@@ -1,6 +1,7 @@
 // Paints marks for PNG and PDF: on white, and with images decoded from their files one at a time.
 
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
+import { isPage } from "../geometry/groups.js";
 import { Scene } from "../geometry/scene.js";
 import { Painter } from "../render/painter.js";
 import { pdfOf } from "./pdf_export.js";
@@ -12,7 +13,7 @@ import { pdfOf } from "./pdf_export.js";
 const PNG_SCALE = 2 / UNITS_PER_PIXEL;
 /** What browsers can draw and show. */
 const [PNG_PIXELS_MAX, PNG_SIDE_MAX] = [2 ** 26, 32_767];
-/** For paper: 288 pixels per inch. */
+/** For paper: 288 pixels per inch. The pages of an opened PDF have fewer, and keep them. */
 const PDF_SCALE = 3 / UNITS_PER_PIXEL;
 /** A page consists of at most so many pictures, of at most this side. */
 const [PATCHES_MAX, PATCH_SIDE_MAX] = [512, 4096];
@@ -48,11 +49,12 @@ export class Raster {
     return (await this.#paint({ box, scale: Math.min(most, Math.max(sharp, PNG_SCALE)) }, "image/png")).blob;
   }
 
-  /** @param {Box[]} pages */
-  async pdf(pages) {
+  /** @param {Box[]} pages @param {(number: number, total: number) => void} [onPage] */
+  async pdf(pages, onPage) {
     await this.#measureImages();
     const sheets = [];
     for (const page of pages) {
+      onPage?.(sheets.length + 1, pages.length);
       const patches = [];
       for (const part of this.#partsOf(page, 1)) {
         const { blob, x, y, ...pixels } = await this.#paint(part, "image/jpeg");
@@ -74,7 +76,7 @@ export class Raster {
     for (let box = open.pop(); box; box = open.pop()) {
       const marks = this.#scene.in(box);
       if (!marks.length) continue;
-      const scale = detail * this.#scaleOf(marks, PDF_SCALE);
+      const scale = detail * this.#scaleOf(marks, marks.some(isPage) ? PNG_SCALE : PDF_SCALE);
       const [width, height] = [box.x1 - box.x0, box.y1 - box.y0];
       if (Math.max(width, height) * scale <= PATCH_SIDE_MAX) parts.push({ box, scale });
       else if (width > height) open.push({ ...box, x1: box.x0 + width / 2 }, { ...box, x0: box.x0 + width / 2 });

@@ -97,7 +97,8 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
       : "the whole board";
   const hasComments = marks.some(({ features }) => features?.said.some(({ key }) => key === "comment"));
   if (hasComments && format !== "json") notes.push("Only JSON keeps the comments.");
-  const progress = setInterval(() => editor.say(`Saving ${what} …`), 1000);
+  let step = what;
+  const progress = setInterval(() => editor.say(`Saving ${step} …`), 1000);
   try {
     const files = await imageFiles(marks, images);
     const raster = new Raster(drawn, stage, files);
@@ -112,7 +113,7 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
         return new Blob([text], { type: isCopy ? "text/plain" : "image/svg+xml" });
       },
       png: () => raster.png(box).then((png) => (extras.hasScene ? pngWithScene(png, marks, files) : png)),
-      pdf: () => raster.pdf(isDocument() ? frames : [box, ...frames]),
+      pdf: () => raster.pdf(isDocument() ? frames : [box, ...frames], (at, total) => (step = `page ${at} of ${total}`)),
     };
     const blob = writers[format]();
     const isCopied = isCopy && (await copied(format === "png" ? "image/png" : "text/plain", blob, notes));

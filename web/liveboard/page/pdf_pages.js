@@ -4,17 +4,16 @@ import { explain } from "/assets/fetch.js";
 import { withSettings } from "../client/settings.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { makingWay } from "../editor/clipboard.js";
-
-/** @typedef {import("../core/types.d.ts").Mark} Mark */
+import { byId } from "./elements.js";
 
 /** A page's image has two pixels for each one of the board. */
 const UNITS_PER_DOT = UNITS_PER_PIXEL / 2;
 const GAP_UNITS = 64 * UNITS_PER_PIXEL;
-const PROGRESS_MS = 3000;
+const PROGRESS_MS = 1000;
 const OUTLINE = { color: 0x7a756b, size: 8, opacity: 100, fill: 0 };
 
 /** Adds the pages in one undo step, and returns a report. @param {import("./commands.js").App} app @param {File} file @param {number[]} place */
-export async function openPdf({ editor, images, look }, file, place) {
+export async function openPdf({ editor, images, look, pointers }, file, place) {
   const { board, stage, view } = editor;
   const pages = [];
   let [total, failure] = [1, ""];
@@ -23,19 +22,22 @@ export async function openPdf({ editor, images, look }, file, place) {
   const progress = setInterval(sayProgress, PROGRESS_MS);
   try {
     while (pages.length < total) {
-      sayProgress();
       const batch = await (await images()).images.putPdf(file, pages.length + 1);
       pages.push(...batch.pages);
       total = batch.total;
     }
   } catch (error) {
     const { headline, detail } = explain(error);
-    failure = `${file.name}: ${headline}. ${detail}`;
+    const limit = Number(/larger than (\d+) bytes/.exec(detail)?.[1]) / 2 ** 20;
+    failure = `${file.name}: ${limit >= 1 ? `The host opens PDFs of up to ${Math.floor(limit)} MiB. Split this one.` : `${headline}. ${detail}`}`;
   }
   clearInterval(progress);
   if (!pages.length) return failure;
+  // The pages must make way for all present drawings: also for an unfinished stroke, and for those that History hides.
+  pointers.finish();
+  byId("travel-close").click();
   let [x = 0, y = 0] = place.map(Math.round);
-  /** @type {Mark[]} */
+  /** @type {import("../core/types.d.ts").Mark[]} */
   const marks = [];
   for (const [at, { sha256, bytes, ...dots }] of pages.entries()) {
     const [width, height] = [dots.width * UNITS_PER_DOT, dots.height * UNITS_PER_DOT];

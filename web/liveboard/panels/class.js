@@ -4,7 +4,6 @@ import { button, html, write } from "/assets/dom.js";
 import { explain } from "/assets/fetch.js";
 import { isOwner } from "../client/presence.js";
 import { fold } from "../client/search.js";
-import { keyOf } from "../core/operations.js";
 import { askBoard } from "../page/address.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { avatarOf } from "./people.js";
@@ -29,7 +28,7 @@ export function showClass({ editor }, people) {
   };
   frozen.onchange = () => set({ frozen: frozen.checked });
   limited.onchange = () => set({ others: !limited.checked });
-  byId("class-gather").onclick = async () => (await set({ view: viewToShare(editor) })) && sheet.close();
+  byId("class-gather").onclick = async () => (await set({ view: Object.values(editor.view.box) })) && sheet.close();
   const rowOf = (/** @type {any} */ person) => {
     const row = button("", () => people.follow(person.number), { class: "menu-item", "data-person": person.number });
     const role = isOwner(person.number) ? html("b", {}, "Owner") : html("small", {}, person.role ? "" : "view only");
@@ -67,12 +66,4 @@ export function applyRules({ editor, pointers }, people, before, now) {
 function showRules({ rules }) {
   fieldById("class-frozen").checked = rules?.frozen;
   fieldById("class-limited").checked = !rules?.others;
-}
-
-/** The view without its empty sides, which would make a page tiny on a phone. @param {App["editor"]} editor */
-function viewToShare({ view, stage }) {
-  const { x, y, width, height } = view.box;
-  const content = stage.around(stage.scene.in(view.sight).map(({ operation }) => keyOf(operation)));
-  const side = content ? Math.max(Math.floor(Math.min(content.x0 - x, x + width - content.x1)) - 1, 0) : 0;
-  return [x + side, y, width - 2 * side, height];
 }

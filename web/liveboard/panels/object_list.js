@@ -2,6 +2,7 @@
 
 import { html } from "/assets/dom.js";
 import { keyOf } from "../core/operations.js";
+import { withGroups } from "../geometry/groups.js";
 import { authorOf } from "../geometry/labels.js";
 import { counted, describe, short } from "../page/describe.js";
 import { byId } from "../page/elements.js";
@@ -16,14 +17,15 @@ export function showObjectList(app) {
   drawer.hidden = false;
   fill(app);
   const end = new AbortController();
-  const close = () => {
+  const close = (/** @type {Event} */ event) => {
+    event.stopPropagation(); // Escape would also deselect the chosen object.
     drawer.hidden = true;
     end.abort();
     byId("above").focus();
   };
   const { signal } = end;
   app.editor.board.addEventListener("picture", () => fill(app), { signal });
-  drawer.addEventListener("keydown", (event) => event.key === "Escape" && close(), { signal });
+  drawer.addEventListener("keydown", (event) => event.key === "Escape" && close(event), { signal });
   const button = /** @type {HTMLElement} */ (drawer.querySelector("[data-close]"));
   button.addEventListener("click", close, { signal });
   button.focus();
@@ -49,13 +51,12 @@ function fill({ editor, look }) {
     button.addEventListener("click", () => {
       const key = keyOf(operation);
       const box = stage.scene.boxOf(key);
-      const shown = stage.scene.get(key);
-      if (!box || !shown) return;
+      if (!box) return;
       view.goTo((box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2);
       editor.point(key);
-      if (editor.mayChange(operation)) {
+      if (editor.canEdit && editor.changeable([mark]).length) {
         editor.choose("select");
-        editor.select([key]);
+        editor.select(editor.isLocked(operation) ? withGroups(stage.scene, [key]) : [key]);
       }
       look(true);
     });

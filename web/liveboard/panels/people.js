@@ -2,7 +2,7 @@
 
 import { html, svg } from "../../assets/dom.js";
 import { isOwner } from "../client/presence.js";
-import { UNITS_PER_PIXEL } from "../core/operations.js";
+import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { hexOf } from "../render/colours.js";
 import { ZOOM_MAX, ZOOM_MIN } from "../geometry/view.js";
 
@@ -33,7 +33,7 @@ export class People {
     this.#banner = banner;
     this.#viewChanged = viewChanged;
     banner.querySelector("button")?.addEventListener("click", () => this.stop());
-    editor.board.addEventListener("moves", () => this.#see());
+    for (const name of ["moves", "picture"]) editor.board.addEventListener(name, () => this.#see());
   }
 
   /** Oneself, the owner, and then the others by name. */
@@ -86,13 +86,16 @@ export class People {
 
   #see(isFirst = false) {
     const sight = this.#others.followed === null ? undefined : this.#others.sights.get(this.#others.followed);
-    if (sight && (isFirst || !isFitted(sight, this.#editor.view.box))) this.show(sight);
+    if (!sight) return;
+    const [{ box }, width] = [this.#editor.view, usedWidth(this.#editor, sight)];
+    const cutsContent = box.width < width && width < sight.width;
+    if (isFirst || cutsContent || !isFitted(sight, box)) this.show(sight);
   }
 
   /** Fits somebody's view into this one. @param {Sight} sight @param {boolean} [isByHand] ends following, as a move of one's own does */
   show(sight, isByHand = false) {
     const { view } = this.#editor;
-    const zoom = Math.min(view.width / Math.max(sight.width, 1), view.height / Math.max(sight.height, 1)) * UNITS_PER_PIXEL;
+    const zoom = Math.min(view.width / Math.max(usedWidth(this.#editor, sight), 1), view.height / Math.max(sight.height, 1)) * UNITS_PER_PIXEL;
     view.zoom = Math.min(Math.max(zoom, ZOOM_MIN), ZOOM_MAX);
     view.goTo(sight.x + sight.width / 2, sight.y + sight.height / 2);
     this.#viewChanged(isByHand);
@@ -109,6 +112,13 @@ export class People {
     button.addEventListener("click", () => (this.#others.followed === number ? this.stop() : this.follow(number)));
     return html("li", {}, button);
   }
+}
+
+/** An upright screen leaves out the empty sides of a view, which would make a page tiny. @param {EditorState} editor @param {Sight} sight */
+function usedWidth({ view, stage }, { x, y, width, height }) {
+  const marks = view.width < view.height ? stage.scene.in({ x0: x, y0: y, x1: x + width, y1: y + height }) : [];
+  const content = stage.around(marks.map(({ operation }) => keyOf(operation)));
+  return content ? width - 2 * Math.max(Math.floor(Math.min(content.x0 - x, x + width - content.x1)), 0) : width;
 }
 
 /** Whether one view is fitted into the other. Two people who follow each other would otherwise zoom out for ever. @param {Sight} one @param {Sight} other */

@@ -65,7 +65,7 @@ export class Toolbar {
     if (!canEdit) return;
     Object.assign(style, { [name]: value });
     if (name === "color" && !selected.size && !TOOLS[tool]?.styles) this.#editor.choose("pen");
-    this.#showColour();
+    this.show();
     void this.panel().then((panel) => panel.apply(selected, name, value));
   }
 
@@ -87,7 +87,7 @@ export class Toolbar {
     this.#frame.toggleAttribute("data-selected", selected.size > 0);
     this.#press("[data-tool].tool", ({ dataset }) => dataset.tool === tool);
     this.#press("[data-part]", ({ dataset }) => (dataset.part === "part") === style.isPart);
-    this.#showColour();
+    this.#one("#style-swatch").setAttribute("fill", hexOf(style.color));
     this.panel().then((panel) => panel.show(), () => {});
   }
 
@@ -111,10 +111,6 @@ export class Toolbar {
 
   get #tools() {
     return this.#one(".board-tools");
-  }
-
-  #showColour() {
-    this.#one("#style-swatch").setAttribute("fill", hexOf(this.#editor.style.color));
   }
 
   /** @param {string} selector */

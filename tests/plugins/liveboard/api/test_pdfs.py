@@ -72,6 +72,14 @@ async def test_limits_of_the_host_apply(postgres_url, redis_url, tmp_path, setti
     assert cause in answer.json()["detail"]
 
 
+async def test_pages_that_took_the_last_space_are_handed_over(postgres_url, redis_url, tmp_path):
+    _, [(file, _, _)] = render_pages(worksheet(1), 1, 2**20)
+    async with open_host(postgres_url, redis_url, tmp_path, images_bytes_max=len(file) * 3 // 2) as host:
+        board = await make(host)
+        assert len((await _post(host, board, worksheet())).json()["pages"]) == 1
+        assert (await _post(host, board, worksheet(), first=2)).status_code == 413
+
+
 async def test_file_that_needs_too_much_time_is_refused(postgres_url, redis_url, tmp_path, monkeypatch):
     monkeypatch.setattr("plugins.liveboard.api.pdf_routes.PDF_LIMITS", JobLimits(processor_s=0.01))
     async with open_host(postgres_url, redis_url, tmp_path) as host:

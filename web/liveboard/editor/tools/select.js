@@ -60,9 +60,9 @@ export class SelectTool {
       return;
     }
     const { selected } = editor;
-    const mark = this.#markAt(spot);
+    const [mark, pressed] = [this.#markAt(spot), this.#markAt(spot, true)];
     const isInside = this.#selection.holds(spot) && (Boolean(mark) || !editor.marksOf(selected).some(isPage));
-    const key = mark ? keyOf(mark.operation) : "";
+    const key = pressed ? keyOf(pressed.operation) : "";
     if (mark && spot.isMany) {
       const group = this.#groupOf([mark]);
       editor.select(selected.has(key) ? [...selected].filter((each) => !group.has(each)) : [...selected, ...group]);
@@ -155,7 +155,7 @@ export class SelectTool {
     return (isTouch ? FINGER : 1) * this.#editor.pixel;
   }
 
-  /** Only the menu finds a page, so that a drag on it selects what is written there. @param {Spot} spot */
+  /** Only the menu selects a page, so that a drag on it selects what is written there. @param {Spot} spot */
   #markAt(spot, withPages = false) {
     const [mark] = marksAt(this.#editor.stage.scene, spot.x, spot.y, REACH_PX * this.#slopOf(spot));
     return mark && isPage(mark) && !withPages ? undefined : mark;
