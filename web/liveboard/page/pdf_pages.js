@@ -17,9 +17,8 @@ export async function openPdf({ editor, images, look, pointers }, file, place) {
   const { board, stage, view } = editor;
   const pages = [];
   let [total, failure] = [1, ""];
-  const sayProgress = () =>
-    editor.say(pages.length ? `Opening ${file.name}: ${pages.length} of ${total} pages …` : `Opening ${file.name} …`);
-  const progress = setInterval(sayProgress, PROGRESS_MS);
+  const count = () => (pages.length ? `: ${pages.length} of ${total} pages` : "");
+  const progress = setInterval(() => editor.say(`Opening ${file.name}${count()} …`), PROGRESS_MS);
   try {
     while (pages.length < total) {
       const batch = await (await images()).images.putPdf(file, pages.length + 1);
