@@ -74,7 +74,8 @@ async def asked(client: httpx.AsyncClient, method: str, path: str, token: str, b
     url = re.sub(r"\{ticket\}|\{order_id\}|\{booking_id\}", str(uuid.uuid4()), path)
     url = re.sub(r"\{[\w:]+\}", "1", url)
     headers = {"authorization": f"Bearer {token}"} if token else {}
-    sent = {} if method == "GET" else {"content": body, "headers": headers | {"content-type": "application/json"}}
+    kind = "application/pdf" if "/pdf/" in path else "application/json"
+    sent = {} if method == "GET" else {"content": body, "headers": headers | {"content-type": kind}}
     async with client.stream(method, url, **{"headers": headers, **sent}) as answer:
         # Reading the body keeps the connection for the next request. Streams have no length, and may never end.
         if "content-length" in answer.headers:
