@@ -7,7 +7,7 @@ from playwright.sync_api import expect
 
 from host.testing import host_process
 from tests.browser.conftest import Open
-from tests.browser.liveboard import draw, enter, expect_revision, picture
+from tests.browser.liveboard import draw, enter, expect_revision, make_room, marks, picture, settle
 
 pytestmark = pytest.mark.browser
 
@@ -36,7 +36,7 @@ def test_full_board_takes_undo_and_delete_after_it_refused_a_stroke(open_page: O
     expect_revision(page, OPERATIONS_MAX)
     full = picture(page)
     draw(page, (500, 300), (600, 350))
-    expect(page.get_by_role("alert")).to_contain_text("This board is full")
+    expect(page.locator("#trouble")).to_contain_text("This board is full")
     assert picture(page) == full
 
     page.keyboard.press("Control+z")
@@ -47,3 +47,27 @@ def test_full_board_takes_undo_and_delete_after_it_refused_a_stroke(open_page: O
     page.keyboard.press("Delete")
     expect_revision(page, OPERATIONS_MAX + 2)
     assert picture(page) == empty
+
+
+def test_refused_drawings_come_back_once_there_is_space(open_page: Open, host_url: str, tmp_path) -> None:
+    room = make_room(host_url)
+    page = enter(open_page, room["edit_url"].partition("/liveboard/")[2])
+    for at in range(OPERATIONS_MAX + 2):
+        draw(page, (300, 150 + 10 * at), (400, 160 + 10 * at))
+    expect(page.locator("#unapplied")).to_contain_text("did not save what you drew")
+    settle(page)
+    # A try that comes too early loses nothing.
+    page.get_by_role("button", name="Put back").click()
+    settle(page)
+    page.reload()
+    expect_revision(page, OPERATIONS_MAX)
+    page.keyboard.press("Control+a")
+    expect(page.locator("#selected-count")).to_contain_text("20")
+    page.keyboard.press("Delete")
+    expect_revision(page, OPERATIONS_MAX + 1)
+    owner = {"x-liveboard-key": room["owner_key"]}
+    assert page.request.delete(f"/api/liveboard/rooms/{room['room']}/history", headers=owner).ok
+    page.get_by_role("button", name="Put back").click()
+    settle(page)
+    assert [mark["points"][1] // 8 + 400 for mark in marks(page, tmp_path)] == [350, 360]
+    expect(page.locator("#unapplied")).to_be_hidden()

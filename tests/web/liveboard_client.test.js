@@ -148,7 +148,7 @@ test("an operation that is refused for good is taken from the picture and told; 
   replica.make(STROKE);
   const { site } = entry.operation;
   const effects = replica.receive({ type: "refused", site, seq: 1, reason: REFUSALS.indexOf("forbidden"), detail: 0 });
-  assert.deepEqual(effects.lost, [{ key: keyOf(entry.operation), reason: "forbidden" }]);
+  assert.deepEqual(effects.lost.map(({ key, reason }) => ({ key, reason })), [{ key: keyOf(entry.operation), reason: "forbidden" }]);
   assert.equal([...replica.picture.shown()].length, 1);
   assert.equal(replica.unsaved.length, 1);
 });

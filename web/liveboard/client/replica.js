@@ -38,7 +38,7 @@ const BALANCE = { site: MOVER_SITE, seq: INTEGER_MAX };
  * @property {Set<string>} changed keys of marks
  * @property {import("../core/types.d.ts").Operation[]} arrived
  * @property {string[]} saved keys of own operations
- * @property {{key: string, reason: string}[]} lost
+ * @property {{key: string, reason: string, shown?: import("../core/types.d.ts").Shown | null}[]} lost
  * @property {Map<string, OpId | null>} names what unsaved operations are called from now on, by key; null: lost
  * @property {boolean} [mustReload] an undo needs operations that this page has dropped: connect again
  * @property {string} [problem]
@@ -300,7 +300,7 @@ export class Replica {
     }
     const rest = this.unsaved.filter(({ operation }) => operation.site === site && operation.seq >= seq);
     const dropped = [...RESTAMPED, "gap"].includes(name) ? [] : rest.splice(0, 1);
-    for (const { operation } of dropped) effects.lost.push({ key: keyOf(operation), reason: name });
+    for (const { operation } of dropped) effects.lost.push({ key: keyOf(operation), reason: name, shown: this.picture.get(keyOf(operation)) });
     this.#restamp(site, rest, dropped, effects);
   }
 

@@ -303,6 +303,7 @@ board.link.addEventListener("frame", async (event) => {
 });
 board.addEventListener("lost", (event) => {
   status.isRefused = true;
+  void unapplied().then((notice) => notice.offerDrawings(/** @type {CustomEvent} */ (event).detail));
   const reasons = new Set(/** @type {CustomEvent} */ (event).detail.map((/** @type {{reason: string}} */ each) => each.reason));
   if (reasons.has("forbidden")) return showMessage("Your change was not saved. On this board you can only edit your own drawings.");
   const isFull = reasons.has("board-full") || reasons.has("limit");

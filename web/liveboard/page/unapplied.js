@@ -2,6 +2,7 @@
 
 import { button, html, write } from "/assets/dom.js";
 import { fieldsOf } from "../client/attachments.js";
+import { marksOf } from "../client/board_file.js";
 import { wordsOf } from "../client/links.js";
 import { withSettings } from "../client/settings.js";
 import { LostWrites } from "../editor/lost_writes.js";
@@ -18,6 +19,7 @@ const HEADLINES = {
   locked: "Somebody locked an object while you wrote in it.",
   commented: "Somebody deleted the object that you commented on.",
   refused: "The board did not save your text.",
+  drawn: "The board did not save what you drew. Put it back once there is space.",
   undone: "Your undo or redo was too late: somebody has deleted its objects, or the board's history.",
 };
 /** The notice shows this much. Its buttons give the whole text. */
@@ -84,6 +86,13 @@ export class Unapplied extends EventTarget {
   watch(entries) {
     this.#writes.watch(entries);
     this.#writes.check();
+  }
+
+  /** Adds refused strokes, shapes and images. @param {import("../client/replica.js").Effects["lost"]} lost */
+  offerDrawings(lost) {
+    for (const { key, shown } of lost)
+      if (shown && shown.operation.kind !== "text")
+        this.offer({ mark: key, reason: "drawn", text: wordsOf(shown), marks: marksOf(shown) });
   }
 
   /** Adds a text, unless a text of the same mark contains it. @param {Loss} loss @param {string} [earlier] a text of that mark which this one replaces */
