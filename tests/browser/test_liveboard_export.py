@@ -93,6 +93,8 @@ def test_scene_is_checked_like_a_file_and_a_damaged_one_is_reported(open_page: O
     drop_images(page, png.replace(b'"stroke"', b'"strike"'))
     expect(page.locator("#say")).to_contain_text("Not kept: invalid or oversized marks (1)")
     drop_images(page, png.replace(b'"marks":', b'"marks"!'))
+    # The file comes in as an image. The end of its upload repeats the message, which would replace the next one.
+    page.wait_for_selector(".board[data-selected]")
     expect(page.locator("#say")).to_contain_text("The editing data in picture.png is damaged.")
     said = drop(page, "board.svg", svg.replace("</metadata>", "!</metadata>"))
     assert said == "Imported one object. Not kept: damaged editing data (1)."
