@@ -7,7 +7,7 @@ from playwright.sync_api import Browser, expect
 
 from host.testing import host_process
 from tests.browser.killed_host import KilledHost
-from tests.browser.tour import STOPS, is_in_the_shop, ready
+from tests.browser.tour import STOPS, is_a_real_board, is_in_the_shop, ready
 
 pytestmark = pytest.mark.browser
 
@@ -35,13 +35,16 @@ def test_twenty_tabs_load_and_stay_live_when_one_closes_and_the_host_restarts(
         assert {tab.evaluate("document.visibilityState") for tab in tabs} == {"visible"}
         tabs.pop(0).close()
         feeds = [tab.locator("#feed") for tab in tabs if is_in_the_shop(tab) and tab.locator("#feed").count()]
-        tabs = [tab for tab in tabs if not is_in_the_shop(tab)]
+        [board] = filter(is_a_real_board, tabs)
+        tabs = [tab for tab in tabs if not is_in_the_shop(tab) and tab is not board]
         host.kill()
+        expect(board.locator("#trouble")).to_contain_text("The host does not answer", timeout=PATIENCE_MS)
         for feed in feeds:
             expect(feed).to_contain_text("connection lost")
         for tab in tabs:
             expect(tab.locator(".gone-banner")).to_contain_text("The host does not answer")
         host.start_again()
+        expect(board.locator(".board")).to_have_attribute("data-state", "live", timeout=PATIENCE_MS)
         for tab in tabs:
             expect(tab.locator(".link-state")).to_have_text("live", timeout=PATIENCE_MS)
         for feed in feeds:
