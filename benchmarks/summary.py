@@ -42,9 +42,7 @@ SENTENCES: Final = {
         ("stampede", "median_ms"),
         ("http_stampede", "total_ms"),
     ),
-    "On a busy board, a saved stroke reaches 100 screens in {} (p99).": (
-        ("liveboard", "busy.ours.stroke_p99_ms"),
-    ),
+    "On a busy board, a saved stroke reaches 100 screens in {} (p99).": (("liveboard", "busy.ours.stroke_p99_ms"),),
 }
 """The README's figures that have no peer."""
 
