@@ -40,9 +40,12 @@ def find_chromium() -> str | None:
     return os.environ.get("QUARTET_CHROMIUM") or next(filter(None, map(shutil.which, NAMES)), None)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
-    """One Chromium for all tests; each page has a context, and so a profile, of its own."""
+    """One Chromium for this folder; each page has a context, and so a profile, of its own.
+
+    Playwright keeps an asyncio loop running in this thread. Tests of other folders must not find it there.
+    """
     path = find_chromium()
     if path is None:
         missing("there is no Chromium on this machine: apt-get install chromium (or set QUARTET_CHROMIUM)")
