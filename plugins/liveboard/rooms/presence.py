@@ -55,8 +55,8 @@ class PresenceBoard:
         self.has_moved = False
         self.people_changed = False
         self.reports_changed = False
-        # Those of whom everybody was told, by number.
-        self._told: dict[int, Person] = {}
+        # Those of whom everybody was told, by number. None where clients differ, so that the next news decide.
+        self._told: dict[int, Person | None] = {}
         # Parts of a frame from other hosts, since the last tick.
         self._arrived: dict[int, bytes] = {}
 
@@ -145,14 +145,16 @@ class PresenceBoard:
 
     def whole_people(self) -> bytes:
         """A frame that lists everybody."""
-        return encode_frame(People(True, tuple(self.people()), ()))
+        people = tuple(self.people())
+        self._told |= dict.fromkeys(self._told.keys() ^ {person.number for person in people})
+        return encode_frame(People(True, people, ()))
 
     def people_news(self) -> bytes:
         """A frame listing the participants who joined, changed or left since the last such frame."""
         now = {person.number: person for person in self.people()}
         came = tuple(person for number, person in now.items() if self._told.get(number) != person)
         left = tuple(number for number in self._told if number not in now)
-        self._told = now
+        self._told = dict(now)
         return encode_frame(People(False, came, left))
 
     def reports_here(self) -> list[tuple[int, int, bytes]]:
