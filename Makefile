@@ -13,13 +13,15 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # The supported versions.
 PYTHONS := 3.11 3.12 3.13 3.14 3.15
-# Each step of `make release-check` is one call of make. The clients come before test-all, which uses their etcd.
-RELEASE_STEPS := lint audit test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in "test-all WITHOUT=clients" \
-  "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
-  "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster test-upgrades soak-short soak-cluster autobahn
+# Each step of `make release-check` is one call of make. Shared steps mostly wait, or use one core, so several run at
+# once, the longest first. They come before test-all, which uses the clients' etcd.
+SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades test-clients-sign-in test-clients-frontrow \
+  autobahn-short lint soak-storm audit
+RELEASE_STEPS := "test-all WITHOUT=clients" "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
+  "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
-.PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster autobahn
+.PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
@@ -156,9 +158,12 @@ soak-life: setup
 soak-month: setup
 	@$(BIN)/python -m tests.plugins.gateway.month --workers 2
 
-## soak-board: Liveboard's judge: 10,000 stories of people, each with and without compaction; then a minute of kill -9, which writes docs/reports/liveboard-storm.md
-soak-board: setup
+## soak-board: Liveboard's judge: 10,000 stories of people, each with and without compaction; also runs soak-storm
+soak-board: soak-storm
 	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 10000
+
+## soak-storm: a minute of kill -9 under Liveboard, which writes docs/reports/liveboard-storm.md
+soak-storm: setup
 	@$(BIN)/python -m tests.plugins.liveboard.storm --seconds 60 --seed $(SEED) --report docs/reports/liveboard-storm.md
 
 ## soak-cluster: five minutes of load on the deployment of deploy/cluster while each part fails once, which writes docs/reports/soak-cluster.md (needs nginx and PgBouncer)
@@ -167,8 +172,9 @@ soak-cluster: setup
 	@$(BIN)/python -m tests.soak.cluster --minutes $(MINUTES) --seed $(SEED) --report docs/reports/soak-cluster.md
 
 ## autobahn: Autobahn's WebSocket test suite against the native engine, summary in docs/reports/autobahn.md (needs CPython 2.7)
-autobahn: setup
-	@$(BIN)/python -m tests.autobahn.run
+## autobahn-short: the same with fewer sizes of compressed messages, without a report
+autobahn autobahn-short: setup
+	@$(BIN)/python -m tests.autobahn.run $(if $(filter autobahn-short,$@),--short)
 
 ## bench: measure the speed targets and the correctness counts (under 20 minutes), report in docs/reports/benchmarks.md and on /benchmarks
 ## bench-all: the same, and the figures without a target (over an hour)

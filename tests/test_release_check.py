@@ -12,6 +12,9 @@ first second third:
 \t@echo $@$(WORD) >> .cache/ran; echo "NOT RUN: a part of $@"; test ! -e .cache/fail-$@
 report:
 \t@echo $@ >> .cache/ran; echo new >> docs/reports/soak.md
+left right:
+\t@touch .cache/$@; timeout 60 sh -c 'until test -e .cache/left -a -e .cache/right; do sleep 0.05; done'
+\t@echo shared >> .cache/ran; test ! -e .cache/fail-$@
 edit:
 \t@echo new >> source.py
 """
@@ -40,6 +43,14 @@ def test_second_call_repeats_only_the_failed_step_and_still_lists_what_did_not_r
     capsys.readouterr()
     assert check(*steps) == (0, [])
     assert capsys.readouterr().out.count("\nNOT RUN: a part of") == 3
+
+
+def test_shared_steps_run_at_the_same_time_and_before_the_others(check):
+    steps = ("first", "--shared", "left", "right")
+    Path(".cache/fail-left").touch()
+    assert check(*steps) == (1, ["shared", "shared", "first"])
+    Path(".cache/fail-left").unlink()
+    assert check(*steps) == (0, ["shared"])
 
 
 @pytest.mark.parametrize("name", ["source.py", "not_yet_added.py"])

@@ -28,6 +28,17 @@ ROUNDS = {
 }
 # Cases 12 and 13 send a thousand messages each, through Autobahn's own Python: a quarter of an hour in all.
 ROUND_TIMEOUT_S = 3600
+# The last number of these cases chooses the message's size. Each kind of data and each set of parameters keeps its
+# three smallest sizes. The first kind also keeps fragments (11) and the largest message (10).
+LEFT_OUT_IF_SHORT = sorted(
+    {
+        f"{section}.{kind}.{size}"
+        for section, kinds in ((12, 5), (13, 7))
+        for kind in range(1, kinds + 1)
+        for size in range(4, 19)
+    }
+    - {"12.1.10", "12.1.11"}
+)
 PASSED = ("OK", "NON-STRICT", "INFORMATIONAL")
 
 
@@ -78,7 +89,7 @@ def serve(*, deflate: bool) -> None:
     trio.run(run)
 
 
-def fuzz(wstest: Path, number: int, cases: list[str], *, deflate: bool) -> dict[str, Any]:
+def fuzz(wstest: Path, number: int, cases: list[str], left_out: list[str], *, deflate: bool) -> dict[str, Any]:
     """What Autobahn says of each case."""
     command = [sys.executable, "-m", "tests.autobahn.run", "--serve", *(["--deflate"] if deflate else [])]
     reports = CACHE / f"reports-{number}"
@@ -91,7 +102,7 @@ def fuzz(wstest: Path, number: int, cases: list[str], *, deflate: bool) -> dict[
                 "outdir": str(reports),
                 "servers": [{"agent": "quartet", "url": url}],
                 "cases": cases,
-                "exclude-cases": [],
+                "exclude-cases": left_out,
                 "exclude-agent-cases": {},
             }
             (CACHE / "spec.json").write_text(json.dumps(spec))
@@ -126,6 +137,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--serve", action="store_true", help=argparse.SUPPRESS)
     parser.add_argument("--deflate", action="store_true", help=argparse.SUPPRESS)
+    parser.add_argument("--short", action="store_true", help="fewer sizes of compressed messages, and no report")
     options = parser.parse_args()
     if options.serve:
         serve(deflate=options.deflate)
@@ -143,7 +155,7 @@ def main() -> None:
     ]
     failed: list[str] = []
     for number, (title, (cases, deflate)) in enumerate(ROUNDS.items(), 1):
-        results = fuzz(wstest, number, cases, deflate=deflate)
+        results = fuzz(wstest, number, cases, LEFT_OUT_IF_SHORT if options.short else [], deflate=deflate)
         lines += section(title, cases, results)
         failed += [
             case
@@ -151,7 +163,10 @@ def main() -> None:
             if result["behavior"] not in PASSED or result["behaviorClose"] not in PASSED
         ]
         print(f"{title}: {len(results)} cases", flush=True)
-    SUMMARY.write_text("\n".join(lines))
+    if options.short:
+        print(f"NOT RUN: {len(LEFT_OUT_IF_SHORT)} of Autobahn's cases with large compressed messages: make autobahn")
+    else:
+        SUMMARY.write_text("\n".join(lines))
     print(f"failed: {', '.join(failed)}" if failed else "all passed")
     sys.exit(1 if failed else 0)
 
