@@ -18,7 +18,8 @@ _COLUMNS: Final = {
     "code": "ticketsecret ticketcode secretdubillet secretodelaentrada secret barcode qrcode code codigo",
     "section": "seatzone sitzbereich zonedusiege zonadelabutaca section area zone bereich block seccion zona",
     "row": "seatrow sitzreihe rangeedusiege filadelabutaca row reihe rang rangee fila",
-    "seat": "seatnumber sitzplatznummer nomdusiege numerodelabutaca seat seatno platz sitz place siege asiento number",
+    "seat": "seatnumber sitzplatznummer sitzplatz nomdusiege numerodelabutaca "
+    "seat seatno platz sitz place siege asiento number",
     "seatname": "seatname sitzbezeichnung nombredelasiento",
     "name": "attendeename nameteilnehmerin nomduparticipant nombredelasistente name lastname nachname nom nombre",
     "firstname": "firstname vorname prenom",
@@ -74,7 +75,9 @@ def _columns(header: Sequence[str]) -> dict[str, int]:
     for at, word in enumerate(map(word_key, header)):
         # In French, pretix has this heading for the seat's name, and again for its number.
         places[word] = at if word == "nomdusiege" else places.get(word, at)
-    return {name: places[word] for name, words in _COLUMNS.items() for word in words.split()[::-1] if word in places}
+    found = {name: places[word] for name, words in _COLUMNS.items() for word in words.split()[::-1] if word in places}
+    # pretix's questions follow its add-on column. A question "Status" must not replace the French "Statut".
+    return found | _columns(header[: found["addon"]]) if "addon" in found else found
 
 
 def _is_header(cells: Sequence[str]) -> bool:

@@ -208,6 +208,19 @@ def test_reads_the_export_of_pretix(language):
     assert read_tickets(text_of(rows).encode())[0] == rows
 
 
+@pytest.mark.parametrize("language", ["en", "de", "fr", "es"])
+def test_a_question_in_pretix_replaces_none_of_its_columns(language):
+    data = (Path(__file__).with_name("pretix") / f"{language}.csv").read_bytes()
+    header, rest = data.split(b"\n", 1)
+    asked = (b";" if b";" in header else b",").join([header.strip(), b"Status", b"Email", b"Price\n"])
+    assert read_tickets(asked + rest) == read_tickets(data)
+
+
+def test_reads_the_informal_german_of_pretix():
+    data = (Path(__file__).with_name("pretix") / "de.csv").read_bytes()
+    assert read_tickets(data.replace(b"Sitzplatz-Nummer", b"Sitzplatz")) == read_tickets(data)
+
+
 def test_workbook_gives_codes_as_it_shows_them_and_marks_a_rounded_one():
     with xlsxwriter.Workbook(file := BytesIO()) as book:
         book.add_worksheet().write(0, 0, "Notes")
