@@ -3,7 +3,7 @@
 import re
 from collections import defaultdict
 from collections.abc import Mapping
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from pydantic import ValidationError
 
@@ -37,12 +37,12 @@ class _BadRow(Exception):
 class ImportPlan:
     """Each row is `ready`, among the `faults`, `known` from an earlier import, or `skipped` because it is no ticket."""
 
-    def __init__(self, rows: Rows, live: LiveSeats, earlier: Mapping[str, tuple[int, bool]]) -> None:
-        """`earlier` has the place of each imported code's digest, and whether its ticket is still valid."""
+    def __init__(self, rows: Rows, live: LiveSeats, earlier: Mapping[str, tuple[Any, ...]]) -> None:
+        """`earlier` has, by each imported code's digest: its place, whether it is valid, `nth`, order and buyer."""
         self.ready: list[OldTicket] = []
         self.faults: dict[int, str] = {}
         self.known = self.skipped = 0
-        self._live, self._earlier, self._free = live, earlier, live.free()
+        self.event, self._live, self._earlier, self._free = live.event, live, earlier, live.free()
         self._seen: set[int | str] = set()
         sections = {row["section"] for row in rows.values() if row["seat"] and row["section"]}
         self._has_sections = live.event.has_sections or len(sections) > 1
@@ -58,18 +58,19 @@ class ImportPlan:
             except ValidationError as error:
                 self.faults[number] = "email" if error.errors()[0]["loc"] == ("email",) else "name"
         codes = {row["code"] for row in rows.values()}
-        self.absent = sum(earlier[digest][1] for digest in earlier.keys() - map(digest_of, codes))
+        self.absent = [earlier[digest] for digest in earlier.keys() - map(digest_of, codes) if earlier[digest][1]]
         self.may_lack_zeros = len({len(code) for code in codes if code.isdecimal()}) > 1
 
     def _add(self, row: Mapping[str, str]) -> None:
         code, digest, status = row["code"], digest_of(row["code"]), word_key(row["status"])
-        earlier_place, is_valid = self._earlier.get(digest, (0, False))
+        earlier_place, is_valid, *_ = self._earlier.get(digest, (0, False))
         if status.startswith(_ENDED) or (row["addon"] and not row["seat"]):
             _refuse(ended=is_valid)
             self.skipped += 1
             return
+        if status not in _PAID or word_key(row["blocked"]) in ("yes", "ja", "oui", "si"):
+            raise _BadRow("still_valid" if is_valid else "status")
         _refuse(
-            status=status not in _PAID or word_key(row["blocked"]) in ("yes", "ja", "oui", "si"),
             converted=any(CONVERTED_VALUE.fullmatch(row[name]) for name in ("code", "row", "seat")),
             code=not IMPORTED_CHARS_MIN <= len(code) <= IMPORTED_CHARS_MAX,
             code_twice=digest in self._seen,
@@ -86,13 +87,13 @@ class ImportPlan:
             _refuse(full=self._free[area] <= 0)
             self._free[area] -= 1
         else:
-            state = self._live.availability.states[self._live.event.position_of[seat]]
+            state = self._live.availability.states[self.event.position_of[seat]]
             _refuse(seat_twice=seat in self._seen, sold=state == SOLD, held=state == HELD)
             self._seen.add(seat)
         self.ready.append(OldTicket(seat, area, digest, holder.strip(), place, row))
 
     def _place(self, row: Mapping[str, str]) -> tuple[int, int, str]:
-        event, section, name = self._live.event, _words(row["section"]), f"{row['row']} {row['seat']}".strip()
+        event, section, name = self.event, _words(row["section"]), f"{row['row']} {row['seat']}".strip()
         for area in event.areas:
             if _words(area.name) == _words(name or row["section"] or row["product"]):
                 return 0, area.id, area.name

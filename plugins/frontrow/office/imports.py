@@ -28,7 +28,8 @@ from plugins.frontrow.trail import log_action
 _RUN_S: Final = 40.0  # The page then offers the rest, before the host ends the request.
 _EARLIER: Final = """
 SELECT digest, place_id, (booking_id, place_id, nth) IN (
-       SELECT booking_id, place_id, nth FROM frontrow.valid_tickets WHERE event_id = %(event)s)
+       SELECT booking_id, place_id, nth FROM frontrow.valid_tickets WHERE event_id = %(event)s),
+       nth, booking_id, (SELECT buyer_name FROM frontrow.orders WHERE id = booking_id)
   FROM frontrow.imported_tickets WHERE event_id = %(event)s
 """
 _KEEP: Final = "INSERT INTO frontrow.imported_tickets VALUES (%s, %s, %s, %s, %s, %s)"

@@ -100,6 +100,19 @@ async def test_preview_names_each_bad_row(organiser, shop):
     assert "this file lacks: 2" in organiser.text
 
 
+async def test_a_newer_file_names_the_tickets_that_are_valid_only_here(organiser, shop):
+    await imported(organiser, shop.event_id)
+    cy = await order_of(organiser, "old-3")
+    newer = "seat,code,status,blocked\nA2,old-1,paid,Yes\nA1,old-2,pending,\nB6,new-3,paid,"
+    assert await preview(organiser, shop.event_id, newer) == {2: "still_valid", 3: "still_valid", 4: "sold"}
+    assert "Main B 6 Cy Floor #1 Di" in organiser.text
+    assert f"/orders/{cy}" in organiser.page.text
+    await organiser.see(f"/orders/{cy}")
+    await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
+    assert "this file lacks: 1" in await imported(organiser, shop.event_id, newer)
+    assert [await scan(organiser, shop.event_id, code) for code in ("old-3", "new-3")] == ["refunded", "admitted"]
+
+
 async def test_preview_takes_the_rows_of_its_own_date_and_warns_of_another(organiser):
     event_id, sunday = await make(organiser), "seat,code,start date\nA1,old-1,2031-01-16 20:00:00\n"
     await preview(organiser, event_id, sunday)
