@@ -15,7 +15,7 @@ from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
 from plugins.gateway.keys.manager import KEYS_MAX, NewKey
-from plugins.gateway.keys.teams import TEAMS_MAX, stored
+from plugins.gateway.keys.teams import LIMITS_SQL, TEAMS_MAX, stored
 from plugins.gateway.litellm.accounts import Account, Accounts
 from plugins.gateway.litellm.conversion import PROXY_TEAM
 from plugins.gateway.litellm.source import unused
@@ -26,11 +26,13 @@ SELECT name FROM gateway.keys UNION SELECT 'team:' || name FROM gateway.teams UN
  UNION SELECT tenant FROM gateway.ledger UNION SELECT tenant FROM gateway.files UNION SELECT tenant FROM gateway.spent
 """
 _REMEMBER: Final = """INSERT INTO gateway.imported VALUES (%s, %s, %s, %s, %s) ON CONFLICT (source)
-DO UPDATE SET limits = excluded.limits, nano_usd = excluded.nano_usd, resets = excluded.resets"""
+DO UPDATE SET limits = excluded.limits, nano_usd = excluded.nano_usd, resets = excluded.resets, revoked_limits = NULL"""
 _CHARGE: Final = """INSERT INTO gateway.spent VALUES (%s, %s, %s, %s)
 ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd"""
-_REVOKE: Final = """WITH gone AS (DELETE FROM gateway.keys WHERE encode(digest, 'hex') = ANY(%s) RETURNING digest)
-UPDATE gateway.imported SET limits = '' FROM gone WHERE source = encode(digest, 'hex') RETURNING tenant"""
+_REVOKE: Final = f"""WITH gone AS (
+DELETE FROM gateway.keys WHERE encode(digest, 'hex') = ANY(%s) RETURNING digest, {LIMITS_SQL} AS had
+) UPDATE gateway.imported SET revoked_limits = had FROM gone WHERE source = encode(digest, 'hex') RETURNING tenant"""
+_COUNTS_IN: Final = {"day": {"day", "week", "month"}, "week": {"week", "month"}, "month": {"month"}, "total": set()}
 _TOO_MANY: Final = "SELECT WHERE (SELECT count(*) FROM gateway.keys) > %s OR (SELECT count(*) FROM gateway.teams) > %s"
 
 
@@ -69,41 +71,58 @@ class _Import:
     async def store(self, account: Account, prefix: str) -> None:
         name = re.sub(r"[^A-Za-z0-9._]+", "-", account.name).strip("._-")[:56] or "imported"
         known = self._known.get(account.source)
-        tenant, before, counted, resets = known or (unused(prefix + name, self._taken, "-"), "", 0, "")
+        tenant, before, counted, resets, revoked = known or (unused(prefix + name, self._taken, "-"), "", 0, "", None)
         limits = account.limits | ({"team": self._known[account.team][0].removeprefix(TEAM)} if account.team else {})
         text, period = json.dumps(limits), limits["budget_period"]
         if account.source == PROXY_TEAM:
             if PROXY_TEAM not in self._settings.teams:
                 raise HostError(f"the team {PROXY_TEAM} is missing — use the configuration that import-litellm prints")
             tenant, period = TEAM + PROXY_TEAM, self._settings.teams[PROXY_TEAM].budget_period
-        elif text != before and await self._write(account.source, tenant, limits, is_new=not before):
-            self.lines.append(f"{'change' if before else 'create'} {tenant} {text} {account.remark}".strip())
+        elif (revoked or text != before) and (line := await self._write(account, tenant, limits, before, revoked)):
+            self.lines.append(line)
         # An edit of the duration also moves the time of renewal, but keeps the spend.
         counted = 0 if resets != account.resets and "" < resets < datetime.now(UTC).isoformat() else counted
         earlier = json.loads(before)["budget_period"] if before and account.source != PROXY_TEAM else period
-        if period not in (earlier, "total") and (earlier, period) != ("day", "week"):
-            self.charges.append((tenant, period, period_of(period), min(counted, account.nano_usd)))
+        self._charge(tenant, _COUNTS_IN[period] - _COUNTS_IN[earlier], min(counted, account.nano_usd))
         if (due := account.nano_usd - counted) > 0:
-            self.charges += [(tenant, kind, period_of(kind), due) for kind in {period, "total"}]
+            self._charge(tenant, {*_COUNTS_IN[period], "total"}, due)
             self.lines.append(f"add ${due / NANO:f} to the spend of {tenant}")
         self._taken.add(tenant)
         self._known[account.source] = tenant, text, account.nano_usd, account.resets
         await self._connection.execute(_REMEMBER, (account.source, *self._known[account.source]))
 
-    async def _write(self, source: str, tenant: str, limits: dict[str, Any], *, is_new: bool) -> bool:
-        """False if an administrator has removed the key or the team since the last import."""
+    def _charge(self, tenant: str, kinds: set[str], nano_usd: int) -> None:
+        # A trigger adds a day's spend to its week.
+        self.charges += [(tenant, it, period_of(it), nano_usd) for it in kinds if it != "week" or "day" not in kinds]
+
+    async def _write(self, account: Account, tenant: str, limits: dict[str, Any], before: str, revoked: Any) -> str:
+        """The line to print. Empty if an administrator has removed the key or the team since the last import."""
         name = tenant.removeprefix(TEAM)
+        table, names, values = ("keys", "name, digest", "%s, %s") if name == tenant else ("teams", "name", "%s")
+        identity = (name, bytes.fromhex(account.source)) if name == tenant else (name,)
+        query = f"SELECT {LIMITS_SQL} FROM gateway.{table} WHERE ({names}) = ({values}) FOR UPDATE"
+        row = await (await self._connection.execute(query, identity)).fetchone()
+        if before and not (row or revoked):
+            return ""
+        limits = _merged(row[0] if row else revoked, json.loads(before), limits) if before else limits
         try:
             columns = stored(NewKey(name=name, **limits) if name == tenant else TeamSettings(**limits))
         except ValidationError as error:
             raise HostError(
                 f"{error.errors()[0]['loc'][0]} of {tenant} is out of range — change it in LiteLLM"
             ) from None
-        table, names, values = (
-            ("keys", "name, digest", "%s, decode(%s, 'hex')") if name == tenant else ("teams", "name", "%s")
-        )
         query = f"UPDATE gateway.{table} SET limits = %s, weekly_limits = %s WHERE ({names}) = ({values})"
-        if is_new:
+        if not (before and row):
             query = f"INSERT INTO gateway.{table} (limits, weekly_limits, {names}) VALUES (%s, %s, {values})"
             query += " ON CONFLICT DO NOTHING"
-        return bool((await self._connection.execute(query, (*columns, name, source)[: query.count("%s")])).rowcount)
+        line = f"{'change' if row else 'create'} {tenant} {json.dumps(limits)} {account.remark}".strip()
+        return line if (await self._connection.execute(query, (*columns, *identity))).rowcount else ""
+
+
+def _merged(ours: dict[str, Any], before: dict[str, Any], theirs: dict[str, Any]) -> dict[str, Any]:
+    """Our limits, with those that LiteLLM has changed. A budget's amount and period change together."""
+    changed = {name for name in before | theirs if before.get(name) != theirs.get(name)}
+    if changed & (budget := {"budget_usd", "budget_period"}):
+        changed |= budget
+    kept = {name: value for name, value in ours.items() if name not in (*changed, "name") and value not in ("", [])}
+    return kept | {name: value for name, value in theirs.items() if name in changed}

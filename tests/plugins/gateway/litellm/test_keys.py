@@ -87,3 +87,42 @@ async def test_spend_counts_again_only_after_litellm_has_renewed_the_budget(tmp_
                 assert await spent_after(duration, day and f"2999-01-0{day}") == 2, (duration, day)
             connection.execute("UPDATE gateway.imported SET resets = '2020-01-01T00:00:00'")
             assert await spent_after("3mo", "2999-01-01") == 4
+
+
+async def test_an_edit_stays_until_litellm_changes_that_limit(tmp_path, postgres_url):
+    teams = {"litellm": {}, "guarded": {}}
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True, teams=teams) as house:
+        with psycopg.connect(postgres_url, autocommit=True) as connection:
+            connection.execute(f'{TABLES}; ALTER TABLE "LiteLLM_VerificationToken" ADD rpm_limit int')
+
+            async def after(change):
+                connection.execute(f'UPDATE "LiteLLM_VerificationToken" SET {change}')
+                await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, ()), applies=True)
+                keys = (await house.http.get("/api/gateway/keys")).json()["keys"]
+                return next((key for key in keys if key["name"] == "app"), None)
+
+            edit = {"models": ["chat"], "team": "guarded", "budget_usd": 90}
+            edited = await after("rpm_limit = NULL") | edit
+            await house.http.patch("/api/gateway/keys/app", json=edit)
+            await house.http.put("/api/gateway/teams/R-D", json={"budget_usd": 8})
+            connection.execute("""UPDATE "LiteLLM_TeamTable" SET models = '{spare}'""")
+            assert await after("rpm_limit = 9") == edited | {"requests_per_minute": 9}
+            [team] = (each for each in house.gateway.keys.teams.listed() if each["name"] == "R-D")
+            assert (team["models"], team["budget_usd"]) == (["spare"], 8)
+            assert await after("blocked = true") is None
+            assert await after("blocked = false, rpm_limit = NULL") == edited
+            assert await after("budget_duration = '1d'") == edited | {"budget_usd": 5, "budget_period": "day"}
+            await house.http.delete("/api/gateway/keys/app")
+            assert await after("rpm_limit = 7") is None
+
+
+@pytest.mark.parametrize("duration", ["1d", "7d"])
+async def test_imported_spend_counts_in_longer_periods(tmp_path, postgres_url, duration):
+    with psycopg.connect(postgres_url) as connection:
+        connection.execute(TABLES.replace("7d", duration))
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True, teams={"litellm": {}}) as house:
+        await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, ()), applies=True)
+        for period in ("week", "month", "total"):
+            await house.http.patch("/api/gateway/keys/app", json={"budget_period": period})
+            keys = (await house.http.get("/api/gateway/keys")).json()["keys"]
+            assert [(key["budget_period"], key["spent_usd"]) for key in keys if key["name"] == "app"] == [(period, 2)]
