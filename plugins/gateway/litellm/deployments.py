@@ -42,13 +42,14 @@ _PRICES: Final = {
 
 
 class Deployments:
-    """Entries with the same address and credentials share a provider."""
+    """Entries with the same address and credentials share a provider, unless they give one model different prices."""
 
     def __init__(self, source: Source) -> None:
         self.providers: dict[str, dict[str, Any]] = {}
         self.prices: dict[str, dict[str, float]] = {}
         self._source = source
         self._names: dict[str, str] = {}
+        self._tariffs: dict[str, dict[str, list[dict[str, float]]]] = {}
         listed = source.root.tables("credential_list")
         self._credentials = {each.take("credential_name", str): each.table("credential_values") for each in listed}
 
@@ -66,7 +67,9 @@ class Deployments:
             given.take("litellm_credential_name")
             given.places.update({key: shared.places[key] for key in shared if key not in given})
             given.update(shared | given)
-        name = self._provider(kind, given)
+        costs = ((ours, table.number(theirs)) for table in (info, given) for theirs, ours in _PRICES.items())
+        price = {} if "*" in model else {ours: round(usd * 1e6, 9) for ours, usd in costs if usd is not None}
+        name = self._provider(kind, given, model, price)
         target: dict[str, Any] = {"model": f"{name}/{model}"}
         if "*" in model:
             entry.used.discard("model_info")
@@ -81,15 +84,16 @@ class Deployments:
             target |= {key: f"{seconds:g}s"} if (seconds := table.number(key, 0.001, 86_400)) else {}
         if defaults := _defaults(given):
             target["overrides"] = {"default": defaults}
-        costs = ((ours, table.number(theirs)) for table in (info, given) for theirs, ours in _PRICES.items())
-        price = {ours: round(usd * 1e6, 9) for ours, usd in costs if usd is not None}
-        if price and self.prices.setdefault(target["model"], price) != price:
-            given.note("model", "its prices are left out, because an earlier entry has others for the same target")
+        if price:
+            self.prices[target["model"]] = price
         return target
 
-    def _provider(self, kind: str, given: Table) -> str:
+    def _provider(self, kind: str, given: Table, model: str, price: dict[str, float]) -> str:
         made, known = self._access(kind, given), KNOWN.get(kind)
-        identity = repr((kind, made))
+        tariffs = self._tariffs.setdefault(repr((kind, made)), {})
+        # A wildcard comes first, and serves the model at the listed price.
+        tariffs.setdefault(model, [{}] if any("*" in each for each in tariffs) else []).append(price)
+        identity = repr((kind, made, tariffs[model].index(price)))
         if identity not in self._names:
             # The name "openai" would give another server OpenAI's key, rules and model names.
             is_foreign = kind == "openai" and made.get("base_url") not in (None, KNOWN[kind].base_url)
