@@ -3,7 +3,7 @@
 import math
 import re
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -138,6 +138,8 @@ def _members(root: Table, deployments: Deployments, direct: list[str]) -> dict[s
 
 
 def _groups(members: dict[str, list[_Member]], router: Table, common: Table) -> dict[str, Any]:
+    # LiteLLM finds fallbacks by the router's alias itself, but by the name that model_alias_map gives.
+    members |= dict(_aliased(router.table("model_group_alias"), members))
     fallbacks = _fallbacks(members, router, common)
     if (strategy := _STRATEGIES.get(router.take("routing_strategy", str) or "simple-shuffle")) is None:
         router.note("routing_strategy", "replaced by weighted")
@@ -162,14 +164,16 @@ def _groups(members: dict[str, list[_Member]], router: Table, common: Table) -> 
         if len(targets) > TARGETS_MAX:
             router.source.root.note("model_list", f"{name} keeps the first {TARGETS_MAX} of its {len(targets)} targets")
         group["targets"] = [target if len(target) > 1 else model for model, target in targets.items()][:TARGETS_MAX]
-    for aliases in (router.table("model_group_alias"), common.table("model_alias_map")):
-        for alias, value in aliases.items():
-            if found := groups.get(str(value.take("model") if isinstance(value, Table) else value)):
-                groups[alias] = found
-                aliases.take(alias)
-            else:
-                aliases.note(alias, "this alias is left out, because its model was not imported")
-    return groups
+    return groups | dict(_aliased(common.table("model_alias_map"), groups))
+
+
+def _aliased(aliases: Table, named: dict[str, Any]) -> Iterator[tuple[str, Any]]:
+    for alias in aliases:
+        value = aliases.take(alias)
+        if (name := str(value.take("model") if isinstance(value, Table) else value)) in named and "*" not in name:
+            yield alias, named[name]
+        else:
+            aliases.note(alias, "this alias is left out, because its model was not imported")
 
 
 def _fallbacks(members: dict[str, list[_Member]], *tables: Table) -> defaultdict[str, list[str]]:

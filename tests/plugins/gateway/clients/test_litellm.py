@@ -156,10 +156,11 @@ TUNED = {
         "fallbacks": [
             *({name: ["spare"]} for name in (*WITH_FALLBACK, "slow-own", "slow-stream")),
             {"500-chain": ["500"]},
+            {"backed-alias": ["alias"]},
         ],
-        "model_group_alias": {"alias": "good"},
+        "model_group_alias": {"alias": "good", "bare-alias": "400", "backed-alias": "400"},
     },
-    "litellm_settings": {"cache": True, "cache_params": {"type": "local"}},
+    "litellm_settings": {"cache": True, "cache_params": {"type": "local"}, "model_alias_map": {"mapped": "400"}},
 }
 
 
@@ -173,6 +174,7 @@ def tuned(tmp_path_factory, postgres_server_url):
     ("requests", "told"),
     [
         *map(case, ("good", "alias", "preset", "groq/any", "ordered", "500", "429", "400", "401", "404", "500-chain")),
+        *map(case, ("bare-alias", "backed-alias", "mapped")),
         *map(case, ("slow", "hung", "slow-own", "slow-stream")),
         *(case(name, stream=True) for name in ("steady", "stalls", "hung-stream", "slow-stream")),
         *(case(name, "404 for an unknown name") for name in ("gpt-4o", "server/other", "openai/other")),

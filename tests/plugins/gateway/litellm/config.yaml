@@ -33,7 +33,7 @@ model_list:
     litellm_params:
       model: sagemaker/large
 router_settings:
-  fallbacks: [{chat: [lost, spare]}, {spare: [chat, groq/llama-3.1-8b-instant]}]
+  fallbacks: [{chat: [lost, spare]}, {spare: [chat, groq/llama-3.1-8b-instant]}, {gpt-4: [spare]}]
   model_group_alias: {gpt-4: chat}
   redis_password: hush-5
   num_retries: 0

@@ -1,5 +1,6 @@
 """`quartet gateway import-litellm`."""
 
+import json
 import re
 import tomllib
 from pathlib import Path
@@ -112,3 +113,24 @@ def test_an_access_group_grants_no_model_of_another(tmp_path: Path) -> None:
     granted = grants(Source(tmp_path / "c.yaml").root)
     assert (granted("all"), granted("few")) == ({"all"}, {"few", "xai/big*"})
     assert "the keys of all lose xai/*" in converted(tmp_path / "c.yaml")
+
+
+@pytest.mark.parametrize("costs", [(None, 1, 0, 1), (0, None)])
+def test_names_of_one_model_keep_their_own_prices(tmp_path: Path, costs: tuple[int | None, ...]) -> None:
+    given = ({"model": "gpt-4o", "input_cost_per_token": cost} for cost in costs)
+    entries = [{"model_name": f"m{number}", "litellm_params": each} for number, each in enumerate(given)]
+    for wildcards in ([], [{"model_name": "openai/*", "litellm_params": {"model": "openai/*"}}]):
+        (tmp_path / "c.yaml").write_text(json.dumps({"model_list": entries + wildcards}))
+        section = tomllib.loads(converted(tmp_path / "c.yaml"))["plugins"]["gateway"]
+        prices = [section["prices"].get(group["targets"][0]) for group in section["models"].values()]
+        assert prices == [None if cost is None else {"input": cost * 1e6} for cost in costs]
+        assert len(section["providers"]) == len(set(costs))
+    assert "openai/gpt-4o" not in section["prices"]
+
+
+def test_an_alias_has_its_own_fallbacks(tmp_path: Path) -> None:
+    other = "  - {model_name: b, litellm_params: {model: xai/b}}\n"
+    router = "router_settings: {model_group_alias: {bare: a, backed: a}, fallbacks: [{a: [b]}, {backed: [b]}]}"
+    (tmp_path / "c.yaml").write_text(ONE + other + router)
+    groups = tomllib.loads(converted(tmp_path / "c.yaml"))["plugins"]["gateway"]["models"]
+    assert {name: len(group["targets"]) for name, group in groups.items()} == {"a": 2, "b": 1, "bare": 1, "backed": 2}
