@@ -208,6 +208,7 @@ async def test_buyers_get_lost_tickets_and_hear_of_a_cancellation(organiser, sho
     assert "about the refund" in mail_server.taken[2].get_body(("plain",)).get_content()
     await eventually(lambda: shop.value("SELECT count(*) = 0 FROM frontrow.valid_tickets"))
     assert await scan(organiser, shop.event_id, "old-1") == "cancelled"
+    assert "Refund them in the old system." in await organiser.see(f"/performances/{shop.event_id}")
 
 
 @pytest.mark.parametrize("language", ["en", "de", "fr", "es"])
