@@ -19,6 +19,7 @@ from plugins.frontrow.queue_watch import try_each
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
 from plugins.frontrow.seats.batcher import records
+from plugins.frontrow.trail import log_action
 
 Kind = Literal["invoice", "credit_note"]
 AT_ONCE_MAX: Final = 200
@@ -70,7 +71,8 @@ SELECT number FROM frontrow.invoices
 """
 _IS_BILLED: Final = "known.price > 0 AND (known.state = 'confirmed' OR (known.state, method) = ('unpaid', 'reserved'))"
 _LOCK_ORDER: Final = f"""
-SELECT erased_at IS NOT NULL, state FROM frontrow.orders AS known WHERE id = %s AND {_IS_BILLED} FOR NO KEY UPDATE
+SELECT erased_at IS NOT NULL, state, event_id FROM frontrow.orders AS known
+ WHERE id = %s AND {_IS_BILLED} FOR NO KEY UPDATE
 """
 # A line's category is the one that it was sold in. After a renaming, it is that of its place.
 _OTHER_RATES: Final = f"""
@@ -207,7 +209,7 @@ class Invoices:
         """The credit notes and invoices that have changed the tax rates of these orders, the oldest first."""
         return [_invoice(row) for row in await self._postgres.fetch_all(_RATE_CORRECTIONS, [list(order_ids)])]
 
-    async def correct(self, order_id: str, *, with_rates: bool = False) -> bool:
+    async def correct(self, order_id: str, *, with_rates: bool = False, actor: str = "office") -> bool:
         """Cancel an outdated invoice with a credit note, and issue a new one. Returns whether it was outdated.
 
         `with_rates` also gives the order today's tax rates. What the buyer pays stays the same.
@@ -215,7 +217,7 @@ class Invoices:
         async with self._postgres.transaction() as connection:
             if (locked := await (await connection.execute(_LOCK_ORDER, [order_id])).fetchone()) is None:
                 return False
-            is_erased, state = locked
+            is_erased, state, event_id = locked
             await prepare_change(connection, order_id)
             if (old := await _newest_invoice(connection, order_id)) is None:
                 return False
@@ -232,6 +234,7 @@ class Invoices:
                 # The journal has no payment to correct yet.
                 mark = {name: old.content[name] for name in ("due_by", "terms")}
             await _insert(connection, "invoice", {order_id: details | {"items": items_to_json(after)} | mark})
+            await log_action(connection, actor, "correct invoice", event_id, {"order": order_id})
         return True
 
 

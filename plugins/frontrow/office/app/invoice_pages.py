@@ -7,7 +7,7 @@ from quart import Response, request
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
-from plugins.frontrow.office.app.guard import Guard
+from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.invoice_routes import invoice_document, print_in_thread
@@ -37,9 +37,8 @@ class InvoicePages:
 
     async def correct_invoice(self, order_id: UUID) -> ResponseReturnValue:
         order, with_rates = await self._page.found(order_id), "keep_rates" not in await request.form
-        if not await self._office().orders.invoices.correct(order.id, with_rates=with_rates):
+        if not await self._office().orders.invoices.correct(order.id, with_rates=with_rates, actor=account().name):
             return await self._page.refuse(order_id, say("There is nothing to correct on this order’s invoice."))
-        await self._page.note(order, "correct invoice")
         return self._page.saved(order_id)
 
     async def _of_order(self, order: FoundOrder) -> dict[str, Any]:

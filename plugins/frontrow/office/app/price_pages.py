@@ -44,7 +44,7 @@ class PricePages:
         invoices, corrected = self._office().orders.invoices, 0
         ends_at = trio.current_time() + CORRECTIONS_S
         for order_id in await invoices.with_other_rates(event_id):
-            corrected += await invoices.correct(order_id, with_rates=True)
+            corrected += await invoices.correct(order_id, with_rates=True, actor=account().name)
             if trio.current_time() > ends_at:
                 break
         return redirect(url_for("prices", event_id=event_id, corrected=corrected), 303)

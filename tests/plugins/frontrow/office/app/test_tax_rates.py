@@ -55,6 +55,7 @@ async def test_correction_adds_to_the_export_and_later_refunds_have_the_new_rate
         assert "Corrected invoices: 2" in await organiser.send(f"/performances/{shop.event_id}/prices/invoices")
         assert "earlier tax rate" not in organiser.text
         assert (await exported(organiser, shop))[: len(before)] == before
+    assert "Invoice corrected" in await organiser.see(f"/orders/{order}")
     assert "5,5 % 94,79 EUR 5,21 EUR 100,00 EUR" in (await printed(shop, order))[-1]
     await organiser.send(f"/orders/{order}/places", seat=str(shop.seats[1]), reason="ill")
     refunds = shop.front_row.orders.checkout.refunds
