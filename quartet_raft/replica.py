@@ -36,7 +36,7 @@ from quartet_raft.network.directory import (
 )
 from quartet_raft.network.folder import NotThisGroup as NotThisGroup
 from quartet_raft.network.folder import configuration_of as configuration_of
-from quartet_raft.network.folder import open_folder
+from quartet_raft.network.folder import open_folder, refuse_unfinished
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.joining import begin, find_group_conflict, is_outdated
 from quartet_raft.network.members import Members
@@ -189,6 +189,8 @@ class Replica(Peering):
         try:
             if await trio.to_thread.run_sync(holds_a_log, self.options.data_dir):
                 opened = await self._open_or_set_aside()
+            else:
+                await trio.to_thread.run_sync(refuse_unfinished, self.options)
             async with trio.open_nursery() as nursery:
                 where = await self._listen(nursery)
                 if opened is None:

@@ -1,12 +1,14 @@
 """Opens a node's folder: its log and its directory, whichever version or command made them."""
 
+from contextlib import suppress
+
 from host.api import HostError
 from quartet_raft.core.configuration import Configuration, decode_configuration
 from quartet_raft.core.messages import CONFIGURATION
 from quartet_raft.core.node import Durable
 from quartet_raft.network.directory import Directory, forget_founder, group_of, load_directory, numbers_in
 from quartet_raft.network.options import NodeOptions
-from quartet_raft.storage import Storage
+from quartet_raft.storage import Storage, StorageDamaged, StorageError
 
 
 class NotThisGroup(HostError):
@@ -21,6 +23,13 @@ def configuration_of(durable: Durable) -> Configuration:
     return decode_configuration(durable.snapshot.configuration) if durable.snapshot is not None else Configuration(())
 
 
+def refuse_unfinished(options: NodeOptions) -> None:
+    """Raise StorageError if a folder without data was meant to hold a backup. Blocks."""
+    with suppress(StorageDamaged):
+        if (saved := load_directory(options.data_dir)) and saved.is_restored:
+            raise StorageError(f"{options.data_dir} holds an unfinished restore or import: delete it, and repeat that")
+
+
 def open_folder(options: NodeOptions, begun: Directory | None) -> tuple[Storage, Durable, Directory]:
     """Open the folder, which `joining.begin` has decided about when it holds no log. Blocks.
 
@@ -33,6 +42,8 @@ def open_folder(options: NodeOptions, begun: Directory | None) -> tuple[Storage,
             first = Durable.first(Configuration(tuple(sorted(options.peers))))
     storage, durable = Storage.open(options.data_dir, options.id, first=first)
     try:
+        if not configuration_of(durable).voters:
+            refuse_unfinished(options)
         numbers = numbers_in(configuration_of(durable)) or tuple(options.peers)
         # A folder of the first release has no directory, and its members could not change.
         directory = begun or load_directory(options.data_dir) or Directory(options.id, group_of(numbers, options.group))

@@ -11,7 +11,11 @@ import trio
 import trustme
 
 from plugins.raft.process.backup import restore
-from quartet_raft.network.options import VALUE_BYTES_MAX
+from quartet_raft.core.kv import KeyValue
+from quartet_raft.network.directory import Address, Directory
+from quartet_raft.network.options import VALUE_BYTES_MAX, NodeOptions
+from quartet_raft.replica import Replica
+from quartet_raft.storage import StorageDamaged, StorageError
 from tests.plugins.raft.process.nodes import Nodes, are_voters, nodes_in
 
 
@@ -137,10 +141,19 @@ async def test_nodes_with_a_secret_and_tls_let_nobody_else_in(tmp_path: Path) ->
 
 @pytest.mark.parametrize("tail", [b"", b"x"])
 def test_backup_that_is_not_whole_is_refused(tmp_path: Path, tail: bytes) -> None:
-    from quartet_raft.network.directory import Address
-    from quartet_raft.storage import StorageDamaged
-
     file = tmp_path / "backup"
     file.write_bytes(b"QRAFTSN2" + bytes(20) + tail)
     with pytest.raises(StorageDamaged):
         restore(file, tmp_path / "n1", 1, {1: Address("127.0.0.1", 1)})
+
+
+@pytest.mark.parametrize("has_log_file", [False, True])
+async def test_folder_of_an_interrupted_restore_does_not_start_empty(tmp_path: Path, has_log_file: bool) -> None:
+    async with nodes_in(tmp_path, 1) as nodes:
+        folder = nodes.data_dir(1)
+        Directory(1, "0" * 16, is_restored=True).save(folder)
+        if has_log_file:
+            (folder / "0000000000000001.wal").touch()
+        for _ in range(2):
+            with trio.fail_after(10), pytest.raises(StorageError, match="unfinished restore"):
+                await Replica(NodeOptions(1, nodes.peers, folder), KeyValue()).run()
