@@ -118,7 +118,8 @@ class Server:
             self._complain(str(errors.exceptions[0]))
         except* (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError) as errors:
             cause = errors.exceptions[0].__cause__
-            if isinstance(cause, ssl.SSLError) and not isinstance(cause, ssl.SSLEOFError | ssl.SSLSyscallError):
+            has_left = isinstance(cause, ssl.SSLEOFError | ssl.SSLSyscallError | ssl.SSLZeroReturnError)
+            if isinstance(cause, ssl.SSLError) and not has_left:
                 self._complain(f"TLS failed ({cause}): every node needs a certificate signed by the same --tls-ca")
 
     async def _greeted(
