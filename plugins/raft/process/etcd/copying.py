@@ -22,6 +22,7 @@ from quartet_raft.network.directory import Address
 PAGE_KEYS: Final = 1000
 """So many of etcd's largest values stay below the 2 GiB of a gRPC message."""
 _PREFIX_BYTES: Final = 5
+_LIKELY_REASONS: Final = "check the login and its right to read all keys; or etcd has no majority, or just compacted"
 
 
 def import_etcd(
@@ -81,5 +82,5 @@ def _call(client: httpx.Client, method: str, **fields: Any) -> Any:
         with suppress(DecodeError):
             return CLASSES[answered].FromString(message)
     # httpx drops trailers, and over TLS etcd names its reason only there.
-    reason = unquote(answer.headers.get("grpc-message", "it needs a login, has no majority, or was just compacted"))
+    reason = unquote(answer.headers.get("grpc-message", _LIKELY_REASONS))
     raise HostError(f"etcd refuses {method}: {reason}")
