@@ -12,6 +12,7 @@ from typing import Any, Final, TypeVar
 import trio
 
 from host.api import Command, PluginContext, print_result
+from plugins.raft.process.command import positive
 from plugins.raft.sim import reports
 from plugins.raft.sim.days import LATER, plan_of
 from plugins.raft.sim.link import LinkError, decode_link, encode_link
@@ -135,7 +136,7 @@ SIM: Final = Command("sim", "Run one simulated group, from a seed or a link.", _
 def _soak_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--seeds",
-        type=_count,
+        type=positive,
         default=100,
         help="number of seeds; a quarter as many runs with newer kinds of faults follow; default 100",
     )

@@ -75,7 +75,8 @@ def test_rules_writes_its_table(tmp_path: Path) -> None:
     [
         (("sim", "--link", "p1.abc"), "checksum"),
         (("sim", "--rule", "nonsense"), "there is no rule"),
-        (("soak", "--seeds", "-3"), "not a whole number"),
+        (("soak", "--first", "-3"), "not a whole number"),
+        (("soak", "--seeds", "0"), "not a positive whole number"),
         (("shrink", "--seed", "7"), "breaks no promise"),
     ],
 )
