@@ -1,7 +1,7 @@
 // The promises, checked after every step: each invariant, and whether clients saw one store.
 
 import { html, one, write, writeIn } from "/assets/dom.js";
-import { count } from "/assets/format.js";
+import { counted } from "/assets/format.js";
 
 export class Checks {
   #list = one("#invariants", HTMLElement);
@@ -17,7 +17,7 @@ export class Checks {
       item.setAttribute("data-holds", holds ? "yes" : "no");
       writeIn(item, "b", holds ? "✓" : "✗");
       writeIn(item, "span", found ? `${statement}: ${found}` : statement);
-      writeIn(item, "small", `${count(checked)} checks`);
+      writeIn(item, "small", counted(checked, "check"));
     }
     // A recording holds what the nodes did, not what clients saw.
     if (linearizable !== undefined) this.#showLinearizable(linearizable);
@@ -28,6 +28,6 @@ export class Checks {
     const place = one("#linearizable", HTMLElement);
     place.dataset.verdict = verdict;
     const words = { ok: "one store, one operation at a time, explains all that clients saw", illegal: `no order of operations explains what clients saw: ${found}`, unknown: "not decided" }[/** @type {string} */ (verdict)];
-    write(place, `Linearizable: ${words ?? verdict}. ${count(operations)} operations judged, ${open} under way.`);
+    write(place, `Linearizable: ${words ?? verdict}. ${counted(operations, "operation")} judged, ${open} under way.`);
   }
 }
