@@ -1,5 +1,7 @@
 """The groups of the host's sign-in give roles in the office, and an order's page says who did what."""
 
+import re
+import tomllib
 from contextlib import AsyncExitStack
 
 from host.testing import running_host
@@ -7,6 +9,7 @@ from tests.host.sign_in.kit import proxy_sets, signed_in
 from tests.plugins.frontrow.office.app.kit import sell
 from tests.plugins.frontrow.office.app.visitor import Visitor
 from tests.plugins.frontrow.shop import Shop, open_house
+from tests.web.kit import ROOT
 
 ROLES = {"organiser": ["management"], "box-office": ["desk"], "door": ["ushers"]}
 GROUPS = {"Ada": ("ushers", "management"), "Bob <b>": ("desk",), "Cem": ("ushers",), "Dan": ("organiser", "admins")}
@@ -40,3 +43,23 @@ async def test_each_person_does_what_the_groups_allow(postgres_url, redis_url, t
         for line in ("Sold · Bob <b>", "details saved · Ada", "Order ended · Dan"):
             assert line in history
         assert (await bob.http.post(f"/frontrow/office/orders/{order}/ticket")).status_code == 403
+
+
+async def test_the_manuals_lines_open_the_shop_and_keep_the_office_private(postgres_url, redis_url, tmp_path):
+    manual = (ROOT / "docs/operating/sign-in.md").read_text().partition("## A public ticket shop")[2]
+    config, proxy = map(tomllib.loads, re.findall(r"```(?:toml|ini)\n(.*?)```", manual, re.DOTALL))
+    skipped = re.compile("|".join(proxy["skip_auth_routes"]))
+    sets = (*proxy_sets(tmp_path), *(f"sign_in.{key}={paths}" for key, paths in config["sign_in"].items()))
+    servers = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}
+    plugins = {"frontrow": config["plugins"]["frontrow"] | {"samples": False}}
+    async with running_host(plugins, sets=sets, **servers) as host:
+        host.http.headers.update(signed_in("Ada", "admins"))
+        shop = Shop(None, host.http, *await open_house(host.http))
+        host.http.headers.clear()
+        for page in ("/frontrow/programme", f"/frontrow/events/{shop.event_id}"):
+            for path in (page, *re.findall(r'(?:src|href)="(/[^"?]*)', (await host.http.get(page)).text)):
+                assert skipped.search(path), path
+                assert (await host.http.get(path)).status_code != 401, path
+        for path in ("/", "/frontrow/office/", "/frontrow/door"):
+            assert not skipped.search(path), path
+            assert (await host.http.get(path)).status_code == 401, path
