@@ -18,7 +18,7 @@ from host.config.settings import Settings
 from host.descriptors import Scope
 from host.hookspecs import PersonFinder
 from host.http.dispatcher import Dispatcher
-from host.http.guards.administrator import FROM_HOST
+from host.http.guards.administrator import FROM_HOST, WRONG_TOKEN
 from host.http.guards.security import is_same_origin
 from host.http.mounts import Entry
 from host.sign_in.proxy import person_from_proxy
@@ -80,8 +80,9 @@ class SignIn:
             return math.inf
         try:
             self._authorize(scope)
-        except HttpProblem:
-            status, reason = scope.get(REFUSAL, (401, "sign in to use this part of the site"))
+        except HttpProblem as refusal:
+            reason = WRONG_TOKEN if refusal.detail == WRONG_TOKEN else "sign in to use this part of the site"
+            status, reason = scope.get(REFUSAL, (401, reason))
             here = quote(scope.get("quartet.path_prefix", "") + scope["path"]).encode() + b"?" + scope["query_string"]
             url = self._settings.login_url.replace("{next}", quote(here.rstrip(b"?"), safe=""))
             raise HttpProblem(status, reason, headers={"WWW-Authenticate": "Bearer"}, login_url=url) from None

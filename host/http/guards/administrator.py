@@ -27,6 +27,8 @@ UNGUESSABLE_CHARS: Final = 20
 FROM_HOST: Final = "quartet.from_host"
 """A key in the scope of a request that the host sends to itself. No engine sets it."""
 
+WRONG_TOKEN: Final = "this is not the admin token"
+
 # By this the site's pages know that they should ask for the token.
 _CHALLENGE: Final = {"WWW-Authenticate": 'Bearer realm="admin"'}
 
@@ -72,6 +74,6 @@ def admin_guard(
         if not hmac.compare_digest(shown.strip(), expected):
             failures.check(scope)
             failures.count(scope)
-            raise HttpProblem(403, "this is not the admin token", headers=_CHALLENGE)
+            raise HttpProblem(403, WRONG_TOKEN, headers=_CHALLENGE)
 
     return authorize

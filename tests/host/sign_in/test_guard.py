@@ -53,6 +53,9 @@ async def test_a_private_site_lets_only_checks_and_the_admin_token_through(tmp_p
             assert (await host.http.get(path, headers={"authorization": f"Bearer {ADMIN_TOKEN}"})).status_code == 200
         for path in ("/livez", "/readyz", "/healthz", "/assets/base.css", "/who/open"):
             assert (await host.http.get(path)).status_code == 200, path
+        wrong = await host.http.get("/metrics", headers={"authorization": "Bearer outdated"})
+        assert (wrong.status_code, wrong.json()["detail"]) == (401, "this is not the admin token")
+        assert "sign in" in (await host.http.get("/metrics")).text
         assert (await host.http.options("/")).status_code == 204
         assert (await host.http.get("/who/opener")).status_code == 401
         assert (await host.http.get("/keyed")).json()["stranger"]
