@@ -136,6 +136,7 @@ async function start() {
     new Stream(`/api/frontrow/events/${eventId}/changes`, {
       staleAfter_ms: SILENCE_MS,
       onEvent: ({ type, data: text }) => {
+        if (type === "bye") return;
         const said = JSON.parse(text);
         const lost = type === "state" ? seats.take(said.seats, said.areas) : seats.change(said.seats, said.areas);
         panel?.lose(lost);
