@@ -22,6 +22,7 @@ export function askToClear(editor) {
 /** What was seen here goes; what others draw at the same time stays. @param {EditorState} editor @param {string[]} keys of marks that may go */
 function clear(editor, keys) {
   const { board } = editor;
+  if (board.isFrozen) return editor.say("Nothing was cleared, because the board is frozen.");
   /** @type {Map<string, number>} */
   const seen = new Map();
   // Deleted marks do not count, because only some pages still have them.
