@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import draw, enter, expect_revision, make_room, marks, settle
+from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, make_room, marks, settle
 
 pytestmark = pytest.mark.browser
 
@@ -93,3 +93,36 @@ def test_teacher_finds_an_idle_phone_and_brings_it_along(join) -> None:
     phone.get_by_role("button", name="People (3)").tap()
     expect(phone.locator("#class-people b")).to_have_text("Owner")
     expect(phone.get_by_label(FREEZE)).to_be_hidden()
+
+
+def test_clearing_that_is_confirmed_during_a_freeze_deletes_nothing(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+    draw(teacher, (700, 300), (800, 400))
+    expect_revision(pupil, 1)
+    choose(pupil, "clear")
+    expect(pupil.locator("#clearing")).to_be_visible()
+    switch(teacher, FREEZE)
+    expect(pupil.locator("#state")).to_have_text("Frozen")
+    pupil.locator("#clearing-yes").click()
+    switch(teacher, FREEZE)
+    expect(pupil.locator("#state")).to_have_text("Saved")
+    assert settle(teacher, pupil) == 1
+    choose(pupil, "clear")
+    pupil.locator("#clearing-yes").click()
+    expect_revision(teacher, 2)
+    assert marks(teacher, tmp_path) == []
+
+
+def test_choosing_a_protected_object_in_the_list_ends_the_earlier_selection(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+    add_note(teacher, "Question", 400)
+    switch(teacher, LIMIT)
+    expect(pupil.locator("#say")).to_contain_text("only your own")
+    add_note(pupil, "Answer", 700)
+    for name, left in (("Question", 2), ("Answer", 1)):
+        choose(pupil, "listing")
+        pupil.locator("#listing-items").get_by_role("button", name=name).click()
+        pupil.locator("#listing").get_by_role("button", name="Close").click()
+        pupil.get_by_role("application").press("Delete")
+        settle(teacher, pupil)
+        assert len(marks(teacher, tmp_path)) == left

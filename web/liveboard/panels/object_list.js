@@ -53,6 +53,7 @@ function fill({ editor, look }) {
       const box = stage.scene.boxOf(key);
       if (!box) return;
       view.goTo((box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2);
+      editor.select([]);
       editor.point(key);
       if (editor.canEdit && editor.changeable([mark]).length) {
         editor.choose("select");
