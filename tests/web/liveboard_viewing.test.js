@@ -138,3 +138,15 @@ test("a note that a closed page left behind stays deleted on a lean page", () =>
   replica.receive({ type: "have", site, seq: 1 });
   assert.equal(replica.picture.get(`${site}:1`), undefined);
 });
+
+test("the copy learns that the limit to own drawings is lifted, although nobody has drawn since", async () => {
+  const { replica } = loading([NOTE]);
+  /** @type {any[]} */
+  const rows = [];
+  const copy = new BoardCopy("board", storeOf(rows));
+  for (const mayChangeOthers of [false, true, true]) await copy.write(replica, { ...EDITOR, mayChangeOthers });
+  assert.deepEqual(
+    rows.map(({ about }) => about.mayChangeOthers),
+    [false, true],
+  );
+});

@@ -27,8 +27,8 @@ function arrivalsOf(saved, receipts) {
 export class BoardCopy {
   #board;
   #kept;
-  /** What this page has written: so many parts and operations, up to a revision. */
-  #written = { parts: 0, operations: 0, rev: 0 };
+  /** What this page has written: so many parts and operations, up to a revision, and under which rule. */
+  #written = { parts: 0, operations: 0, rev: 0, mayChangeOthers: true };
   /** The set that it is a copy of. @type {Replica["saved"] | null} */
   #source = null;
 
@@ -53,7 +53,7 @@ export class BoardCopy {
   }
 
   /**
-   * Writes what has been saved since the last time; all of it the first time, and after the page has dropped operations.
+   * Writes what has been saved since the last time; all of it the first time, and after the page has dropped operations or the rule has changed.
    * @param {Replica} replica @param {About} about
    * @returns {Promise<boolean>} false once, when the browser's storage is full; the copy then stays as it was
    */
@@ -61,7 +61,7 @@ export class BoardCopy {
     // Without revisions, a page cannot go on from half a load. Nor can a viewer; see viewing.js.
     const hasRevisions = history?.length === saved.size;
     if (!this.#kept || (!isSynced && (about.role === 0 || !hasRevisions))) return true;
-    const isWhole = this.#source !== saved || this.#written.parts >= PARTS_MAX;
+    const isWhole = this.#source !== saved || this.#written.parts >= PARTS_MAX || this.#written.mayChangeOthers !== about.mayChangeOthers;
     const before = isWhole ? { parts: 0, operations: 0, rev: 0 } : this.#written;
     if (saved.size === before.operations) return true;
     const fresh = (hasRevisions ? history : arrivalsOf(saved, receipts)).slice(before.operations);
@@ -73,7 +73,7 @@ export class BoardCopy {
       const seq = before.rev + first + 1;
       parts.push({ ...common, seq, bytes: encodeFrame({ type: "committed", rev: hasRevisions ? seq : 0, operations }) });
     }
-    [this.#source, this.#written] = [saved, { parts: before.parts + parts.length, operations: saved.size, rev: Math.max(rev, saved.size) }];
+    [this.#source, this.#written] = [saved, { parts: before.parts + parts.length, operations: saved.size, rev: Math.max(rev, saved.size), mayChangeOthers: about.mayChangeOthers }];
     try {
       const old = isWhole ? await this.#kept.read(this.#board) : [];
       await this.#kept.write(parts, old.filter(({ seq }) => parts.every((part) => part.seq !== seq)));
