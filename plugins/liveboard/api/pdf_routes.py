@@ -35,6 +35,7 @@ class PdfRoutes:
             404: "There is no such room.",
             413: "The file is too large, or the storage is full.",
             422: "The file is damaged, needs a password or is too complex.",
+            423: "The owner has frozen the room.",
         },
     )
     async def _put_pdf(self, request: Request) -> Response:
