@@ -208,3 +208,20 @@ def test_real_board_fills_a_phone_and_is_renamed_at_its_name(open_page: Open, ho
     expect(page.locator("html")).to_have_attribute("data-theme", "light")
     page.get_by_role("link", name="Quartet home").click()
     expect(page).to_have_url(f"{host_url}/")
+
+
+def test_kept_board_has_the_comments_and_votes(open_page: Open) -> None:
+    page = visit(open_page, private_demo(), **PHONE)
+    add_note(page, "Idea", 180)
+    page.keyboard.press("c")
+    page.get_by_role("textbox", name="Comment").fill("Well put")
+    press(page, "Post comment")
+    page.get_by_role("complementary", name="Comments").get_by_role("button", name="Close").click()
+    press(page, "Menu")
+    for name in ("Vote …", "Start vote", "Add a vote"):
+        press(page, name)
+    page.get_by_role("complementary", name="Vote").get_by_role("button", name="Close").click()
+    keep(page)
+    expect(page.get_by_role("button", name="Vote: 2 left")).to_be_visible()
+    page.keyboard.press("c")
+    expect(page.get_by_role("complementary", name="Comments")).to_contain_text("Well put")
