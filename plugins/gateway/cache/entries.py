@@ -1,5 +1,6 @@
 """Cache entries: complete answers that can be served whole or as a stream."""
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from io import BytesIO
 from typing import Final
@@ -34,6 +35,8 @@ class Entry:
     headers: tuple[tuple[bytes, bytes], ...] = ()
     """The headers sent with a cache hit, set on the first hit."""
     _streams: dict[bool, bytes] = field(default_factory=dict)
+    on_growth: Callable[[int], None] = field(default=lambda _: None, compare=False)
+    """Gets the number of bytes of each form that is built and kept."""
 
     @property
     def size_bytes(self) -> int:
@@ -56,6 +59,7 @@ class Entry:
                 self.body = to_json(from_json(last)["response"])
             else:
                 self.body = whole_of_frames(self.frames, self.usage, self.usage_frame)
+            self.on_growth(len(self.body))
         return self.body
 
     def as_stream(self, *, include_usage: bool) -> bytes:
@@ -65,14 +69,19 @@ class Entry:
             made = b"".join(self.stream_parts(include_usage=include_usage))
             if len(self._streams) < 1 or len(made) < ENTRY_OVERHEAD_BYTES:
                 self._streams[include_usage] = made
+                self.on_growth(len(made))
         return made
 
     def stream_parts(self, *, include_usage: bool) -> list[bytes]:
         """The entry's stream as a list of frames."""
-        frames = self._frames()
+        if self.frames is None:
+            assert self.body is not None
+            self.frames, self.usage_frame = frames_of_whole(self.body)
+            self.trailer = DONE
+            self.on_growth(sum(map(len, self.frames)) + len(self.usage_frame))
         if include_usage and self.endpoint in _CONVERTIBLE:
-            return [*map(with_null_usage, frames), self.usage_frame, self.trailer]
-        return [*frames, self.trailer]
+            return [*map(with_null_usage, self.frames), self.usage_frame, self.trailer]
+        return [*self.frames, self.trailer]
 
     def pack(self) -> bytes:
         """Serialize the entry for another host."""
@@ -111,10 +120,3 @@ class Entry:
             )
         except (KeyError, TypeError, OverflowError) as error:
             raise ValueError(f"not an entry of the cache: {error!r}") from error
-
-    def _frames(self) -> list[bytes]:
-        if self.frames is None:
-            assert self.body is not None
-            self.frames, self.usage_frame = frames_of_whole(self.body)
-            self.trailer = DONE
-        return self.frames

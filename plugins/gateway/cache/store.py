@@ -6,6 +6,7 @@ until it expires.
 
 import time
 from contextlib import suppress
+from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -72,6 +73,7 @@ class Store:
         except ValueError:
             log.warning("an entry of the shared cache cannot be read")
             return None
+        entry.on_growth = partial(self.memory.grow, key)
         self.memory.put(key, entry, entry.size_bytes, now_ms - age_ms, self._ttl_ms)
         return None if age_ms_max is not None and age_ms > age_ms_max else (entry, age_ms)
 
@@ -80,6 +82,7 @@ class Store:
         entry = flight.entry
         if entry is None or not outcome.is_final or not flight.is_whole or is_empty(entry):
             return
+        entry.on_growth = partial(self.memory.grow, flight.key)
         self.memory.put(flight.key, entry, entry.size_bytes, clock.now_ms(), self._ttl_ms)
         if self._redis is not None and not self._redis.is_unavailable:
             with suppress(trio.WouldBlock):

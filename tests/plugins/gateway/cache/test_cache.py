@@ -303,3 +303,16 @@ def test_an_entry_survives_being_packed() -> None:
     for broken in (b"", b"{}\n", b"[1]\nx", b"\xff"):
         with pytest.raises(ValueError, match=r".+"):
             Entry.unpack(broken)
+
+
+@pytest.mark.parametrize("first_streams", [True, False])
+async def test_second_form_of_an_answer_counts_towards_the_size_of_the_cache(house, first_streams):
+    memory = house.gateway.store.memory
+    await house.chat("x" * 5000, store=True, stream=first_streams)
+    one_form = memory.bytes_used
+    hit = await house.chat("x" * 5000, store=True, stream=not first_streams)
+    assert cache_of(hit) == "hit"
+    both_forms = memory.bytes_used
+    assert both_forms >= one_form + len(hit.content)
+    await house.chat("x" * 5000, store=True, stream=not first_streams)
+    assert memory.bytes_used == both_forms
