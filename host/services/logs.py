@@ -127,8 +127,8 @@ def configure_logging(
         whole.setFormatter(formatter(without_colour))
         root.addHandler(whole)
     root.setLevel(level.upper())
-    # Their INFO lines say per request what the access log says better.
-    for noisy in ("httpx", "httpcore", "hypercorn.access"):
+    # Their INFO lines say per request what the access log says better. fontTools writes 70 for each PDF.
+    for noisy in ("httpx", "httpcore", "hypercorn.access", "fontTools"):
         logging.getLogger(noisy).setLevel(max(logging.WARNING, root.level))
     # Its DEBUG lines show every header of HTTP/2, keys and cookies included.
     logging.getLogger("hpack").setLevel(max(logging.INFO, root.level))

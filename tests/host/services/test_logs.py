@@ -9,6 +9,7 @@ from pathlib import Path
 import hpack
 import pytest
 import structlog
+from fpdf import FPDF
 
 from host.base.colour import wants_colour
 from host.services.logs import configure_logging
@@ -49,6 +50,18 @@ def test_the_debug_level_shows_no_headers_of_http2() -> None:
     configure_logging("json", "debug", stream=out)
     hpack.Decoder().decode(hpack.Encoder().encode([("authorization", "not-for-the-logs")]))
     assert "not-for-the-logs" not in out.getvalue()
+
+
+def test_a_font_in_a_pdf_writes_nothing_to_the_log() -> None:
+    out = io.StringIO()
+    configure_logging("json", stream=out)
+    pdf = FPDF()
+    pdf.add_font("text", fname=min((Path(__file__).parents[3] / "plugins/frontrow").rglob("*.ttf")))
+    pdf.add_page()
+    pdf.set_font("text")
+    pdf.cell(text="Row A")
+    pdf.output()
+    assert out.getvalue() == ""
 
 
 @pytest.mark.parametrize("form", ["json", "console"])
