@@ -1,10 +1,12 @@
 """Upgrades a site of two hosts under load, by the steps of docs/operating/upgrades.md, and recounts everything."""
 
 import json
+import re
 from collections import Counter
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -25,7 +27,7 @@ from tests.plugins.liveboard.conftest import Client
 from tests.released.releases import Installation
 from tests.soak import buyers, lab_users, sale, spenders
 from tests.soak.chatters import Chatter
-from tests.soak.clerks import Clerk, GroupClerk, open_office
+from tests.soak.clerks import OFFICE, Clerk, GroupClerk, open_office
 from tests.soak.cluster import recounts
 from tests.soak.cluster.payments import StripeBuyer, run_webhooks
 from tests.soak.cluster.programs import Program
@@ -59,12 +61,16 @@ _WRONG_INVOICES: Final = """
 
 @dataclass
 class _Balancer(Site):
-    """Sends requests to the `serving` hosts in turn, and the lab's to the first. It repeats none."""
+    """Sends requests to the `serving` hosts in turn, the lab's to the first, and imports to `upgraded`.
+
+    It repeats none.
+    """
 
     tally: Tally
     serving: list[Installation] = field(default_factory=list)
     waiting: Counter[str] = field(default_factory=Counter)
     """The requests of each host that have no answer yet."""
+    upgraded: Installation | None = None
     _turn: int = 0
 
     def __post_init__(self) -> None:
@@ -75,6 +81,8 @@ class _Balancer(Site):
     async def choose(self, path: str) -> AsyncIterator[Installation]:
         self._turn += 1
         host = self.serving[0 if path.startswith("/api/raft") else self._turn % len(self.serving)]
+        if self.upgraded and path.endswith("/import"):
+            host = self.upgraded
         self.waiting[host.name] += 1
         try:
             yield host
@@ -95,7 +103,7 @@ class _Judging(httpx.AsyncBaseTransport):
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         async with self._site.choose(request.url.path) as host:
             request.url = request.url.copy_with(port=host.port)
-            asked = f"{request.method} {request.url.path} at {host.name}"
+            asked = f"{request.method} {request.url.path} at {host.name}, sent at {datetime.now(UTC):%H:%M:%S}"
             try:
                 answer = await self._inner.handle_async_request(request)
             except httpx.TransportError as error:
@@ -144,6 +152,27 @@ class _Keeper(Visitor):
         return str(made.json()["id"])
 
 
+class _ImportingClerk(GroupClerk):
+    """Also imports tickets and issues unpaid ones, once a host can. Both hosts then refund and exchange them."""
+
+    async def visit(self) -> None:
+        if not self.house.upgraded:
+            await self.pause(0.2)
+            return
+        event_id, seats, area = self._events[0]
+        table = f"seat,code\n{self.lot.choice(list(seats.values()))},old-{self.lot.getrandbits(64)}\n"
+        form = {"table": table, "confirm": "", "form_token": self._token}
+        page = await self.http.post(f"{OFFICE}/performances/{event_id}/import", data=form)
+        if self.tally.check("imports", page, 200) and "Imported tickets: 1" in page.text:
+            self.tally.note("imported tickets")
+        deadline = {"until": "2999-01-01T10:00", "form_token": self._token}
+        form = deadline | {f"area-{area}": 1, "method": "reserved", "name": "Class 5a", "language": "en"}
+        sold = await self.http.post(f"{OFFICE}/performances/{event_id}/sell", data=form)
+        if order := re.search(r"/orders/[\w-]{36}", sold.headers.get("location", "")):
+            await self._send(f"{order[0]}/reservation", deadline | {"on_account": "yes"})
+        await super().visit()
+
+
 class _Upgrade:
     """The operator. `programs` are the processes that run now, by host."""
 
@@ -165,6 +194,7 @@ class _Upgrade:
         for host, version in ((first, new), (second, old), (second, new)):
             await self.stop(host)
             await self.start(host, version)
+            self._site.upgraded = first
             await self._let_load_run()
 
     async def command(self, version: str, *words: str) -> None:
@@ -230,6 +260,10 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
                 board,
             ):
                 nursery.start_soon(visitor.run)
+            if clerk is GroupClerk:
+                moved = await sale.open_event(site, 10)
+                events = [(moved.id, moved.names, moved.area)]
+                nursery.start_soon(_ImportingClerk(site, tally, Random(lot.random()), events, form_token).run)
             nursery.start_soon(run_webhooks, site, tally, stripe)
             await operator.run(old, new)
             await site.close()
