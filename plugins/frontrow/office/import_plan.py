@@ -42,6 +42,8 @@ class ImportPlan:
         self.ready: list[OldTicket] = []
         self.faults: dict[int, str] = {}
         self.known = self.skipped = 0
+        self.extras: set[str] = set()
+        self._areas = {_words(area.name): area for area in reversed(live.event.areas)}
         self.event, self._live, self._earlier, self._free = live.event, live, earlier, live.free()
         self._seen: set[int | str] = set()
         sections = {row["section"] for row in rows.values() if row["seat"] and row["section"]}
@@ -58,13 +60,17 @@ class ImportPlan:
             except ValidationError as error:
                 self.faults[number] = "email" if error.errors()[0]["loc"] == ("email",) else "name"
         codes = {row["code"] for row in rows.values()}
+        self.booked = {number: earlier.get(digest_of(rows[number]["code"])) for number in self.faults}
         self.absent = [earlier[digest] for digest in earlier.keys() - map(digest_of, codes) if earlier[digest][1]]
         self.may_lack_zeros = len({len(code) for code in codes if code.isdecimal()}) > 1
 
     def _add(self, row: Mapping[str, str]) -> None:
         code, digest, status = row["code"], digest_of(row["code"]), word_key(row["status"])
         earlier_place, is_valid, *_ = self._earlier.get(digest, (0, False))
-        if status.startswith(_ENDED) or (row["addon"] and not row["seat"]):
+        has_place = row["seat"] or is_valid or _words(row["section"] or row["product"]) in self._areas
+        if is_extra := row["addon"] and not has_place:
+            self.extras.add(row["product"])
+        if is_extra or status.startswith(_ENDED):
             _refuse(ended=is_valid)
             self.skipped += 1
             return
@@ -78,7 +84,7 @@ class ImportPlan:
         self._seen.add(digest)
         seat, area, place = self._place(row)
         if earlier_place:
-            _refuse(moved=is_valid and earlier_place != (seat or area))
+            _refuse(given_back=not is_valid, moved=earlier_place != (seat or area))
             self.known += 1
             return
         holder = row["name"] if f" {row['firstname']} " in f" {row['name']} " else f"{row['firstname']} {row['name']}"
@@ -94,9 +100,8 @@ class ImportPlan:
 
     def _place(self, row: Mapping[str, str]) -> tuple[int, int, str]:
         event, section, name = self.event, _words(row["section"]), f"{row['row']} {row['seat']}".strip()
-        for area in event.areas:
-            if _words(area.name) == _words(name or row["section"] or row["product"]):
-                return 0, area.id, area.name
+        if area := self._areas.get(_words(name or row["section"] or row["product"])):
+            return 0, area.id, area.name
         found = self._positions.get(_words(name)) or self._positions.get(_words(without_labels(name)), [])
         if section and self._has_sections:
             # A plan from pretix adds a row's label to its zone, or "(2)" if only the position tells two seats apart.

@@ -98,6 +98,8 @@ async def test_preview_names_each_bad_row(organiser, shop):
     faults = await preview(organiser, shop.event_id, "\n".join(["Sold so far", SOLD.splitlines()[0], *rows]))
     assert faults == {number: kind for number, kind in enumerate(rows.values(), 3) if kind}
     assert "this file lacks: 2" in organiser.text
+    await preview(organiser, shop.event_id, "section,code,status\nFloor,old-4,canceled")
+    assert "on its order’s page. Floor #1 Di" in organiser.text
 
 
 async def test_a_newer_file_names_the_tickets_that_are_valid_only_here(organiser, shop):
@@ -193,10 +195,18 @@ async def test_exchange_refund_and_erasure_outlast_a_second_import(organiser, sh
     await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
     assert "Personal data erased · Ada" in await organiser.send(f"/orders/{zoe}/erase", sure="yes")
     assert "Imported tickets: 0" in await imported(organiser, shop.event_id)
+    assert await preview(organiser, shop.event_id, SOLD) == {2: "given_back", 4: "given_back"}
     assert not re.search("K7|Zoë", await organiser.see(f"/orders/{zoe}"))
     scans = {"old-1": "exchanged", "old-2": "admitted", "old-3": "refunded"}
     assert {code: await scan(organiser, shop.event_id, code) for code in scans} == scans
     assert await holds_all(shop)
+
+
+async def test_an_add_on_with_a_standing_place_is_a_ticket_and_the_others_are_named(organiser, shop):
+    text = "seat,product,code,add-on\n,Floor,old-1,\n,Floor,old-2,1\n,Cloakroom,old-3,1\n,Cloakroom,old-4,1"
+    assert "Imported tickets: 2" in await imported(organiser, shop.event_id, text)
+    assert "Add-ons without a place: Cloakroom." in organiser.text
+    assert [await scan(organiser, shop.event_id, code) for code in ("old-2", "old-3")] == ["admitted", None]
 
 
 async def test_buyers_get_lost_tickets_and_hear_of_a_cancellation(organiser, shop, mail_server):
