@@ -34,7 +34,7 @@ _RATES: Final = {
 _CARRIED: Final = frozenset({*_RATES, "max_budget", "models"})
 _RESTRICTS: Final = re.compile(
     r".*(_limits?|max_budget)|(allowed|denied|enforced)_.*|max_parallel_requests|models|blocked|guardrails|policies"
-    r"|aliases|model_id|agent_id|access_group_ids|end_user_budget_id|object_permission_id"
+    r"|aliases|model_id|agent_id|access_group_ids|end_user_budget_id|object_permission_id|disable_fallbacks"
 )
 """The names of such columns, and of such members of `metadata`."""
 _UNSET: Final[tuple[object, ...]] = (None, "", "{}", [], {}, ["llm_api_routes"], ["all-proxy-models"])
@@ -101,7 +101,7 @@ class Accounts:
         rows = {"key": key} | {kind: self._row(kind, key.get(f"{kind}_id")) for kind in ("team", "user", "project")}
         rows["organization"] = self._row("organization", (rows["team"] | key).get("organization_id"))
         if "user_id" in key:
-            default = _metadata(rows["team"]).get("team_member_budget_id", "")
+            default = _object(rows["team"], "metadata").get("team_member_budget_id", "")
             rows["member"] = self._row("member", f"{key.get('team_id')}/{key['user_id']}", default)
         team, kept = PROXY_TEAM if self._proxy else "", {f"key.{name}" for name in _CARRIED}
         # A user's limits span the user's keys, as a team's do.
@@ -125,19 +125,22 @@ class Accounts:
         return made._replace(team=team, refusal=refusal)
 
 
-def _metadata(row: _Row) -> _Row:
-    return row["metadata"] if isinstance(row.get("metadata"), dict) else {}
+def _object(row: _Row, column: str) -> _Row:
+    return row[column] if isinstance(row.get(column), dict) else {}
 
 
 def _limits_in(row: _Row) -> Iterator[str]:
-    given = (_metadata(row) | row).items()
-    return (name for name, value in given if _RESTRICTS.fullmatch(name) and value is not False and value not in _UNSET)
+    for name, value in (_object(row, "metadata") | row).items():
+        if _RESTRICTS.fullmatch(name) and value is not False and value not in _UNSET:
+            yield name
+    router = _object(row, "router_settings")
+    if router.get("fallbacks") is not None or router.get("model_group_alias"):  # An empty list turns fallbacks off.
+        yield "router_settings"
 
 
 def _is_blocked(row: _Row) -> bool:
-    return (
-        row.get("blocked") or _metadata(row).get("scim_active") is False or any(row.get(key, 1) < 1 for key in _RATES)
-    )
+    is_inactive = _object(row, "metadata").get("scim_active") is False
+    return row.get("blocked") or is_inactive or any(row.get(key, 1) < 1 for key in _RATES)
 
 
 def _read(url: str) -> dict[str, dict[str, _Row]]:

@@ -126,3 +126,20 @@ async def test_imported_spend_counts_in_longer_periods(tmp_path, postgres_url, d
             await house.http.patch("/api/gateway/keys/app", json={"budget_period": period})
             keys = (await house.http.get("/api/gateway/keys")).json()["keys"]
             assert [(key["budget_period"], key["spent_usd"]) for key in keys if key["name"] == "app"] == [(period, 2)]
+
+
+def test_a_key_with_its_own_fallbacks_stays_out(postgres_url):
+    cases = (
+        ('{"disable_fallbacks": true}', None, "key.disable_fallbacks"),
+        (None, '{"fallbacks": []}', "key.router_settings"),
+        (None, '{"fallbacks": [{"chat": ["local"]}]}', "key.router_settings"),
+        (None, '{"model_group_alias": {"chat": "local"}}', "key.router_settings"),
+        ('{"disable_fallbacks": false}', '{"fallbacks": null, "model_group_alias": {}, "num_retries": 2}', ""),
+    )
+    with psycopg.connect(postgres_url, autocommit=True) as connection:
+        connection.execute(TABLES)
+        connection.execute('ALTER TABLE "LiteLLM_VerificationToken" ADD metadata jsonb, ADD router_settings jsonb')
+        for *values, lost in cases:
+            connection.execute('UPDATE "LiteLLM_VerificationToken" SET metadata = %s, router_settings = %s', values)
+            for waived, refusal in (((), lost and f"it would lose {lost}"), ([lost], "")):
+                assert {key.name: key.refusal for key in Accounts(postgres_url, SAMPLE, waived).keys}["app"] == refusal
