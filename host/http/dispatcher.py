@@ -459,12 +459,8 @@ async def refuse_websocket(scope: Scope, send: Send, problem: HttpProblem, reque
     if "websocket.http.response" not in (scope.get("extensions") or {}):
         await send({"type": "websocket.close", "code": 1000})
         return
-    send = _as_websocket(send)
-    await send_problem(Answer(send, request_id).send if request_id else send, problem)
 
-
-def _as_websocket(send: Send) -> Send:
     async def send_response(message: Message) -> None:
         await send({**message, "type": message["type"].replace("http.", "websocket.http.", 1)})
 
-    return send_response
+    await send_problem(Answer(send_response, request_id).send if request_id else send_response, problem)

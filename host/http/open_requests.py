@@ -26,7 +26,12 @@ class OpenRequests:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         client = client_in(scope)
         if self._open[client] >= self._open_max and not (self._exempt_loopback and is_local(scope)):
-            await self._refuse(scope, send)
+            detail = f"your address has {self._open_max} requests open, which is the limit; close some tabs"
+            problem = HttpProblem(429, detail, headers={"Retry-After": "5"})
+            if scope["type"] == "websocket":
+                await refuse_websocket(scope, send, problem)
+            else:
+                await send_problem(send, problem)
             return
         self._open[client] += 1
         try:
@@ -35,11 +40,3 @@ class OpenRequests:
             self._open[client] -= 1
             if not self._open[client]:
                 del self._open[client]
-
-    async def _refuse(self, scope: Scope, send: Send) -> None:
-        detail = f"your address has {self._open_max} requests open, which is the limit; close some tabs"
-        problem = HttpProblem(429, detail, headers={"Retry-After": "5"})
-        if scope["type"] == "websocket":
-            await refuse_websocket(scope, send, problem)
-        else:
-            await send_problem(send, problem)

@@ -271,7 +271,9 @@ class Supervisor:
             self._on_run_end()
             await self._stop_dependents(unit)
             if delay_s is None:
-                self._give_up(unit)
+                if unit.configured.on_failure == "exit":
+                    self.fatal = f'plugin {unit.name!r} failed and has on_failure = "exit": {unit.reason}'
+                    self._notify(unit)
                 return
             with trio.move_on_after(delay_s):
                 await self.wait_for(lambda: not unit.wanted)
@@ -299,11 +301,6 @@ class Supervisor:
     def _wait(self, unit: Supervised, waits_for: str) -> None:
         unit.waits_for = waits_for
         self._enter(unit, PluginState.BACKOFF, f"waits for {waits_for}")
-
-    def _give_up(self, unit: Supervised) -> None:
-        if unit.configured.on_failure == "exit":
-            self.fatal = f'plugin {unit.name!r} failed and has on_failure = "exit": {unit.reason}'
-            self._notify(unit)
 
     async def _await_requirements(self, unit: Supervised) -> bool:
         """Wait until the plugins that this one requires are up and those it comes after are settled.

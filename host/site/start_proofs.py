@@ -73,16 +73,13 @@ class StartProofs:
         for pause_s in (0, *ATTEMPT_PAUSES_S):
             states[plugin] = "waiting"
             await trio.sleep(pause_s)
-            await self._wait_for_card(plugin)
+            while self._card_to_prove(plugin) is None:
+                await self._site.supervisor.next_change().wait()
             async with self._one_at_a_time:
                 card, states[plugin] = self._card_to_prove(plugin), "running"
                 if card is not None and await self._attempt(plugin, card):
                     break
         del states[plugin]
-
-    async def _wait_for_card(self, plugin: str) -> None:
-        while self._card_to_prove(plugin) is None:
-            await self._site.supervisor.next_change().wait()
 
     async def _attempt(self, plugin: str, card: Card) -> bool:
         """Run the proof once, and return whether it gave a verdict."""

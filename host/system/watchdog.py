@@ -102,17 +102,14 @@ class LoopWatchdog:
                 continue
             if not is_reported and (blocked_s >= _STARTING_S or not self.is_starting):
                 is_reported = True
-                self._report()
+                plugin, place = self._blocker()
+                self.blocked[plugin] = self.blocked.get(plugin, 0) + 1
+                log.error("the event loop is blocked: nobody is served", plugin=plugin, at=place)
             if signalled_s is not None and now_s - signalled_s > SIGNAL_S:
                 plugin, place = self._blocker()
                 text = "told to stop, but the event loop is blocked: the process ends at once"
                 log.critical(text, plugin=plugin, at=place)
                 os._exit(EXIT_FORCED)
-
-    def _report(self) -> None:
-        plugin, place = self._blocker()
-        self.blocked[plugin] = self.blocked.get(plugin, 0) + 1
-        log.error("the event loop is blocked: nobody is served", plugin=plugin, at=place)
 
     def _blocker(self) -> tuple[str, str]:
         """The plugin whose code or task runs now ("host" when it is none's), and its line."""

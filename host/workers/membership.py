@@ -86,7 +86,15 @@ class Membership:
     def refresh(self, _changed: Supervised | None = None) -> None:
         """Look again at what runs elsewhere."""
         self._remote_plugins.refresh()
-        self._tell()
+        units, single = self._site.supervisor.units, self._remote_plugins.single
+        failed = {name for name, unit in units.items() if unit.state is PluginState.FAILED}
+        self._link.tell(
+            plugins={name: self._remote_plugins.report_of(unit) for name, unit in units.items()},
+            is_ready=self._is_ready(),
+            has_failed=not self._site.required.isdisjoint({*failed, *self._site.not_loaded}),
+            has_single=not single.isdisjoint(units),
+            leads=self._link.leads and single <= units.keys(),
+        )
 
     async def wait_until_fit_to_serve(self) -> None:
         """Return when the leader's routes are known. A worker on trial also waits for its required plugins."""
@@ -104,14 +112,3 @@ class Membership:
 
     def _is_ready(self) -> bool:
         return self._site.required.isdisjoint(self._site.readiness()["down"])
-
-    def _tell(self) -> None:
-        units, single = self._site.supervisor.units, self._remote_plugins.single
-        failed = {name for name, unit in units.items() if unit.state is PluginState.FAILED}
-        self._link.tell(
-            plugins={name: self._remote_plugins.report_of(unit) for name, unit in units.items()},
-            is_ready=self._is_ready(),
-            has_failed=not self._site.required.isdisjoint({*failed, *self._site.not_loaded}),
-            has_single=not single.isdisjoint(units),
-            leads=self._link.leads and single <= units.keys(),
-        )

@@ -91,7 +91,10 @@ class ResponseParser:
         except httptools.HttpParserError as error:
             self._fail(str(error.__context__ if isinstance(error.__context__, _Breach) else error))
         if self.complete:
-            self._settle()
+            if self._has_surplus:
+                self.keep_alive = False
+            if self._is_head:
+                self._llhttp = None  # it still waits for the body that a GET would have had
 
     def feed_eof(self) -> None:
         """The peer has ended the stream: the end of a close-delimited body, the breaking off of anything else."""
@@ -157,12 +160,6 @@ class ResponseParser:
             self._has_surplus = True
         else:
             self.fault = self.fault or reason
-
-    def _settle(self) -> None:
-        if self._has_surplus:
-            self.keep_alive = False
-        if self._is_head:
-            self._llhttp = None  # it still waits for the body that a GET would have had
 
     def _reset_head(self) -> None:
         self._informational = False

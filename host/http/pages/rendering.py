@@ -132,7 +132,8 @@ class Pages:
             context = await page.context(request.params) if page.context is not None else {}
             if page.request_context is not None:
                 context = await page.request_context(request)
-            if _wants_json(request):
+            accept = request.headers.get("accept", "")
+            if "application/json" in accept and "text/html" not in accept:
                 return compressed(json_response(context, headers=_HEADERS), request)
             origin = f"{request.scope['scheme']}://{request.headers.get('host', 'localhost')}"
             if page.is_shared and request.person is None:
@@ -232,8 +233,3 @@ def _target(request: Request) -> str:
     path = quote(request.scope.get("quartet.path_prefix", "") + request.path)
     query = quote(request.scope.get("query_string", b""), safe="%&=+")
     return f"{path}?{query}" if query else path
-
-
-def _wants_json(request: Request) -> bool:
-    accept = request.headers.get("accept", "")
-    return "application/json" in accept and "text/html" not in accept

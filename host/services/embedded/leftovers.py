@@ -68,17 +68,14 @@ class Leftovers:
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, number)
             with trio.move_on_after(seconds):
-                await self._until_gone()
+                # They are no children of this process, so nothing tells of their end.
+                while self.find():  # noqa: ASYNC110
+                    await trio.sleep(_POLL_S)
                 return len(found)
         raise HostError(
             f"process(es) {self.find()} of the {directories.service} in {directories.data_dir} "
             "do not end even after SIGKILL"
         )
-
-    async def _until_gone(self) -> None:
-        # They are no children of this process, so nothing tells of their end.
-        while self.find():  # noqa: ASYNC110
-            await trio.sleep(_POLL_S)
 
 
 def _processes() -> Iterator[tuple[int, int, str]]:

@@ -331,14 +331,11 @@ class Redis(Commands):
             # An address that leads to a cluster and to a single server in turn must not make this loop spin.
             await trio.sleep(BACKOFF_FIRST_S)
 
-    async def _open(self) -> Connection:
+    async def _open_unless_cluster(self) -> Connection:
         settings = self._settings
-        return await open_connection(
+        connection = await open_connection(
             self.address, settings.client_name, settings.connect_timeout_s, primary_only=self._primary_only
         )
-
-    async def _open_unless_cluster(self) -> Connection:
-        connection = await self._open()
         if connection.mode == "cluster":
             connection.close()
             raise _FoundCluster

@@ -239,15 +239,12 @@ class WaitingRooms:
         """Lock the room, and draw its lottery if that is due."""
         row = await (await connection.execute(_ROOM + " FOR UPDATE", [event_id])).fetchone()
         if row is not None and (room := _room(event_id, row)).is_due:
-            await self._draw(connection, room)
+            rows = await (await connection.execute(_TICKETS, [event_id])).fetchall()
+            tickets = [each[0] for each in rows]
+            await connection.execute(_DRAWN, [draw(room.seed, tickets)])
+            await connection.execute(_OPENED, [entrants_hash(tickets), len(tickets), event_id])
             row = await (await connection.execute(_ROOM, [event_id])).fetchone()
         return None if row is None else _room(event_id, row)
-
-    async def _draw(self, connection: Any, room: WaitingRoom) -> None:
-        rows = await (await connection.execute(_TICKETS, [room.event_id])).fetchall()
-        tickets = [row[0] for row in rows]
-        await connection.execute(_DRAWN, [draw(room.seed, tickets)])
-        await connection.execute(_OPENED, [entrants_hash(tickets), len(tickets), room.event_id])
 
 
 def _room(event_id: int, row: Any) -> WaitingRoom:

@@ -159,13 +159,12 @@ class Batcher(Generic[Ask, Answer]):
                 break
             keys = set(self._keys(waiting.ask))
             if taken.isdisjoint(keys):
-                taken |= keys
                 batch.append(waiting)
             else:
                 # Whoever comes after it and wants the same waits behind it.
-                taken |= keys
                 waiting.is_rival = True
                 later.append(waiting)
+            taken |= keys
         self._waiting = later
         return batch
 

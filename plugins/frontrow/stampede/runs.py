@@ -240,12 +240,13 @@ class RunService:
             with trio.fail_after(self._settings.claim_patience):
                 await self._settle(live)
                 if live.evidence is None:
-                    await self._gather_evidence(live)
+                    live.evidence = await trio.to_thread.run_sync(
+                        gather, stampede.history, live.head, stampede.order, limiter=self._threads
+                    )
                 counts = await count(
                     self._postgres, stampede.new_run.event_id, stampede.history, live.office.tally.last_line_crossed
                 )
                 document = self._document(live, "done", counts.by_name, counts.seats_sold, counts.oversold)
-                assert live.evidence is not None
                 await self._store.save(live.run_id, "done", document, live.evidence.packed)
         except (ServiceError, trio.TooSlowError) as error:
             if live.document is None:
@@ -274,10 +275,6 @@ class RunService:
                 history.outcomes[buyer] = outcome.BOOKED if result == "won" else outcome.UNAVAILABLE
             history.settled.update(buyers)
             live.office.tally.unknowns_resolved += len(buyers)
-
-    async def _gather_evidence(self, live: LiveRun) -> None:
-        history, order = live.stampede.history, live.stampede.order
-        live.evidence = await trio.to_thread.run_sync(gather, history, live.head, order, limiter=self._threads)
 
     def _document(
         self,

@@ -92,18 +92,14 @@ class Delivery:
         flight = self.flights.get(key) if single_flight else None
         if flight is None or not flight.can_be_joined:
             exchange.cache = "miss"
-            flight = self._launch(key, call)
+            flight = Flight(key, call, self._entry_bytes_max, on_answer=self._store.keep, on_over=self._land)
+            self.flights[key] = flight
+            assert self.nursery is not None, "the plugin's task is running"
+            self.nursery.start_soon(flight.run, self._pipeline)
         else:
             exchange.cache = "coalesced"
             flight.call.client_timeout_s = max(flight.call.client_timeout_s, call.client_timeout_s)
         await self.follow(exchange, flight.join(), parsed)
-
-    def _launch(self, key: bytes, call: Call) -> Flight:
-        flight = Flight(key, call, self._entry_bytes_max, on_answer=self._store.keep, on_over=self._land)
-        self.flights[key] = flight
-        assert self.nursery is not None, "the plugin's task is running"
-        self.nursery.start_soon(flight.run, self._pipeline)
-        return flight
 
     def _land(self, flight: Flight) -> None:
         if self.flights.get(flight.key) is flight:

@@ -397,8 +397,7 @@ class Api:
                     return
         if controls.only_if_cached:
             raise ApiError(504, "not_cached", "the answer is not in the cache", should_retry=False)
-        single_flight = self._settings.cache.single_flight
-        await self.delivery.shared(exchange, key, call, parsed, single_flight=single_flight)
+        await self.delivery.shared(exchange, key, call, parsed, single_flight=self._settings.cache.single_flight)
         if self._semantic is not None and probe is not None and self._store.get(key, now_ms(), None) is not None:
             self._semantic.remember(probe, key)
 

@@ -116,7 +116,7 @@ class ChatReader(ShapeReader):
             return False, False
         is_changed = self._unify(chunk)
         if reported:
-            self._make_usage_frame(usage)
+            self.usage_frame = frame(to_json(self._head() | {"choices": [], "usage": usage}))
         if chunk.get("usage") is not None:
             chunk["usage"] = None
             is_changed = True
@@ -175,9 +175,6 @@ class ChatReader(ShapeReader):
             "created": self._created or self._seed.created,
             "model": self._model or self._seed.model,
         }
-
-    def _make_usage_frame(self, usage: Any) -> None:
-        self.usage_frame = frame(to_json(self._head() | {"choices": [], "usage": usage}))
 
     def _unify(self, chunk: dict[str, Any]) -> bool:
         """Give the chunk the head of the first one. Whether anything in it changed."""

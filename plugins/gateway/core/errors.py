@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
-from plugins.gateway.core.provider_errors import Meaning, meaning_of
+from plugins.gateway.core.provider_errors import meaning_of
 
 _TYPES: Final[Mapping[int, str]] = {
     401: "authentication_error",
@@ -162,7 +162,9 @@ def failure_of_status(
     if status >= 500:
         # The provider's words say that the request was the cause.
         status, kind = 400, ""
-    return _refusal(ApiError(status if status >= 400 else 502, code, message, type=kind, param=param), meaning)
+    code = "context_length_exceeded" if meaning == "context_length" else code
+    error = ApiError(status if status >= 400 else 502, code, message, type=kind, param=param)
+    return Failure(error, "final" if meaning == "invalid" else "fallback", False, meaning or "client_error")
 
 
 def _transient(status: int, code: str | None, message: str, retry_after_s: float | None) -> Failure:
@@ -177,12 +179,6 @@ def _transient(status: int, code: str | None, message: str, retry_after_s: float
         # Only the service tier (Groq) or the providers (OpenRouter) that this request chose have no capacity.
         return Failure(error, "retry", False, "capacity")
     return Failure(error, "retry", True, "overloaded" if is_overloaded else "server_error")
-
-
-def _refusal(error: ApiError, meaning: Meaning | None) -> Failure:
-    if meaning == "context_length":
-        error.code = "context_length_exceeded"
-    return Failure(error, "final" if meaning == "invalid" else "fallback", False, meaning or "client_error")
 
 
 _CLOCKS: Final[Mapping[str, tuple[str, str]]] = {

@@ -20,6 +20,7 @@ from plugins.gateway.core.model_rules import Accepted, spellings_of
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
 from plugins.gateway.core.translation.efforts import EFFORTS
+from plugins.gateway.core.usage import nested
 
 _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*(\d{1,20})')
 LONG_BYTES: Final = 2048
@@ -108,7 +109,8 @@ def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str
         if (value := body.pop(ours, None)) is not None and body.get(theirs) is None:
             body[theirs] = value
     dropped = [*accepted.dropped, *(name for name, bad in accepted.dropped_values.items() if body.get(name) in bad)]
-    if _effort_of(body) not in (None, "none"):
+    effort = body.get("reasoning_effort") or nested(body, "reasoning", "effort")
+    if effort not in (None, "none"):
         dropped += accepted.dropped_thinking
     # Converse has the sampling in tables of its own.
     holders = (body, body.get("inferenceConfig") or {}, body.get("additionalModelRequestFields") or {})
@@ -125,11 +127,6 @@ def _is_worth_naming(name: str, value: Any) -> bool:
     if name in _DEFAULTS:
         return value not in (None, _DEFAULTS[name])
     return value is not None and value is not False and name not in _OF_GATEWAY
-
-
-def _effort_of(body: Mapping[str, Any]) -> Any:
-    reasoning = body.get("reasoning")
-    return body.get("reasoning_effort") or (reasoning.get("effort") if isinstance(reasoning, dict) else None)
 
 
 def _fit_effort(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> None:

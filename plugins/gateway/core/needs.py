@@ -25,18 +25,15 @@ def needs_of(body: Mapping[str, Any]) -> frozenset[Need]:
     needs: set[Need] = set()
     if body.get("tools") or body.get("functions") or items_with_tools(body):
         needs.add("tools")
-    forms = (nested(body.get(holder), "format") for holder in ("text", "output_config"))
-    if any(_is_schema(form) for form in (body.get("response_format"), body.get("output_format"), *forms)):
+    forms = [body.get("response_format"), body.get("output_format")]
+    forms += [nested(body.get(holder), "format") for holder in ("text", "output_config")]
+    if any(nested(form, "type") == "json_schema" for form in forms):
         needs.add("structured_output")
     for part in _parts(body):
         need = _OF_PARTS.get(str(part.get("type")))
         if need is not None:
             needs.add(need)
     return frozenset(needs)
-
-
-def _is_schema(form: Any) -> bool:
-    return bool(nested(form, "type") == "json_schema")
 
 
 def _parts(body: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:

@@ -68,7 +68,8 @@ def reply_to(prompt: Prompt) -> Reply:
     if prompt.schema is not None:
         tokens = tokens_of(to_json(instance_of(prompt.schema, prompt.text)).decode())
     elif prompt.model.endswith("story"):
-        tokens = _story()
+        story = tokens_of(_STORY)
+        tokens = (story * (STORY_TOKENS // len(story) + 1))[:STORY_TOKENS]
     else:
         tokens = tokens_of(prompt.text) or ["…"]
     limit = prompt.tokens_max
@@ -159,8 +160,3 @@ def embedding_of(text: str, dimensions: int | None) -> list[float]:
     numbers = [byte / 127.5 - 1 for byte in itertools.islice(itertools.chain.from_iterable(digests), size)]
     norm = math.sqrt(sum(number * number for number in numbers)) or 1.0
     return [round(number / norm, 6) for number in numbers]
-
-
-def _story() -> list[str]:
-    tokens = tokens_of(_STORY)
-    return (tokens * (STORY_TOKENS // len(tokens) + 1))[:STORY_TOKENS]

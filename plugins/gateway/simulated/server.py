@@ -161,10 +161,7 @@ class SimulatedProvider:
     async def _serve(self, connection: trio.socket.SocketType) -> None:
         request = Request()
         early = b""
-        while True:
-            data = early or await connection.recv(RECEIVE_BYTES)
-            if not data:
-                return
+        while data := early or await connection.recv(RECEIVE_BYTES):
             request.feed(data)
             early = b""
             if request.is_complete:

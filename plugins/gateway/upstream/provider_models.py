@@ -34,7 +34,8 @@ class ProviderModels:
     ) -> None:
         self.found = {} if found is None else found
         self._transport = transport
-        self._asked = [each for each in providers.values() if each.dialect in LIST_PATHS and _is_listed_by_itself(each)]
+        real = [each for each in providers.values() if not each.is_simulated]
+        self._asked = [each for each in real if each.dialect in LIST_PATHS and not each.models]
         self._tried_at: dict[str, float] = {}
         self._listed_at: dict[str, float] = {}
         self._refreshing = trio.Lock()
@@ -84,10 +85,6 @@ class ProviderModels:
 def names_in(content: bytes) -> tuple[str, ...]:
     """The models on one page of a provider's list. Raises `Malformed`."""
     return _names_of(_parsed(content))
-
-
-def _is_listed_by_itself(provider: Provider) -> bool:
-    return not provider.is_simulated and not provider.models
 
 
 def _parsed(content: bytes) -> dict[str, Any]:

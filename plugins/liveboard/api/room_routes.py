@@ -277,16 +277,13 @@ class RoomRoutes:
     async def put_image(self, request: Request) -> Response:
         row = await self.admit_editor(request)
         async with self.rooms.visitors.line(request.scope, "receive", TRANSFERS_AT_ONCE):
-            return await self._receive_image(request, row)
-
-    async def _receive_image(self, request: Request, row: RoomRow) -> Response:
-        settings, counts = self.rooms.settings, self.rooms.image_counts
-        data = await request.body(settings.image_bytes_max)
-        kind = image_type(data)
-        if kind is None or kind != request.headers.get("content-type", "").partition(";")[0].strip().lower():
-            counts["images_refused"] += 1
-            raise HttpProblem(415, f"it is none of {', '.join(IMAGE_TYPES)}, or not the one it says")
-        return json_response(await self.keep_image(request, row, kind, data), status=201)
+            settings, counts = self.rooms.settings, self.rooms.image_counts
+            data = await request.body(settings.image_bytes_max)
+            kind = image_type(data)
+            if kind is None or kind != request.headers.get("content-type", "").partition(";")[0].strip().lower():
+                counts["images_refused"] += 1
+                raise HttpProblem(415, f"it is none of {', '.join(IMAGE_TYPES)}, or not the one it says")
+            return json_response(await self.keep_image(request, row, kind, data), status=201)
 
     async def keep_image(self, request: Request, row: RoomRow, kind: str, data: bytes) -> dict[str, Any]:
         """Store an image, and describe it. Raises `HttpProblem` 413 when there is no space."""

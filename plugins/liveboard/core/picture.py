@@ -83,14 +83,8 @@ class Picture:
 
     def __iter__(self) -> Iterator[Shown]:
         """The marks that show, the lowest first."""
-        marks = self._in_order()
+        marks = (shown for _, site, seq in self._orders if (shown := self.get(o.OpId(site, seq))) is not None)
         return iter(sorted(marks, key=lambda shown: shown.rank)) if self._is_ranked else marks
-
-    def _in_order(self) -> Iterator[Shown]:
-        for _, site, seq in self._orders:
-            shown = self.get(o.OpId(site, seq))
-            if shown is not None:
-                yield shown
 
     def get(self, id: o.OpId) -> Shown | None:
         """A mark as it shows, None when it does not, or is none."""

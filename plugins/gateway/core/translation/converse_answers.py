@@ -54,7 +54,11 @@ class ConverseAnswers:
             for citation in cited.get("citations") or ():
                 writer.citation(_citation(citation))
             if thought := block.get("reasoningContent"):
-                self._think(thought, writer)
+                read = thought_of_converse(thought)
+                if read.text:
+                    writer.thought(read.text)
+                if read.signature:
+                    writer.signed(read)
             use = block.get("toolUse")
             if _is_clients(use):
                 calls += 1
@@ -132,13 +136,6 @@ class ConverseAnswers:
             writer.signed(thought_of_converse({"redactedContent": joined}))
         elif "signature" in pieces:
             writer.signed(thought_of_converse({"reasoningText": {"signature": "".join(pieces["signature"])}}))
-
-    def _think(self, thought: dict[str, Any], writer: AnswerWriter) -> None:
-        read = thought_of_converse(thought)
-        if read.text:
-            writer.thought(read.text)
-        if read.signature:
-            writer.signed(read)
 
 
 def _check_kind(block: dict[str, Any]) -> None:

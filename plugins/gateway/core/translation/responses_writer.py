@@ -178,7 +178,11 @@ class ResponsesWriter(Collector):
     def thought(self, text: str) -> None:
         last = self.parts[-1] if self.parts else None
         if not isinstance(last, Thought) or last.signature:
-            self._begin_thought()
+            self._close()
+            self.parts.append(Thought())
+            self._open({"summary": [], "encrypted_content": None})
+            part = {"type": "summary_text", "text": ""}
+            self._event("response.reasoning_summary_part.added", **self._at, summary_index=0, part=part)
         super().thought(text)
         self._event("response.reasoning_summary_text.delta", **self._at, summary_index=0, delta=text)
 
@@ -231,13 +235,6 @@ class ResponsesWriter(Collector):
             said = next(part for part in reversed(self.parts) if isinstance(part, Said))
             said.text += "".join(self._pieces)
             self._pieces.clear()
-
-    def _begin_thought(self) -> None:
-        self._close()
-        self.parts.append(Thought())
-        self._open({"summary": [], "encrypted_content": None})
-        part = {"type": "summary_text", "text": ""}
-        self._event("response.reasoning_summary_part.added", **self._at, summary_index=0, part=part)
 
     def _item(self, index: int) -> dict[str, Any]:
         return _item(self.parts[index], f"{self._seed.id[-24:]}_{index}", self._tools)

@@ -33,7 +33,7 @@ from plugins.raft.lab.view.state_document import Look
 from plugins.raft.sim.disk import Disk
 from plugins.raft.sim.machine import Machine
 from quartet_raft.core.codec import encode
-from quartet_raft.core.effects import Answer, Effects, ReadReady, Role
+from quartet_raft.core.effects import Effects, ReadReady, Role
 from quartet_raft.core.inputs import Campaign, Input, Persisted, Propose, Read, SnapshotTaken, Tick, TransferLeadership
 from quartet_raft.core.kv import KeyValue, Operation
 from quartet_raft.core.messages import Message
@@ -201,7 +201,9 @@ class SimulatedLab:
         takes = tuple(self._send(message) for message in effects.send)
         carry_out(self._stores[number], effects, is_simulated=self._is_simulated)
         self._record(Step(INPUT, self.now, number, clock_us, encode(event), takes), effects)
-        self._answered(node, effects.answers)
+        for answer in effects.answers:
+            if type(answer) is ReadReady:
+                self._serve_reads(node, answer)
         if effects.persist is not None:
             machine.disk.queue.append(effects.persist)
             if machine.disk.is_full:
@@ -288,11 +290,6 @@ class SimulatedLab:
         self._feed(machine, _TICK)
 
     # --- Clients
-
-    def _answered(self, node: Node, answers: tuple[Answer, ...]) -> None:
-        for answer in answers:
-            if type(answer) is ReadReady:
-                self._serve_reads(node, answer)
 
     def _serve_reads(self, node: Node, answer: ReadReady) -> None:
         store: Any = self._stores[node.id].machine

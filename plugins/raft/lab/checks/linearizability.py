@@ -124,10 +124,7 @@ class History:
         values = self._values.get(key)
         if values is None:
             return None
-        for at, value in reversed(values):
-            if at <= index:
-                return value
-        return None
+        return next((value for at, value in reversed(values) if at <= index), None)
 
     def _judge(self, operation: Operation, wrong: str) -> None:
         """The witness failed: does any other order explain the latest operations of this key?"""

@@ -229,17 +229,12 @@ class Cluster:
 
     def begin_segment(self) -> None:
         """Begin a segment of the recording with all nodes as they are."""
-        nodes = self._recorded_nodes()
+        nodes = {
+            number: RecordedNode(node.core, node.runner.machine if node.runner else None, node.runner is not None)
+            for number, node in self.nodes.items()
+        }
         self.recorder.begin(self.now_us(), nodes, self._recorded_scene())
         self.watch.explainer.join(lab_node.core for lab_node in nodes.values() if lab_node.core is not None)
-
-    def _recorded_nodes(self) -> dict[int, RecordedNode]:
-        return {
-            number: RecordedNode(
-                lab_node.core, lab_node.runner.machine if lab_node.runner else None, lab_node.runner is not None
-            )
-            for number, lab_node in self.nodes.items()
-        }
 
     def _recorded_scene(self) -> dict[str, Any]:
         looks = {str(number): look.fields() for number, look in self.looks().items()}

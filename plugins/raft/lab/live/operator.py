@@ -167,8 +167,7 @@ class Operator:
         raise HttpProblem(503, f"n{number} does not catch up; it stays a learner", headers={"Retry-After": "1"})
 
     async def _remove(self, number: int) -> str:
-        cluster = self.cluster
-        leader = cluster.leader_runner()
+        leader = self.cluster.leader_runner()
         configuration = leader.node.configuration
         if number in configuration.members:
             voters = tuple(other for other in configuration.voters if other != number)

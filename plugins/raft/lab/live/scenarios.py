@@ -318,11 +318,6 @@ class Player:
         self._cluster.nodes[number].clock.skew(permille)
         self._cluster.looked(number)
 
-    def _campaign(self, number: int) -> None:
-        runner = self._cluster.nodes[number].runner
-        if runner is not None:
-            runner.campaign()
-
     def _voted(self, number: int, candidate: int) -> bool:
         core = self._cluster.nodes[number].core
         return core is not None and core.vote == candidate and core.term > 0 and core.leader != candidate
@@ -347,8 +342,8 @@ class Player:
         turns = 0
         with trio.move_on_after(STEP_TIMEOUT_S):
             while not holds():
-                if campaign and turns % 50 == 0:
-                    self._campaign(campaign)
+                if campaign and turns % 50 == 0 and (runner := self._cluster.nodes[campaign].runner) is not None:
+                    runner.campaign()
                 turns += 1
                 await trio.sleep(0.002)
             return

@@ -2,7 +2,7 @@
 
 import struct
 from collections.abc import Iterator
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.recording import BOOT, INPUT, MARK, STOP, Recording, Step, chained
@@ -113,8 +113,7 @@ class Replay:
         if type(durable) is not Durable or type(settings) is not Settings:
             raise Malformed("a node starts from its disk and its settings")
         self.cores[step.node] = self.node_class(step.node, settings, durable, Prng(seed), step.clock_us)
-        machine: Any = Sessions(KeyValue())
-        self.machines[step.node] = machine
+        self.machines[step.node] = Sessions(KeyValue())
         self.is_up[step.node] = True
 
 

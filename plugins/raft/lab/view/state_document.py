@@ -125,9 +125,7 @@ class Picture:
     def state(self) -> dict[str, Any]:
         """Everything."""
         scene = self._scene
-        nodes = {}
-        for number, look in scene.looks().items():
-            nodes[str(number)] = fields_of(look) | {"log": log_of(look.core, 0)}
+        nodes = {str(number): fields_of(look) | {"log": log_of(look.core, 0)} for number, look in scene.looks().items()}
         return {
             "t": scene.now_ms(),
             "cluster": scene.cluster(),
