@@ -58,7 +58,7 @@ async def import_accounts(ctx: PluginContext, accounts: Accounts, *, applies: bo
         await connection.execute("SELECT pg_advisory_xact_lock(hashtext('gateway.settle'))")
         await connection.cursor().executemany(_CHARGE, run.charges)
     left_out = (f"leave out {key.name!r}: {key.refusal}" for key in accounts.keys if key.refusal)
-    return [*run.lines, *(f"revoke {name}" for (name,) in revoked), *left_out]
+    return [*run.lines, *(f"revoke {name}" for (name,) in revoked), *left_out, *accounts.notes]
 
 
 class _Import:

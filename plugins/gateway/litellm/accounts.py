@@ -23,6 +23,7 @@ _TABLES: Final = {
     "project": ("ProjectTable", "project_id"),
     "budget": ("BudgetTable", "budget_id"),
     "customer": ("EndUserTable", "user_id"),
+    "model": ("ProxyModelTable", "model_id"),
     "tag": ("TagTable", "tag_name"),
     "access_group": ("ModelAccessGroupBudgetTable", "ctid::text"),
 }
@@ -58,9 +59,11 @@ class Accounts:
 
     def __init__(self, url: str, path: Path, waived: Collection[str]) -> None:
         root = Source(path).root
-        self._grants, self._waived = grants(root), waived
         self._settings = root.table("general_settings") | root.table("litellm_settings")
         self._now, self._tables = datetime.now(UTC).isoformat(), _read(url)
+        stored = [(row["model_name"], _object(row, "model_info")) for row in self._tables["model"].values()]
+        self._grants, self._waived = grants(root, stored), waived
+        self.notes = list(root.source.notes)
         shared = ((kind, name) for kind in ("customer", "tag", "access_group") for name in self._tables[kind])
         self._shared = {f"{kind}.{limit}" for kind, name in shared for limit in _limits_in(self._row(kind, name))}
         self._proxy = {

@@ -3,7 +3,7 @@
 import math
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final, NamedTuple
@@ -73,14 +73,17 @@ def budget_period(duration: str | None) -> tuple[str, str]:
     return period, "" if is_same else f"its budget has to last longer, for the period {period}"
 
 
-def grants(root: Table) -> Callable[[str], set[str]]:
+def grants(root: Table, stored: Iterable[tuple[str, dict[str, Any]]] = ()) -> Callable[[str], set[str]]:
     """Gives the names that an entry in a key's `models` allows: its own, an access group's, and their aliases."""
     listed = ((each, each.table("model_info").take("access_groups", list)) for each in root.tables("model_list"))
     entries = [(str(each.get("model_name")), groups or [], each) for each, groups in listed]
+    known = [(name, groups) for name, groups, _ in entries]
+    # A wildcard would also serve the further names that are stored in LiteLLM's database.
+    known += [(name, info.get("access_groups") or []) for name, info in stored if name not in dict(known)]
     granted: defaultdict[str, set[str]] = defaultdict(set)
     for name, groups, entry in entries:
         for group in groups:
-            if all(group in others for other, others, _ in entries if fnmatchcase(other, _escaped(name))):
+            if all(group in others for other, others in known if fnmatchcase(other, _escaped(name))):
                 granted[str(group)].add(name)
             else:
                 entry.note("model_info", f"the keys of {group} lose {name}, because it covers deployments of others")

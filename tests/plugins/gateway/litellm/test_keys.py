@@ -143,3 +143,16 @@ def test_a_key_with_its_own_fallbacks_stays_out(postgres_url):
             connection.execute('UPDATE "LiteLLM_VerificationToken" SET metadata = %s, router_settings = %s', values)
             for waived, refusal in (((), lost and f"it would lose {lost}"), ([lost], "")):
                 assert {key.name: key.refusal for key in Accounts(postgres_url, SAMPLE, waived).keys}["app"] == refusal
+
+
+def test_an_access_group_grants_no_model_that_the_database_gives_to_another(tmp_path, postgres_url):
+    entries = (f"- {{model_name: {name}, model_info: {{access_groups: [chat]}}}}\n" for name in ("a/*", "b/*", "c"))
+    (tmp_path / "c.yaml").write_text(f"model_list:\n{''.join(entries)}")
+    with psycopg.connect(postgres_url) as connection:
+        connection.execute(TABLES)
+        connection.execute("""CREATE TABLE "LiteLLM_ProxyModelTable" (model_id, model_name, model_info) AS VALUES
+            ('1', 'a/big', jsonb '{"access_groups": ["few"]}'), ('2', 'b/big', '{"access_groups": ["chat"]}'),
+            ('3', 'c', NULL)""")
+    accounts = Accounts(postgres_url, tmp_path / "c.yaml", ())
+    assert accounts.teams["team:t"].limits["models"] == ["b/*", "c", "chat"]
+    assert accounts.notes == ["model_info: the keys of chat lose a/*, because it covers deployments of others"]
