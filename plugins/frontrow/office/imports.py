@@ -15,7 +15,9 @@ from plugins.frontrow.core.desk import BUYER, IMPORTED
 from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places
 from plugins.frontrow.office.import_plan import ImportPlan, OldTicket
+from plugins.frontrow.office.operators import Operators
 from plugins.frontrow.office.ticket_table import Rows
+from plugins.frontrow.orders.buyers import ERASED
 from plugins.frontrow.orders.models import HOLDERS_MAX, BuyerDetails
 from plugins.frontrow.orders.store import NewOrder, Transition, insert_order, made_or_found, step_in
 from plugins.frontrow.sale.hold_service import SeatSelection
@@ -33,6 +35,21 @@ SELECT digest, place_id, (booking_id, place_id, nth) IN (
   FROM frontrow.imported_tickets WHERE event_id = %(event)s
 """
 _KEEP: Final = "INSERT INTO frontrow.imported_tickets VALUES (%s, %s, %s, %s, %s, %s)"
+RUNS: Final = """
+SELECT detail ->> 'run', min(at), actor, count(*), array_agg(DISTINCT booking_id::text)
+  FROM frontrow.operations AS logged JOIN frontrow.imported_tickets ON booking_id = (detail ->> 'order')::uuid
+ WHERE logged.event_id = %s AND action = 'import' AND detail ? 'run' GROUP BY 1, actor ORDER BY 2 DESC
+"""
+_FORGET: Final = "DELETE FROM frontrow.imported_tickets WHERE booking_id = %s"
+# An order without an address gets no e-mail. An erased order keeps its codes, or an import would restore its names.
+_DISOWN: Final = f"""
+UPDATE frontrow.orders AS known SET {ERASED} WHERE id = %s AND erased_at IS NULL
+   AND NOT EXISTS (SELECT FROM frontrow.exchanges WHERE source_id = known.id)
+   AND (state <> 'confirmed' OR NOT EXISTS (
+        SELECT FROM frontrow.admissions WHERE booking_id = known.id AND state <> 'withdrawn' UNION ALL
+        SELECT FROM frontrow.mails WHERE booking_id = known.id AND state <> 'given_up' UNION ALL
+        SELECT FROM frontrow.outbox WHERE booking_id = known.id AND kind = 'booking.changed')) RETURNING true
+"""
 
 
 async def plan_import(postgres: Postgres, sale: Sale, event_id: int, rows: Rows) -> ImportPlan:
@@ -49,11 +66,11 @@ async def run_import(postgres: Postgres, sale: Sale, event: Performance, plan: I
     for ticket in plan.ready:
         email = ticket.row["email"]
         orders[ticket.row["order"] or email or ticket.digest, email, ticket.area].append(ticket)
-    count, ends_at = 0, trio.current_time() + _RUN_S
+    count, ends_at, run = 0, trio.current_time() + _RUN_S, str(uuid.uuid4())
     for tickets in (each[at : at + HOLDERS_MAX] for each in orders.values() for at in range(0, len(each), HOLDERS_MAX)):
         # A browser that leaves must not leave a hold behind, which would fail the next run.
         with trio.move_on_after(CLAIM_S, shield=True), suppress(HttpProblem, UniqueViolation):
-            await _book(postgres, sale, event, sorted(tickets, key=lambda ticket: ticket.seat), actor)
+            await _book(postgres, sale, event, sorted(tickets, key=lambda ticket: ticket.seat), actor, run)
             count += len(tickets)
         await trio.lowlevel.checkpoint()
         if trio.current_time() > ends_at:
@@ -61,7 +78,21 @@ async def run_import(postgres: Postgres, sale: Sale, event: Performance, plan: I
     return count
 
 
-async def _book(postgres: Postgres, sale: Sale, event: Performance, tickets: Sequence[OldTicket], actor: str) -> None:
+async def undo_run(postgres: Postgres, operators: Operators, event_id: int, run: str, actor: str) -> None:
+    """End a run's orders without e-mails, and forget their codes. Orders on which a guest may rely stay."""
+    with trio.move_on_after(_RUN_S):
+        for order_id in next((row[-1] for row in await postgres.fetch_all(RUNS, [event_id]) if row[0] == run), ()):
+            # The codes go last, so the page still offers the rest after a failure.
+            with trio.move_on_after(CLAIM_S, shield=True):
+                if await postgres.fetch_one(_DISOWN, [order_id]):
+                    await operators.refund(order_id, "by the house", actor)
+                    await postgres.execute(_FORGET, [order_id])
+            await trio.lowlevel.checkpoint()
+
+
+async def _book(
+    postgres: Postgres, sale: Sale, event: Performance, tickets: Sequence[OldTicket], actor: str, run: str
+) -> None:
     order_id, row, area, holders = str(uuid.uuid4()), tickets[0].row, tickets[0].area, [each.holder for each in tickets]
     language = next((each for each in LANGUAGES if row["language"].lower().startswith(each)), LANGUAGES[0])
     buyer = BuyerDetails(name=row["buyer"] or holders[0], email=row["email"], language=language, holders=holders)
@@ -77,4 +108,4 @@ async def _book(postgres: Postgres, sale: Sale, event: Performance, tickets: Seq
             place = (area, nth) if area else (each.seat, 0)
             await connection.execute(_KEEP, [each.digest, event.event_id, order_id, *place, note])
         await connection.execute(SKIP_MAILS, [order_id])
-        await log_action(connection, actor, "import", event.event_id, {"order": order_id})
+        await log_action(connection, actor, "import", event.event_id, {"order": order_id, "run": run})

@@ -10,8 +10,9 @@ from quart.typing import ResponseReturnValue
 from host.api import PluginContext
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.texts import language_now
-from plugins.frontrow.office.imports import plan_import, run_import
+from plugins.frontrow.office.imports import RUNS, plan_import, run_import, undo_run
 from plugins.frontrow.office.ticket_table import Rows, read_tickets, text_of
+from plugins.frontrow.sale.performances import with_local_times
 from plugins.frontrow.sale.table_file import UnreadableTable
 
 _ELSEWHERE: Final = "SELECT count(DISTINCT digest) FROM frontrow.imported_tickets WHERE digest = ANY(%s)"
@@ -29,11 +30,16 @@ class ImportPages:
         guard.add("/performances/<int:event_id>/import", self.import_page, post=self.import_file, is_repeatable=True)
 
     async def import_page(self, event_id: int, **shown: object) -> str:
-        return await render_template("import.html", performance=await self._guard.performance(event_id), **shown)
+        event = await self._guard.performance(event_id)
+        runs = [with_local_times(row, event.time_zone) for row in await self._ctx.postgres.fetch_all(RUNS, [event_id])]
+        return await render_template("import.html", performance=event, runs=runs, **shown)
 
     async def import_file(self, event_id: int) -> ResponseReturnValue:
         event, form, files = await self._guard.performance(event_id), await request.form, await request.files
         postgres, sale = self._ctx.postgres, self._guard.office().sale
+        if "undo" in form:
+            await undo_run(postgres, self._guard.office().operators, event_id, form["undo"], account().name)
+            return await self.import_page(event_id, undone=form["undo"])
         data = files["file"].read() if "file" in files else form.get("table", "").encode()
         try:
             everything, warnings = await trio.to_thread.run_sync(read_tickets, data)

@@ -209,6 +209,40 @@ async def test_an_add_on_with_a_standing_place_is_a_ticket_and_the_others_are_na
     assert [await scan(organiser, shop.event_id, code) for code in ("old-2", "old-3")] == ["admitted", None]
 
 
+async def undo_newest(organiser, event_id):
+    await organiser.see(f"/performances/{event_id}/import")
+    run = re.search(r'name="undo" value="([\w-]+)"', organiser.page.text)[1]
+    return await organiser.send(f"/performances/{event_id}/import", undo=run)
+
+
+async def test_a_wrong_import_is_undone_without_mail_and_its_codes_can_return(organiser, shop, front_row):
+    await imported(organiser, shop.event_id, "seat,code\nB1,other")
+    await imported(organiser, shop.event_id)
+    di = await order_of(organiser, "old-4")
+    await organiser.see(f"/orders/{di}")
+    await organiser.send(f"/orders/{di}/refund", **organiser.hidden)
+    assert "not completely undone" not in await undo_newest(organiser, shop.event_id)
+    await sent(front_row)
+    assert await shop.value("SELECT count(*) FROM frontrow.mails WHERE state <> 'given_up'") == 0
+    assert [await scan(organiser, shop.event_id, code) for code in ("old-1", "other")] == [None, "admitted"]
+    assert "Imported tickets: 4" in await imported(organiser, shop.event_id, SOLD.replace("B,6", "B,5"))
+    assert [await scan(organiser, shop.event_id, code) for code in ("old-3", "old-4")] == ["admitted"] * 2
+    assert await holds_all(shop)
+
+
+async def test_undo_keeps_tickets_that_were_used_sent_or_exchanged(organiser, shop):
+    await imported(organiser, shop.event_id, SOLD + "Main,B,1,Fay,,old-6,,")
+    zoe, cy = await order_of(organiser, "old-1"), await order_of(organiser, "old-3")
+    await scan(organiser, shop.event_id, "old-4")
+    await organiser.send(f"/orders/{zoe}/ticket")
+    query = urlencode({"ticket": shop.seats[11], "to": shop.event_id, "seat": shop.seats[4], "quote": "yes"})
+    await organiser.see(f"/orders/{cy}/exchange?{query}")
+    await organiser.send(f"/orders/{cy}/exchange?{query}", **organiser.hidden)
+    assert "not completely undone" in await undo_newest(organiser, shop.event_id)
+    scans = {"old-1": "admitted", "old-3": "exchanged", "old-4": "used", "old-6": None}
+    assert {code: await scan(organiser, shop.event_id, code) for code in scans} == scans
+
+
 async def test_buyers_get_lost_tickets_and_hear_of_a_cancellation(organiser, shop, mail_server):
     await imported(organiser, shop.event_id)
     await shop.client.post("/api/frontrow/lost-tickets", json={"email": "cy@example.org"})
