@@ -51,7 +51,7 @@ def converted(path: Path) -> str:
     root, deployments = source.root, Deployments(source)
     router, common = root.table("router_settings"), root.table("litellm_settings")
     direct: list[str] = []
-    groups = _groups(_members(root, deployments, direct), router, common)
+    groups = _groups(_members(root, deployments, direct), router, common, direct)
     parts = {"providers": deployments.providers, "models": groups, "prices": deployments.prices}
     section: dict[str, Any] = {"enabled": True, "litellm_requests": True, "direct_models": direct}
     for part, entries in (parts | _access(root.table("general_settings"), common)).items():
@@ -140,10 +140,12 @@ def _members(root: Table, deployments: Deployments, direct: list[str]) -> dict[s
     return {name: sorted(each, key=lambda member: member.order) for name, each in members.items()}
 
 
-def _groups(members: dict[str, list[_Member]], router: Table, common: Table) -> dict[str, Any]:
+def _groups(members: dict[str, list[_Member]], router: Table, common: Table, direct: list[str]) -> dict[str, Any]:
     # LiteLLM finds fallbacks by the router's alias itself, but by the name that model_alias_map gives.
     members |= dict(_aliased(router.table("model_group_alias"), members))
     fallbacks = _fallbacks(members, router, common)
+    if direct and fallbacks["*"]:
+        router.source.root.note("model_list", "wildcards get no default fallbacks; list the models that need them")
     if (strategy := _STRATEGIES.get(router.take("routing_strategy", str) or "simple-shuffle")) is None:
         router.note("routing_strategy", "replaced by weighted")
     groups: dict[str, Any] = {}

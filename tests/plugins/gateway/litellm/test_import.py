@@ -134,3 +134,11 @@ def test_an_alias_has_its_own_fallbacks(tmp_path: Path) -> None:
     (tmp_path / "c.yaml").write_text(ONE + other + router)
     groups = tomllib.loads(converted(tmp_path / "c.yaml"))["plugins"]["gateway"]["models"]
     assert {name: len(group["targets"]) for name, group in groups.items()} == {"a": 2, "b": 1, "bare": 1, "backed": 2}
+
+
+@pytest.mark.parametrize("rule", ["default_fallbacks: [a]", "fallbacks: [{'*': [a]}]", "fallbacks: [{xai/b: [a]}]"])
+def test_the_lost_default_fallbacks_of_a_wildcard_are_listed(tmp_path: Path, rule: str) -> None:
+    for name in ("xai/*", "xai/b"):
+        other = f"  - {{model_name: {name}, litellm_params: {{model: {name}}}}}\n"
+        (tmp_path / "c.yaml").write_text(f"{ONE}{other}router_settings: {{{rule}}}")
+        assert ("no default fallbacks" in converted(tmp_path / "c.yaml")) == ("*" in name and "xai" not in rule)
