@@ -1,7 +1,7 @@
 """Accounts and sessions for office and door staff.
 
 A session is a random cookie, of which the database keeps the digest: signing out, a new password or a removed account
-end it on every host at once.
+end it on every host at once. A session that a signed-in person begins counts only for that person.
 """
 
 import hashlib
@@ -117,7 +117,7 @@ class Accounts:
         is_right = await self._guesses.attempt(scope, thing, partial(self._passwords.matches, password, kept))
         if not is_right or account_id is None:
             return None
-        cookie = secrets.token_urlsafe(32)
+        cookie = secrets.token_urlsafe(32) + "." + _person_tag(scope)
         await self._postgres.execute(_PRUNE)
         # The account may have been removed while the password was checked.
         return cookie if await self._postgres.execute(_BEGIN, [_digest(cookie), SESSION_S, account_id]) else None
@@ -126,7 +126,7 @@ class Accounts:
         """The account of the request's cookie, else the highest role of its person's groups, else None."""
         cookie = cookie_of(scope)
         row = await self._postgres.fetch_one(_SIGNED_IN, [_digest(cookie)]) if cookie else None
-        if row is None:
+        if row is None or cookie.partition(".")[2] not in ("", _person_tag(scope)):
             person = person_of(scope)
             for role in ROLES:
                 if person and any(group in person.groups for group in self._groups.get(role, ())):
@@ -168,6 +168,10 @@ class Accounts:
 def cookie_of(scope: Scope, name: str = COOKIE) -> str:
     """A cookie of a request, by default the session's, or an empty text."""
     return read_cookie(scope["headers"], name)
+
+
+def _person_tag(scope: Scope) -> str:
+    return _digest(person.id).hex() if (person := person_of(scope)) else ""
 
 
 def _digest(cookie: str) -> bytes:

@@ -7,7 +7,7 @@ from contextlib import AsyncExitStack
 from host.testing import running_host
 from tests.host.sign_in.kit import proxy_sets, signed_in
 from tests.plugins.frontrow.office.app.kit import sell
-from tests.plugins.frontrow.office.app.visitor import Visitor
+from tests.plugins.frontrow.office.app.visitor import PASSWORD, Visitor
 from tests.plugins.frontrow.shop import Shop, open_house
 from tests.web.kit import ROOT
 
@@ -43,6 +43,25 @@ async def test_each_person_does_what_the_groups_allow(postgres_url, redis_url, t
         for line in ("Sold · Bob <b>", "details saved · Ada", "Order ended · Dan"):
             assert line in history
         assert (await bob.http.post(f"/frontrow/office/orders/{order}/ticket")).status_code == 403
+
+
+async def test_an_accounts_session_does_not_pass_to_the_browsers_next_person(postgres_url, redis_url, tmp_path):
+    servers = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}
+    plugins = {"frontrow": {"roles": ROLES, "samples": False}}
+    browser = Visitor(None)
+
+    async def money(*person):
+        browser.http.headers = signed_in(*person)
+        return (await browser.http.get("/frontrow/office/money", follow_redirects=False)).status_code
+
+    async with running_host(plugins, sets=proxy_sets(tmp_path), **servers) as host, browser.http:
+        browser.http.base_url = host.url
+        assert await money("Ada", "admins") == 302
+        await browser.see("/first-account")
+        await browser.send("/first-account", name="Management", password=PASSWORD)
+        assert [await money("Cem", "ushers"), await money("Ada"), await money("Dan")] == [403, 200, 302]
+        await browser.sign_in("Management")
+        assert await money("Dan") == 200
 
 
 async def test_the_manuals_lines_open_the_shop_and_keep_the_office_private(postgres_url, redis_url, tmp_path):
