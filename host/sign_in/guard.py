@@ -108,6 +108,8 @@ class SignIn:
                 person, scope[_LEFT_S] = await self._issuer.check(token)
             except HttpProblem as refusal:
                 scope[REFUSAL] = refusal.status, refusal.detail
+        elif person is None and request.headers.get(settings.token_header.lower()):
+            scope[REFUSAL] = 401, f"{settings.token_header} holds no JWT: have the proxy send the ID token"
         # A plugin that hangs must not delay a balancer's checks.
         for plugin in () if scope["path"] in _CHECKS else self._plugins.names:
             person = person or await self._ask(plugin, request)

@@ -43,7 +43,7 @@ class Issuer:
                 raise ValueError("it has expired, or has no expiry")
             if settings.id_claim == "email" and claims.get("email_verified") in (False, "false"):
                 raise ValueError("its e-mail address is not verified")
-            name = claims.get("name") or claims.get("preferred_username") or ""
+            name = claims.get("name") or claims.get("preferred_username") or claims.get("email") or ""
             groups = _claim(claims, settings.groups_claim) or ()
             groups = (groups,) if isinstance(groups, str) else groups
             return Person(_claim(claims, settings.id_claim), name, groups), left_s

@@ -57,6 +57,8 @@ async def test_only_a_valid_token_lets_a_person_in(tmp_path, issuer):
         seen = (await host.http.get("/-/person", headers=bearer(good))).json()
         assert seen["person"] == {"id": "ada", "name": "Zoë", "groups": ["staff"]}
         assert not seen["administrator"]
+        nameless = bearer(issuer.token(name=None, email="ada@example.org"))
+        assert (await host.http.get("/-/person", headers=nameless)).json()["person"]["name"] == "ada@example.org"
 
 
 async def test_the_operator_chooses_the_header_and_the_claims(tmp_path, issuer):
@@ -65,6 +67,10 @@ async def test_the_operator_chooses_the_header_and_the_claims(tmp_path, issuer):
     async with site(tmp_path, issuer, *(f"sign_in.{each}" for each in sets)) as host:
         seen = (await host.http.get("/-/person", headers={"x-token": issuer.token(**claims)})).json()
         assert (seen["person"]["id"], seen["administrator"]) == ("ada@example.org", True)
+        assert seen["refusal"] is None
+        opaque = {"x-token": "ya29.opaque"}
+        assert "X-Token holds no JWT" in (await host.http.get("/-/person", headers=opaque)).json()["refusal"]
+        assert (await host.http.get("/-/person", headers=bearer("a-key"))).json()["refusal"] is None
         unverified = bearer(issuer.token(**claims, email_verified=False))
         assert "not verified" in (await host.http.get("/-/person", headers=unverified)).json()["refusal"]
 
