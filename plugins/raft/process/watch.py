@@ -44,6 +44,7 @@ class Feed:
         """A watch "from now" waits for this, or it would get old changes as new ones. Raises NotTaken."""
         self._store = store
         self._history = History() if store is None else store.history
+        self._history.on_compaction = self._wake
         self._woken: trio.Event | None = None
         self._turns = trio.Semaphore(TURNS_MAX)
         if store is not None:

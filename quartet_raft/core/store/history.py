@@ -5,7 +5,7 @@ They are part of the replicated state and of its snapshots, so every node can se
 
 import struct
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from quartet_raft.core.store.records import FROM_KEY, Event, Record
@@ -55,6 +55,7 @@ class History:
 
     def __init__(self) -> None:
         self.lingers = False
+        self.on_compaction: Callable[[], None] = lambda: None
         self.clear(-1, 0)
 
     def clear(self, compacted: int, forgotten_index: int) -> None:
@@ -121,11 +122,12 @@ class History:
         """Forget the changes before a revision."""
         self.compacted = self.requested_compaction = revision
         self.trim(self.size_bytes)
+        self.on_compaction()
 
     def fading(self, fresh_bytes: int) -> tuple[int, int]:
-        """The revision and log index of the last change before the newest `fresh_bytes`; zeros if there is none."""
+        """The revision and log index of the last change before the newest `fresh_bytes`, or of the history's start."""
         if self.size_bytes <= fresh_bytes:
-            return 0, 0
+            return max(self.compacted, 0), self.forgotten_index
         number, passed_bytes = max(self._fading, (self._dropped + self._first, self.forgotten_bytes))
         while passed_bytes < self.forgotten_bytes + self.size_bytes - fresh_bytes:
             number, passed_bytes = number + 1, passed_bytes + _size_of(self._changes[number - self._dropped])

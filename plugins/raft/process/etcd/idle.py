@@ -11,7 +11,7 @@ from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.records import FROM_KEY, StoreError
 
 ROUNDS: Final = 4
-"""All sleepers wake so often while the history fills once. A watch then looks whether its client's place is fading."""
+"""All sleepers wake so often while the history fills once, and at a compaction, to see if a client's place fades."""
 
 KeyRange = tuple[bytes, bytes]
 Wake = Callable[[], None]
@@ -25,7 +25,7 @@ class IdleWatches:
         self._feed = feed
         self._checked = 0
         """Up to this revision, every change has woken its sleepers."""
-        self._round = 0
+        self._round = self._compaction = 0
         self._by_key: dict[KeyRange, set[Wake]] = {}
         self._by_range: dict[KeyRange, set[Wake]] = {}
         self._needed = trio.Event()
@@ -72,7 +72,7 @@ class IdleWatches:
             if not self._by_key and not self._by_range:
                 self._needed = trio.Event()
                 await self._needed.wait()
-            elif self._checked >= self._store.revision:
+            elif self._checked >= self._store.revision and self._compaction == self._store.history.requested_compaction:
                 await self._feed.wait()
             else:
                 self._check()
@@ -92,9 +92,10 @@ class IdleWatches:
         except StoreError:
             # The changes are gone. Every watch finds that out by itself, and tells its client.
             touched, checked = [*self._by_key.values(), *self._by_range.values()], store.revision
-        written_bytes, before = store.history.forgotten_bytes + store.history.size_bytes, self._round
-        self._round = ROUNDS * written_bytes // max(store.limits.history_bytes, 1)
-        if self._round != before and any(self._feed.fading()):
+        history, before = store.history, (self._round, self._compaction)
+        self._round = ROUNDS * (history.forgotten_bytes + history.size_bytes) // max(store.limits.history_bytes, 1)
+        self._compaction = history.requested_compaction
+        if (self._round, self._compaction) != before and any(self._feed.fading()):
             touched = [*self._by_key.values(), *self._by_range.values()]
         for sleepers in touched:
             for wake in list(sleepers):

@@ -207,7 +207,7 @@ class WatchStream:
             self._idle.add((request.key, request.range_end), watch.wake)
         if await self._send_events(watch, changes, served):
             self._note_message(watch)
-        # gRPC clients resume by themselves. etcd need not remind them, because it forgets nothing unasked.
+        # gRPC clients resume by themselves, from the last revision that they were told.
         is_fading = self._stream.is_duplex and watch.told < self._feed.fading()[0] <= served
         if is_fading or self._progress_at.get(watch.id, math.inf) <= trio.current_time():
             if request.start_revision <= served + 1:

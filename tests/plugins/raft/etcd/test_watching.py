@@ -69,8 +69,9 @@ async def test_an_idle_watch_does_no_work_and_outlives_a_compaction(tmp_path: Pa
         monkeypatch.setattr(watching, "Watcher", lambda *arguments: looks.append(1) or Watcher(*arguments))
         for _ in range(5):
             revision = await group.put("b")
-        await group.ask("kv/compaction", {"revision": revision})
         assert not looks
+        await group.ask("kv/compaction", {"revision": revision})
+        assert len(looks) <= 1
         await group.put("a")
         assert await revisions(messages, 1) == {"0": [revision + 1]}
 
@@ -180,6 +181,27 @@ async def test_a_quiet_watch_is_told_places_from_which_it_can_resume(tmp_path: P
             await resumed.next()
             assert [event.kv.mod_revision for event in (await resumed.next()).events] == [last]
         assert "changes" in await first_of(group.url("/"), f"GET /watch?prefix=a&after={ids[-1]}", None, "event:")
+
+
+async def test_a_quiet_watch_is_told_a_place_after_each_compaction(tmp_path: Path) -> None:
+    async with served(tmp_path) as group:
+        with connected(group.nodes[1].http_url) as client:
+            watch = client.start("Watch", create_request={"key": b"a"})
+            await watch.next()
+            async with await trio.open_tcp_stream("127.0.0.1", int(group.nodes[1].http_url.split(":")[2])) as stream:
+                await stream.send_all(b"GET /watch?prefix=a HTTP/1.1\r\nHost: a\r\n\r\n")
+                await (events := Messages(stream)).line()
+                for _ in range(2):
+                    for _ in range(3):
+                        revision = await group.put("b")
+                    await group.ask("kv/compaction", {"revision": revision})
+                    message = await watch.next()
+                    assert (message.header.revision, message.canceled) == (revision, False)
+                    while not (ids := re.findall(r"^id: (\d+)", (await events.line()).decode())):
+                        pass
+            last = await group.put("a")
+            assert [event.kv.mod_revision for event in (await watch.next()).events] == [last]
+        assert "changes" in await first_of(group.url("/"), f"GET /watch?prefix=a&after={ids[0]}", None, "event:")
 
 
 async def test_a_deletion_beyond_the_history_keeps_its_watches_and_previous_values(tmp_path: Path) -> None:
