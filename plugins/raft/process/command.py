@@ -171,6 +171,7 @@ def _client_port(given: Namespace) -> "ClientPort":
 async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     """Run the node until SIGTERM or SIGINT, which exit with 0. Prints one JSON line once it listens."""
     from quartet_raft.core.store import Limits  # as above
+    from quartet_raft.network.directory import FILE
     from quartet_raft.network.options import PROCESS_SETTINGS, SNAPSHOT_BYTES, NodeOptions
 
     settings = PROCESS_SETTINGS._replace(
@@ -179,6 +180,9 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     problems = settings.problems()
     if arguments.id not in arguments.peers:
         problems.append(f"--id {arguments.id} is not among --peers")
+    inner = arguments.data_dir / f"n{arguments.id}"  # as `import` names it
+    if os.access(inner / FILE, os.F_OK) and not os.access(arguments.data_dir / FILE, os.F_OK):
+        problems.append(f"this node's data is one folder further down: give --data-dir {inner}")
     if arguments.snapshot_every < 1:
         problems.append("--snapshot-every must be at least 1")
     tls_server = tls_client = None

@@ -97,6 +97,21 @@ def test_node_that_cannot_start_says_why(tmp_path: Path) -> None:
     assert "not among --peers" in done.stderr
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("is_in_use", [False, True])
+def test_node_begins_no_empty_store_above_its_imported_folder(tmp_path: Path, is_in_use: bool) -> None:
+    (tmp_path / "n1").mkdir()
+    (tmp_path / "n1" / "node.json").touch()
+    if is_in_use:
+        (tmp_path / "node.json").touch()
+    command = [sys.executable, "-m", "host.cli", "raft", "node", "--data-dir", str(tmp_path), "--id", "1"]
+    # The wrong --peers end the command in both cases.
+    command += ["--set", f"data.dir={tmp_path}", "--peers", f"2={CLOSED}"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == 2
+    assert (f"--data-dir {tmp_path / 'n1'}" in done.stderr) != is_in_use
+
+
 def a_run(history: list[Seen], acknowledged: list[tuple[bytes, bytes]]) -> Run:
     return Run(history=history, acknowledged=acknowledged)
 
