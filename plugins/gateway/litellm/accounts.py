@@ -119,11 +119,10 @@ class Accounts:
         if "expires" in key:
             made.limits["expires"] = str(datetime.fromisoformat(key["expires"]).date() - timedelta(days=1))
             refusal = "it has expired, or expires today" if made.limits["expires"] < self._now[:10] else refusal
-        if (
-            any(map(_is_blocked, rows.values()))
-            or (owner and not rows[owner])
-            or not re.fullmatch("[0-9a-f]{64}", token)
-        ):
+        if key.get("allowed_routes") in (["management_routes"], ["info_routes"]):
+            refusal = "its type may call no model"
+        is_orphan = owner and not rows[owner]
+        if is_orphan or any(map(_is_blocked, rows.values())) or not re.fullmatch("[0-9a-f]{64}", token):
             refusal = "LiteLLM blocks it"
         return made._replace(team=team, refusal=refusal)
 

@@ -156,3 +156,13 @@ def test_an_access_group_grants_no_model_that_the_database_gives_to_another(tmp_
     accounts = Accounts(postgres_url, tmp_path / "c.yaml", ())
     assert accounts.teams["team:t"].limits["models"] == ["b/*", "c", "chat"]
     assert accounts.notes == ["model_info: the keys of chat lose a/*, because it covers deployments of others"]
+
+
+def test_keys_that_may_call_no_model_always_stay_out(postgres_url):
+    cases = {"management_routes": True, "info_routes": True, "llm_api_routes": False, "info_routes,/embeddings": False}
+    with psycopg.connect(postgres_url, autocommit=True) as connection:
+        connection.execute(f'{TABLES}; ALTER TABLE "LiteLLM_VerificationToken" ADD allowed_routes text[]')
+        for routes, stays_out in cases.items():
+            connection.execute('UPDATE "LiteLLM_VerificationToken" SET allowed_routes = %s', [routes.split(",")])
+            keys = Accounts(postgres_url, SAMPLE, ["key.allowed_routes"]).keys
+            assert {key.name: bool(key.refusal) for key in keys}["app"] == stays_out, routes
