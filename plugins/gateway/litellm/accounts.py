@@ -89,7 +89,7 @@ class Accounts:
         limits["budget_period"], remark = budget_period(row.get("budget_duration"))
         if "max_budget" in row:
             limits["budget_usd"] = max(0, float(row["max_budget"]))
-        models = row.get("models", [])
+        models = [] if row.get("user_role") == "proxy_admin" else row.get("models", [])
         if kind == "user" and "no-default-models" in models:
             models = ["no-default-models"]
         if models and "all-proxy-models" not in models and not (kind == "key" and "all-team-models" in models):

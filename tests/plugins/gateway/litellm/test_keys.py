@@ -166,3 +166,14 @@ def test_keys_that_may_call_no_model_always_stay_out(postgres_url):
             connection.execute('UPDATE "LiteLLM_VerificationToken" SET allowed_routes = %s', [routes.split(",")])
             keys = Accounts(postgres_url, SAMPLE, ["key.allowed_routes"]).keys
             assert {key.name: bool(key.refusal) for key in keys}["app"] == stays_out, routes
+
+
+def test_an_administrator_keeps_the_budget_but_has_no_list_of_models(postgres_url):
+    with psycopg.connect(postgres_url, autocommit=True) as connection:
+        connection.execute(f"""{TABLES}; ALTER TABLE "LiteLLM_VerificationToken" ADD user_id text DEFAULT 'u';
+            ALTER TABLE "LiteLLM_UserTable" ADD max_budget int, ADD models text[], ADD user_role text;
+            INSERT INTO "LiteLLM_UserTable" VALUES ('u', 0, 3, ARRAY['spare'])""")
+        for role, models in (("proxy_admin", None), ("proxy_admin_viewer", ["spare"]), ("internal_user", ["spare"])):
+            connection.execute('UPDATE "LiteLLM_UserTable" SET user_role = %s', [role])
+            limits = Accounts(postgres_url, SAMPLE, ()).teams["user:u"].limits
+            assert (limits["budget_usd"], limits.get("models")) == (3, models)
