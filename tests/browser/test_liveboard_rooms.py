@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, make_room, picture
+from tests.browser.liveboard import BOARD, choose, draw, drop_images, enter, expect_revision, make_room, picture
 
 pytestmark = pytest.mark.browser
 
@@ -38,6 +38,16 @@ def test_view_link_shows_the_board_and_changes_nothing(open_page: Open, host_url
     expect_revision(viewer, 2)
     expect(viewer.locator("[data-light=local]")).to_have_text("0")
     expect(open_page(f"/liveboard/{room['room']}").page.locator("#trouble")).to_be_visible()
+
+
+@pytest.mark.parametrize("password", ["пароль 5€", "sesame ", "Größe%20+", "UTF-8''a"])
+def test_any_password_also_opens_the_api(open_page: Open, host_url: str, password: str) -> None:
+    page = open_page(make_room(host_url, password=password)["edit_url"], allowed=("403",)).page
+    page.get_by_label("Password", exact=True).fill(password)
+    page.get_by_role("button", name="Enter").click()
+    expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
+    drop_images(page, page.screenshot(clip={"x": 0, "y": 0, "width": 50, "height": 50}))
+    expect_revision(page, 1)
 
 
 def test_password_is_asked_for_until_it_is_right_and_kept_for_the_tab(open_page: Open, host_url: str) -> None:

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final
+from urllib.parse import unquote
 
 import trio
 
@@ -393,7 +394,9 @@ class RoomRoutes:
             raise HttpProblem(403, permissions.why_refused(row, key) if key else missing)
         if has < role:
             raise HttpProblem(403, "this needs the room's edit key in the header x-liveboard-key, not its view key")
-        if not await self.passwords.opens(row, request.headers.get("x-liveboard-password", ""), key, request):
+        sent = request.headers.get("x-liveboard-password", "")
+        password = unquote(sent.removeprefix("UTF-8''")) if sent.startswith("UTF-8''") else sent  # RFC 8187
+        if not await self.passwords.opens(row, password, key, request):
             raise HttpProblem(403, "this needs the room's password in the header x-liveboard-password")
         return row
 
