@@ -156,7 +156,7 @@ function showRights() {
   frame.dataset.role = isViewing ? "view" : "edit";
   byId("title").toggleAttribute("disabled", isViewing);
   const words = board.isFrozen ? "The owner has frozen the board. Your work is kept." : "Frozen: only you can draw.";
-  write(byId("frozen"), board.rules?.frozen && board.role !== 0 ? words : "");
+  write(byId("frozen"), board.rules?.frozen && board.role !== 0 && board.link.state !== "error" ? words : "");
 }
 
 function cacheSoon() {
