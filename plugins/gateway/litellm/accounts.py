@@ -24,6 +24,7 @@ _TABLES: Final = {
     "budget": ("BudgetTable", "budget_id"),
     "customer": ("EndUserTable", "user_id"),
     "model": ("ProxyModelTable", "model_id"),
+    "config": ("Config", "param_name"),
     "tag": ("TagTable", "tag_name"),
     "access_group": ("ModelAccessGroupBudgetTable", "ctid::text"),
 }
@@ -64,6 +65,11 @@ class Accounts:
         stored = [(row["model_name"], _object(row, "model_info")) for row in self._tables["model"].values()]
         self._grants, self._waived = grants(root, stored), waived
         self.notes = list(root.source.notes)
+        for part in ("general_settings", "litellm_settings", "router_settings"):
+            for key, value in _object(self._row("config", part), "param_value").items():
+                if value not in _UNSET and key not in root.table(part):
+                    note = f"{part}.{key} is only in LiteLLM's database; add it to {path.name} and import again"
+                    self.notes.append(note)
         shared = ((kind, name) for kind in ("customer", "tag", "access_group") for name in self._tables[kind])
         self._shared = {f"{kind}.{limit}" for kind, name in shared for limit in _limits_in(self._row(kind, name))}
         self._proxy = {

@@ -28,7 +28,7 @@ _PERIODS: Final = {"day": "d", "week": "w", "month": "mo"}
 _DURATIONS: Final = {"hourly": "1h", "daily": "1d", "weekly": "1w", "monthly": "1mo"}
 _TOTAL_S: Final = 7200
 _DIFFERENCES: Final = (
-    "import-litellm-keys copies keys and teams. Models and guardrails in LiteLLM's database are not imported.",
+    "import-litellm-keys copies keys and teams. Models, settings and guardrails in LiteLLM's database stay out.",
     "The gateway asks the fallbacks before it retries a target, and retries only errors that may pass.",
     "Errors have OpenAI's statuses: 404 for an unknown name, 429 at a budget, 502 for a provider's 401, 504 for 408.",
     "A request's own retries, time limits and extra_headers are ignored. mock_response, guardrails or api_key get 400.",

@@ -177,3 +177,15 @@ def test_an_administrator_keeps_the_budget_but_has_no_list_of_models(postgres_ur
             connection.execute('UPDATE "LiteLLM_UserTable" SET user_role = %s', [role])
             limits = Accounts(postgres_url, SAMPLE, ()).teams["user:u"].limits
             assert (limits["budget_usd"], limits.get("models")) == (3, models)
+
+
+def test_settings_from_the_admin_page_are_named_until_the_file_has_them(tmp_path, postgres_url):
+    (tmp_path / "c.yaml").write_text("router_settings: {timeout: 9}")
+    with psycopg.connect(postgres_url) as connection:
+        connection.execute(TABLES)
+        connection.execute("""CREATE TABLE "LiteLLM_Config" (param_name, param_value) AS VALUES
+            ('router_settings', jsonb '{"fallbacks": [{"a": ["b"]}], "timeout": 9, "model_group_alias": {}}'),
+            ('general_settings', NULL), ('environment_variables', '{"KEY": "hush"}')""")
+    assert Accounts(postgres_url, tmp_path / "c.yaml", ()).notes == [
+        "router_settings.fallbacks is only in LiteLLM's database; add it to c.yaml and import again"
+    ]
