@@ -25,8 +25,9 @@ _TAKEN: Final = """
 SELECT name FROM gateway.keys UNION SELECT 'team:' || name FROM gateway.teams UNION SELECT tenant FROM gateway.imported
  UNION SELECT tenant FROM gateway.ledger UNION SELECT tenant FROM gateway.files UNION SELECT tenant FROM gateway.spent
 """
-_REMEMBER: Final = """INSERT INTO gateway.imported VALUES (%s, %s, %s, %s, %s) ON CONFLICT (source)
-DO UPDATE SET limits = excluded.limits, nano_usd = excluded.nano_usd, resets = excluded.resets, revoked_limits = NULL"""
+_REMEMBER: Final = """INSERT INTO gateway.imported VALUES (%s, %s, %s, %s, %s, NULL, %s) ON CONFLICT (source)
+DO UPDATE SET limits = excluded.limits, nano_usd = excluded.nano_usd, resets = excluded.resets, revoked_limits = NULL,
+lifetime_nano_usd = excluded.lifetime_nano_usd"""
 _CHARGE: Final = """INSERT INTO gateway.spent VALUES (%s, %s, %s, %s)
 ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd"""
 _REVOKE: Final = f"""WITH gone AS (
@@ -70,8 +71,8 @@ class _Import:
 
     async def store(self, account: Account, prefix: str) -> None:
         name = re.sub(r"[^A-Za-z0-9._]+", "-", account.name).strip("._-")[:56] or "imported"
-        known = self._known.get(account.source)
-        tenant, before, counted, resets, revoked = known or (unused(prefix + name, self._taken, "-"), "", 0, "", None)
+        known = self._known.get(account.source) or (unused(prefix + name, self._taken, "-"), "", 0, "", None, None)
+        tenant, before, counted, resets, revoked, lifetime = known
         limits = account.limits | ({"team": self._known[account.team][0].removeprefix(TEAM)} if account.team else {})
         text, period = json.dumps(limits), limits["budget_period"]
         if account.source == PROXY_TEAM:
@@ -82,13 +83,15 @@ class _Import:
             self.lines.append(line)
         # An edit of the duration also moves the time of renewal, but keeps the spend.
         counted = 0 if resets != account.resets and "" < resets < datetime.now(UTC).isoformat() else counted
+        if lifetime is not None and account.lifetime_nano_usd:  # It shows the spend after a manual reset.
+            counted = min(counted, max(0, account.nano_usd - (account.lifetime_nano_usd - lifetime)))
         earlier = json.loads(before)["budget_period"] if before and account.source != PROXY_TEAM else period
         self._charge(tenant, _COUNTS_IN[period] - _COUNTS_IN[earlier], min(counted, account.nano_usd))
         if (due := account.nano_usd - counted) > 0:
             self._charge(tenant, {*_COUNTS_IN[period], "total"}, due)
             self.lines.append(f"add ${due / NANO:f} to the spend of {tenant}")
         self._taken.add(tenant)
-        self._known[account.source] = tenant, text, account.nano_usd, account.resets
+        self._known[account.source] = tenant, text, account.nano_usd, account.resets, account.lifetime_nano_usd
         await self._connection.execute(_REMEMBER, (account.source, *self._known[account.source]))
 
     def _charge(self, tenant: str, kinds: set[str], nano_usd: int) -> None:

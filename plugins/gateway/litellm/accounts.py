@@ -50,6 +50,7 @@ class Account(NamedTuple):
     limits: dict[str, Any]
     nano_usd: int
     resets: str
+    lifetime_nano_usd: int | None
     remark: str
     team: str = ""
     refusal: str = ""
@@ -102,8 +103,9 @@ class Accounts:
             limits["models"] = sorted({each for name in models for each in self._grants(name)})
         resets = row.get("budget_reset_at", "")
         spent = 0 if "" < resets < self._now else round(row.get("spend", 0) * NANO)
+        lifetime = round(row["total_spend"] * NANO) if "total_spend" in row else None
         alias = row.get(f"{kind}_alias") or row.get("user_email") or f"{kind}-{name[:8]}"
-        return Account(name if kind == "key" else f"{kind}:{name}", alias, limits, spent, resets, remark)
+        return Account(name if kind == "key" else f"{kind}:{name}", alias, limits, spent, resets, lifetime, remark)
 
     def _key(self, token: str) -> Account:
         key, made = self._row("key", token), self._account("key", token)

@@ -189,3 +189,14 @@ def test_settings_from_the_admin_page_are_named_until_the_file_has_them(tmp_path
     assert Accounts(postgres_url, tmp_path / "c.yaml", ()).notes == [
         "router_settings.fallbacks is only in LiteLLM's database; add it to c.yaml and import again"
     ]
+
+
+async def test_spend_after_a_manual_reset_counts_once(tmp_path, postgres_url):
+    steps = ((2, None, 2), (2, 10, 2), (1, 11, 3), (1, 11, 3), (4, 15, 7), (3, 15, 7), (5, 17, 9), (6, None, 10))
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True, teams={"litellm": {}}) as house:
+        with psycopg.connect(postgres_url, autocommit=True) as connection:
+            connection.execute(f'{TABLES}; ALTER TABLE "LiteLLM_VerificationToken" ADD total_spend float')
+            for *theirs, ours in steps:
+                connection.execute('UPDATE "LiteLLM_VerificationToken" SET spend = %s, total_spend = %s', theirs)
+                await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, ()), applies=True)
+                assert (await house.http.get("/api/gateway/keys")).json()["keys"][0]["spent_usd"] == ours, theirs
