@@ -52,6 +52,26 @@ def test_work_in_progress_is_saved_after_the_freeze(join, tmp_path) -> None:
     expect_revision(teacher, 4)
 
 
+def test_export_names_the_pupil_whose_new_text_it_lacks(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+    pupil.evaluate("localStorage.setItem('liveboard-name', 'Zoë')")
+    pupil.reload()
+    expect(pupil.locator("#state")).to_have_text("Saved")
+    pupil.keyboard.press("t")
+    pupil.mouse.click(600, 500)
+    pupil.locator("#words[aria-label]").fill("forty")
+    for _ in ("frozen", "unfrozen"):
+        switch(teacher, FREEZE)
+        assert marks(teacher, tmp_path) == []
+        expect(teacher.locator("#say")).to_contain_text("Ask Zoë to")
+    pupil.keyboard.press("Escape")
+    settle(teacher, pupil)
+    pupil.mouse.dblclick(610, 500)
+    expect(pupil.locator("#words")).to_have_value("forty")
+    assert len(marks(teacher, tmp_path)) == 1
+    expect(teacher.locator("#say")).to_have_text("Saved the whole board: one object.")
+
+
 def test_limited_pupil_deletes_only_their_own_work_also_by_redo(join, tmp_path) -> None:
     teacher, pupil = join("owner"), join("edit")
 

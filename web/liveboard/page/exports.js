@@ -3,6 +3,7 @@
 import { exportBoard } from "../client/board_file.js";
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
+import { decodeCaret } from "../editor/caret_bytes.js";
 import { pngWithScene, sceneElements } from "../formats/embedded.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { csvOf, markdownOf, sectionsOf } from "../formats/notes_export.js";
@@ -31,6 +32,10 @@ function contentOf(editor, isSelection) {
   const poll = pollOf(editor.picture);
   const notes = [];
   if (!board.replica.isSynced) notes.push("This page is not up to date, so the latest changes may be missing.");
+  const writers = [...board.others.carets].filter(([, { bytes }]) => decodeCaret(bytes)?.mark === null);
+  const names = writers.flatMap(([number]) => board.others.people.get(number)?.name ?? []).join(", ");
+  const next = board.rules?.frozen ? "export after the freeze" : "export again";
+  if (names) notes.push(`Unfinished texts are missing. Ask ${names} to click beside their text, then ${next}.`);
   if (poll?.isOpen) notes.push("The vote is still running, so it has no totals yet.");
   const totals = poll && !poll.isOpen ? poll.totals : new Map();
   return {
