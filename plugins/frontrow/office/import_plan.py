@@ -37,14 +37,15 @@ class _BadRow(Exception):
 class ImportPlan:
     """Each row is `ready`, among the `faults`, `known` from an earlier import, or `skipped` because it is no ticket."""
 
-    def __init__(self, rows: Rows, live: LiveSeats, earlier: Mapping[str, tuple[Any, ...]]) -> None:
+    def __init__(self, rows: Rows, live: LiveSeats, earlier: Mapping[str, Any], doubtful: Mapping[str, Any]) -> None:
         """`earlier` has, by each imported code's digest: its place, whether it is valid, `nth`, order and buyer."""
         self.ready: list[OldTicket] = []
         self.faults: dict[int, str] = {}
         self.known = self.skipped = 0
+        self.doubtful = doubtful  # By digest, the order in which a code was refunded, exchanged or erased.
         self.extras: set[str] = set()
         self._areas = {_words(area.name): area for area in reversed(live.event.areas)}
-        self.event, self._live, self._earlier, self._free = live.event, live, earlier, live.free()
+        self.event, self._live, self.earlier, self._free = live.event, live, earlier, live.free()
         self._seen: set[int | str] = set()
         sections = {row["section"] for row in rows.values() if row["seat"] and row["section"]}
         self._has_sections = live.event.has_sections or len(sections) > 1
@@ -60,13 +61,13 @@ class ImportPlan:
             except ValidationError as error:
                 self.faults[number] = "email" if error.errors()[0]["loc"] == ("email",) else "name"
         codes = {row["code"] for row in rows.values()}
-        self.booked = {number: earlier.get(digest_of(rows[number]["code"])) for number in self.faults}
+        self.digests = {number: digest_of(rows[number]["code"]) for number in self.faults}
         self.absent = [earlier[digest] for digest in earlier.keys() - map(digest_of, codes) if earlier[digest][1]]
         self.may_lack_zeros = len({len(code) for code in codes if code.isdecimal()}) > 1
 
     def _add(self, row: Mapping[str, str]) -> None:
         code, digest, status = row["code"], digest_of(row["code"]), word_key(row["status"])
-        earlier_place, is_valid, *_ = self._earlier.get(digest, (0, False))
+        earlier_place, is_valid, *_ = self.earlier.get(digest, (0, False))
         has_place = row["seat"] or is_valid or _words(row["section"] or row["product"]) in self._areas
         if is_extra := row["addon"] and not has_place:
             self.extras.add(row["product"])
@@ -87,6 +88,7 @@ class ImportPlan:
             _refuse(given_back=not is_valid, moved=earlier_place != (seat or area))
             self.known += 1
             return
+        _refuse(doubtful=digest in self.doubtful)
         holder = row["name"] if f" {row['firstname']} " in f" {row['name']} " else f"{row['firstname']} {row['name']}"
         BuyerDetails(name=row["buyer"], email=row["email"], holders=[holder.strip()])
         if area:

@@ -34,13 +34,18 @@ SELECT digest, place_id, (booking_id, place_id, nth) IN (
        nth, booking_id, (SELECT buyer_name FROM frontrow.orders WHERE id = booking_id)
   FROM frontrow.imported_tickets WHERE event_id = %(event)s
 """
+_DOUBTFUL: Final = "SELECT digest, booking_id FROM frontrow.doubtful_codes WHERE digest <> ALL(%s)"
 _KEEP: Final = "INSERT INTO frontrow.imported_tickets VALUES (%s, %s, %s, %s, %s, %s)"
 RUNS: Final = """
 SELECT detail ->> 'run', min(at), actor, count(*), array_agg(DISTINCT booking_id::text)
   FROM frontrow.operations AS logged JOIN frontrow.imported_tickets ON booking_id = (detail ->> 'order')::uuid
  WHERE logged.event_id = %s AND action = 'import' AND detail ? 'run' GROUP BY 1, actor ORDER BY 2 DESC
 """
-_FORGET: Final = "DELETE FROM frontrow.imported_tickets WHERE booking_id = %s"
+_UNDONE: Final = "import undone"
+_FORGET: Final = """
+WITH gone AS (DELETE FROM frontrow.imported_tickets WHERE booking_id = %s RETURNING digest, booking_id)
+INSERT INTO frontrow.refunded_codes SELECT gone.* FROM gone JOIN frontrow.orders ON id = booking_id WHERE reason <> %s
+"""
 # An order without an address gets no e-mail. An erased order keeps its codes, or an import would restore its names.
 _DISOWN: Final = f"""
 UPDATE frontrow.orders AS known SET {ERASED} WHERE id = %s AND erased_at IS NULL
@@ -52,12 +57,13 @@ UPDATE frontrow.orders AS known SET {ERASED} WHERE id = %s AND erased_at IS NULL
 """
 
 
-async def plan_import(postgres: Postgres, sale: Sale, event_id: int, rows: Rows) -> ImportPlan:
-    """What an import would do now. Changes nothing."""
+async def plan_import(postgres: Postgres, sale: Sale, event_id: int, rows: Rows, *anyway: str) -> ImportPlan:
+    """What an import would do now. Changes nothing. `anyway` has the digests of doubtful codes that may return."""
     if (live := await sale.live_seats.get(event_id, age_max_s=0)) is None:
         raise problems.no_event(event_id)
     earlier = {row[0]: row[1:] for row in await postgres.fetch_all(_EARLIER, {"event": event_id})}
-    return await trio.to_thread.run_sync(ImportPlan, rows, live, earlier)
+    doubtful: dict[str, uuid.UUID] = dict(await postgres.fetch_all(_DOUBTFUL, [list(anyway)]))
+    return await trio.to_thread.run_sync(ImportPlan, rows, live, earlier, doubtful)
 
 
 async def run_import(postgres: Postgres, sale: Sale, event: Performance, plan: ImportPlan, actor: str) -> int:
@@ -85,8 +91,8 @@ async def undo_run(postgres: Postgres, operators: Operators, event_id: int, run:
             # The codes go last, so the page still offers the rest after a failure.
             with trio.move_on_after(CLAIM_S, shield=True):
                 if await postgres.fetch_one(_DISOWN, [order_id]):
-                    await operators.refund(order_id, "by the house", actor)
-                    await postgres.execute(_FORGET, [order_id])
+                    await operators.refund(order_id, _UNDONE, actor)
+                    await postgres.execute(_FORGET, [order_id, _UNDONE])
             await trio.lowlevel.checkpoint()
 
 

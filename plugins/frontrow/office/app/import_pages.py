@@ -54,11 +54,12 @@ class ImportPages:
         likely = [each for each in nights if len(nights) == 1 or str(event.starts_at)[:16] in each]
         night = form.get("confirm", form.get("night", likely[0] if len(likely) == 1 else None))
         rows, imported = {} if night is None else nights.get(night, {}), None
+        anyway = form.getlist("anyway") if "confirm" in form else []
         async with self._turn:
-            plan = await plan_import(postgres, sale, event_id, rows)
+            plan = await plan_import(postgres, sale, event_id, rows, *anyway)
             if "confirm" in form:
                 imported = await run_import(postgres, sale, event, plan, account().name)
-                plan = await plan_import(postgres, sale, event_id, rows)
+                plan = await plan_import(postgres, sale, event_id, rows, *anyway)
         reused = await postgres.fetch_value(_ELSEWHERE, [[each.digest for each in plan.ready]])
         file = {"table": await trio.to_thread.run_sync(text_of, everything), "nights": nights, "night": night}
         return await self.import_page(event_id, remarks=warnings, plan=plan, imported=imported, reused=reused, **file)

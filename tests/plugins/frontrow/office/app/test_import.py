@@ -38,10 +38,10 @@ async def preview(organiser, event_id, text):
     return {int(row): kind for row, kind in re.findall(r'data-fault="(\d+) (\w+)"', organiser.page.text)}
 
 
-async def imported(organiser, event_id, text=SOLD):
+async def imported(organiser, event_id, text=SOLD, **fields):
     await preview(organiser, event_id, text)
     return await organiser.send(
-        f"/performances/{event_id}/import", table=unescape(organiser.hidden["table"]), confirm=""
+        f"/performances/{event_id}/import", table=unescape(organiser.hidden["table"]), confirm="", **fields
     )
 
 
@@ -225,9 +225,29 @@ async def test_a_wrong_import_is_undone_without_mail_and_its_codes_can_return(or
     await sent(front_row)
     assert await shop.value("SELECT count(*) FROM frontrow.mails WHERE state <> 'given_up'") == 0
     assert [await scan(organiser, shop.event_id, code) for code in ("old-1", "other")] == [None, "admitted"]
-    assert "Imported tickets: 4" in await imported(organiser, shop.event_id, SOLD.replace("B,6", "B,5"))
+    right = SOLD.replace("B,6", "B,5")
+    assert "Imported tickets: 3" in await imported(organiser, shop.event_id, right)
+    assert await preview(organiser, shop.event_id, right) == {5: "doubtful"}
+    assert all(each in organiser.page.text for each in (f"/orders/{di}", digest_of("old-4"), 'name="confirm"'))
+    assert "Imported tickets: 1" in await imported(organiser, shop.event_id, right, anyway=digest_of("old-4"))
     assert [await scan(organiser, shop.event_id, code) for code in ("old-3", "old-4")] == ["admitted"] * 2
     assert await holds_all(shop)
+
+
+async def test_the_right_night_leaves_out_what_was_exchanged_refunded_or_erased_in_the_wrong_one(organiser, shop):
+    await imported(organiser, shop.event_id)
+    zoe, cy, di = [await order_of(organiser, code) for code in ("old-1", "old-3", "old-4")]
+    sunday, seats, _ = await open_house(shop.client, name="Sunday")
+    query = urlencode({"ticket": shop.seats[1], "to": sunday, "seat": seats[4], "quote": "yes"})
+    await organiser.see(f"/orders/{zoe}/exchange?{query}")
+    await organiser.send(f"/orders/{zoe}/exchange?{query}", **organiser.hidden)
+    await organiser.see(f"/orders/{cy}")
+    await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
+    await organiser.send(f"/orders/{di}/erase", sure="yes")
+    assert await preview(organiser, sunday, SOLD) == dict.fromkeys((2, 4, 5), "doubtful")
+    await undo_newest(organiser, shop.event_id)
+    assert "Imported tickets: 1" in await imported(organiser, sunday)
+    assert [await scan(organiser, sunday, f"old-{n}") == "admitted" for n in (1, 2, 3)] == [False, True, False]
 
 
 async def test_undo_keeps_tickets_that_were_used_sent_or_exchanged(organiser, shop):
@@ -253,6 +273,7 @@ async def test_buyers_get_lost_tickets_and_hear_of_a_cancellation(organiser, sho
     await eventually(lambda: shop.value("SELECT count(*) = 0 FROM frontrow.valid_tickets"))
     assert await scan(organiser, shop.event_id, "old-1") == "cancelled"
     assert "Refund them in the old system." in await organiser.see(f"/performances/{shop.event_id}")
+    assert await preview(organiser, await make(organiser), SOLD) == {}
 
 
 @pytest.mark.parametrize("language", ["en", "de", "fr", "es"])
