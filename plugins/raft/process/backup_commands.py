@@ -1,8 +1,10 @@
 """`quartet raft backup`, `restore` and `import`."""
 
+import os
 import ssl
 import sys
 from argparse import ArgumentParser, Namespace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -47,7 +49,8 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
                         await answer.aread()
                         sys.stderr.write(f"the node refuses: {document_of(answer).get('detail', answer.status_code)}\n")
                         return 1
-                    async with await trio.open_file(temporary, "wb") as file:
+                    await trio.Path(temporary).unlink(missing_ok=True)  # a leftover would keep its mode
+                    async with await trio.open_file(temporary, "xb", opener=partial(os.open, mode=0o600)) as file:
                         async for part in answer.aiter_bytes():
                             await file.write(part)
                         await file.flush()

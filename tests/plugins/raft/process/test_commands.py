@@ -75,3 +75,13 @@ def test_secret_that_no_command_could_send_is_refused(tmp_path: Path, secret: by
     (tmp_path / "secret").write_bytes(secret)
     with pytest.raises(ArgumentTypeError, match="one line of ASCII"):
         secret_of(str(tmp_path / "secret"))
+
+
+@pytest.mark.parametrize("has_leftover", [False, True])
+async def test_only_its_owner_reads_a_backup(
+    has_leftover: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if has_leftover:
+        (tmp_path / "backup.part").touch(0o644)
+    assert await back_up(tmp_path / "backup", httpx.Response(200, content=EMPTY_BACKUP), monkeypatch) == 0
+    assert (tmp_path / "backup").stat().st_mode & 0o777 == 0o600
