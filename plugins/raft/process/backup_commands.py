@@ -136,11 +136,13 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
             )
     except (httpx.HTTPError, httpx.InvalidURL, HostError, OSError, ValueError) as error:
         sys.stderr.write(f"the etcd at {url} was not imported: {error}\n")
+        if isinstance(error, httpx.HTTPError | httpx.InvalidURL):
+            sys.stderr.write("give one client URL. With TLS, check https://, --cacert, --cert and --key\n")
         return 1
-    if report["missed"]:
-        sys.stderr.write(f"the copy lacks etcd's last {report['missed']:,} revisions: stop its writers, and repeat\n")
+    if missed := report["missed"]:
+        sys.stderr.write(f"the copy lacks etcd's last {missed:,} revisions: stop its writers, repeat in a new folder\n")
     print_result(report, indent=None)
-    return 0
+    return 1 if missed else 0
 
 
 IMPORT: Final = Command("import", "Create a new group from a running etcd.", _import, _import_arguments)

@@ -9,8 +9,9 @@ import pytest
 
 from host.api import Command
 from plugins.raft.process import backup_commands
-from plugins.raft.process.backup_commands import BACKUP, RESTORE
+from plugins.raft.process.backup_commands import BACKUP, IMPORT, RESTORE
 from plugins.raft.process.command import secret_of
+from plugins.raft.process.etcd import copying
 from plugins.raft.process.member_commands import MEMBER
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head
 from tests.closed_port import CLOSED
@@ -85,3 +86,11 @@ async def test_only_its_owner_reads_a_backup(
         (tmp_path / "backup.part").touch(0o644)
     assert await back_up(tmp_path / "backup", httpx.Response(200, content=EMPTY_BACKUP), monkeypatch) == 0
     assert (tmp_path / "backup").stat().st_mode & 0o777 == 0o600
+
+
+@pytest.mark.parametrize(("missed", "code"), [(0, 0), (2, 1)])
+async def test_import_fails_if_it_missed_writes(
+    missed: int, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(copying, "import_etcd", lambda *_: {"missed": missed})
+    assert await run(IMPORT, CLOSED, "--peers", f"1={CLOSED}", "--data-dir", tmp_path) == code
