@@ -113,6 +113,10 @@ class SignIn:
         # A plugin that hangs must not delay a balancer's checks.
         for plugin in () if scope["path"] in _CHECKS else self._plugins.names:
             person = person or await self._ask(plugin, request)
+        # An open page holds the keys of its person, while the cookie may be that of the browser's next one.
+        opener = b"page_person=" in scope["query_string"] and request.query.get("page_person")
+        if person and opener and opener != person.id:
+            raise HttpProblem(401, "another person has opened this page: reload it")
         return person
 
     async def _ask(self, plugin: str, request: Request) -> Person | None:

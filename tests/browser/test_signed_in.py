@@ -78,6 +78,25 @@ def test_a_board_follows_its_owner_and_keeps_work_through_a_new_sign_in(open_pag
     expect(phone.locator("#my-boards-empty")).to_be_visible()
 
 
+def test_an_open_board_does_not_pass_to_the_browsers_next_person(open_page):
+    page = visit(open_page, "eve", "/team/")
+    page.goto(page.request.post("/team/api/liveboard/rooms", data={}).json()["owner_url"])
+    page.wait_for_url("**/*?key=*")
+    sign_in(page, "fay")
+    page.locator("#share").click()
+    expect(page.locator("#state")).to_have_text("Signed out")
+    page.keyboard.press("Escape")
+    draw(page, (300, 300), (400, 350))
+    # A page that cannot learn who has signed in tries to connect.
+    with page.expect_websocket():
+        page.route("**/-/person", lambda route: route.fulfill(body="no JSON"))
+    page.unroute("**/-/person")
+    expect(page.locator("#state")).to_have_text("Signed out · 1 waiting")
+    assert page.request.get("/team/api/liveboard/my-boards").json()["rooms"] == []
+    sign_in(page, "eve")
+    expect(page.locator(BOARD)).to_have_attribute("data-rev", "1")
+
+
 def test_a_demo_drawing_is_kept_after_a_new_sign_in(open_page):
     page = visit(open_page, "dee", "/team/liveboard/sketch?demo")
     expect(page.locator(BOARD)).to_have_attribute("data-state", "live")

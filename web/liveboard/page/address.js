@@ -9,6 +9,8 @@ import { sha256 } from "../core/sha256.js";
 export const signedIn = globalThis.document?.getElementById("sign-in-ended")?.dataset;
 /** People who share a browser have their own items. All of them see the items from before the sign-in. */
 export const OWN = signedIn ? `${signedIn.id}\n` : "";
+/** The host then refuses the sign-in of the browser's next person, who would get this page's boards. @param {string} url */
+export const asPerson = (url) => (signedIn ? `${url}${url.includes("?") ? "&" : "?"}page_person=${encodeURIComponent(signedIn.id ?? "")}` : url);
 
 /** The name of this browser's own demo board. Without storage, the tab's history holds it over a reload. */
 export function landingRoom() {
@@ -24,7 +26,7 @@ export function placeOf({ pathname, hash, search, origin }, defaultRoom = () => 
   const key = keyIn(search + hash);
   const seed = Number.parseInt(new URLSearchParams(search).get("seed") ?? "", 10);
   const demo = new URLSearchParams(search).has("demo") ? "?demo" : "";
-  return { room, key, seed: Number.isFinite(seed) ? seed : null, socket: `${origin.replace(/^http/, "ws")}/api/liveboard/rooms/${room}/socket${demo}` };
+  return { room, key, seed: Number.isFinite(seed) ? seed : null, socket: asPerson(`${origin.replace(/^http/, "ws")}/api/liveboard/rooms/${room}/socket${demo}`) };
 }
 
 /** @param {string} link @returns {string} its key, or "" */
@@ -77,7 +79,7 @@ export function headersOf({ key, password }) {
  * @param {import("../../assets/fetch.js").RequestOptions} [options]
  */
 export const askBoard = ({ room, person }, path = "", options = {}) =>
-  requestJson(`/api/liveboard/rooms/${room}${path}`, { ...options, headers: { ...headersOf(person), ...options.headers } });
+  requestJson(asPerson(`/api/liveboard/rooms/${room}${path}`), { ...options, headers: { ...headersOf(person), ...options.headers } });
 
 /** @param {string} item */
 export const recall = (item, storage = local) => storage.getItem(OWN + item) ?? storage.getItem(item) ?? "";

@@ -12,7 +12,7 @@ import { announceChanges } from "./announcements.js";
 import { keepContentInSight } from "./first_view.js";
 import { offerNaming } from "../panels/own_name.js";
 import { People } from "../panels/people.js";
-import { credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
+import { asPerson, credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
 import { chooseLanding, rejoin, watchShared } from "./landing.js";
 import { createScreen, lazy } from "./screen.js";
 import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
@@ -97,7 +97,7 @@ function leave(go, wish) {
 async function explainDisconnect() {
   const words = board.outbox?.isKept ? "Keep drawing. Your changes are saved in this browser and sent when you reconnect." : "Keep drawing. Your changes stay on this page and are sent when you reconnect.";
   try {
-    await requestJson("/api/liveboard/figures", { timeout_ms: 4000 });
+    await requestJson(asPerson("/api/liveboard/figures"), { timeout_ms: 4000 });
     return { state: "offline", words: `The connection was lost. ${words}` };
   } catch (error) {
     const isOff = error instanceof Problem && (error.status === 503 || error.status === 404);

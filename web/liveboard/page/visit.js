@@ -3,7 +3,7 @@
 import { requestJson } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
-import { askBoard, keyIn, recallBoard, signedIn, toShare } from "./address.js";
+import { askBoard, asPerson, keyIn, recallBoard, signedIn, toShare } from "./address.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 
@@ -39,7 +39,7 @@ export function adoptLinks(room, { owner_url, edit_url, view_url }) {
 
 /** Learns the boards that the signed-in person owns, also from other devices. Throws `Problem`. */
 export async function fetchOwnBoards() {
-  const { data } = await requestJson("/api/liveboard/my-boards", { timeout_ms: 4000 });
+  const { data } = await requestJson(asPerson("/api/liveboard/my-boards"), { timeout_ms: 4000 });
   for (const { room, title, owner_url, edit_url, view_url } of data.rooms)
     rememberBoard(room, { title, owner: owner_url, edit: edit_url, view: view_url });
 }

@@ -4,7 +4,7 @@ import { html, one } from "/assets/dom.js";
 import { explain, inWords, requestJson } from "/assets/fetch.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet, showTitle } from "../page/elements.js";
-import { askBoard } from "../page/address.js";
+import { askBoard, asPerson } from "../page/address.js";
 import { listMyBoards } from "./my_boards.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -48,7 +48,7 @@ export async function renameRoom(editor, room, title) {
 }
 
 /** Makes a board, and returns its name and links. Throws `Problem`. @param {object} wish */
-export const createRoom = async (wish) => (await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } })).data;
+export const createRoom = async (wish) => (await requestJson(asPerson("/api/liveboard/rooms"), { method: "POST", body: { access: "link", ...wish } })).data;
 
 /** Goes to a new board as its owner. @param {any} data from `createRoom` */
 export function enterRoom(data) {
