@@ -19,6 +19,7 @@ _LITERAL: Final = re.compile(rb"""(["'`]|\$\{[^{}]*\b(?:origin|host)\b[^{}]*\})(
 _STYLE_URL: Final = re.compile(rb"""(url\(\s*["']?)(/[^"')/][^"')?#]*)""")
 _MEMBER: Final = re.compile(rb'("(?:[a-z]+_)*(?:url|href)"\s*:\s*")(/[^"\\?#]*)')
 _ANY_MEMBER: Final = re.compile(rb'("\w+"\s*:\s*")(/[^"\\?#\s]*)(?=[?#"])')
+_LOGIN_URL: Final = re.compile(rb'("login_url":")(/[^"?#]*)')
 _LINK: Final = re.compile(rb"(<)(/[^>?#]*)")
 _COOKIE_PATH: Final = re.compile(rb"(;\s*path=)(/[^;]+)", re.IGNORECASE)
 _OPENAPI: Final = b'{"openapi":'
@@ -81,7 +82,7 @@ class Links:
 
     def problem(self, json: bytes) -> bytes:
         """A problem document: all of its members are the program's own words."""
-        return _ANY_MEMBER.sub(self._if_mounted, json)
+        return _ANY_MEMBER.sub(self._if_mounted, _LOGIN_URL.sub(self._always, json))
 
     def header(self, name: bytes, value: bytes) -> bytes:
         """The value of an answer's header."""
