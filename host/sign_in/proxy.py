@@ -14,8 +14,9 @@ def person_from_proxy(scope: Scope, settings: SignInSettings, secret: bytes) -> 
     """Also takes the secret out of the request, so that no app can pass it on. Raises `HttpProblem` 401."""
     sent = scope["headers"]
     scope["headers"] = [pair for pair in sent if not hmac.compare_digest(_secret_in(*pair), secret)]
+    # Caddy 2.6 sends its placeholder for a header that the authentication service has left out.
     ids, names, groups = (
-        [value for key, value in sent if key == name.lower().encode()]
+        [b"" if value.startswith(b"{http.") else value for key, value in sent if key == name.lower().encode()]
         for name in (settings.id_header, settings.name_header, settings.groups_header)
     )
     if not any(ids):

@@ -33,6 +33,7 @@ async def test_headers_count_only_with_the_secret_which_no_app_sees(tmp_path):
             forged | {"x-proxy-secret": PROXY_SECRET[:-1]},
             forged | {"authorization": "Basic !a"},
             {"x-proxy-secret": PROXY_SECRET, "x-forwarded-user": "ada"},
+            ADA | {"remote-id": "{http.reverse_proxy.header.Remote-User}"},
             {"x-test-person": ""},
             [*signed_in("Bob").items(), ("remote-groups", "admins")],
         ):
@@ -64,6 +65,13 @@ async def test_a_private_site_lets_only_checks_and_the_admin_token_through(tmp_p
         assert 'href="/login?to=%2Fwho%3Fa%3D1"' in page.text
         async with open_socket(host, "/-/live/-/events") as socket:
             assert json.loads(await socket.get_message())["status"] == 401
+
+
+@pytest.mark.parametrize(("url", "link"), [("/login", "/q/login"), ("/q/login", "/q/login"), ("//id/", "//id/")])
+async def test_a_page_and_a_program_get_the_same_login_url_below_a_prefix(tmp_path, url, link):
+    async with site(tmp_path, "server.path_prefix=/q", f"sign_in.login_url={url}") as host:
+        assert f'href="{link}"' in (await host.http.get("/q/who", headers={"accept": "text/html"})).text
+        assert (await host.http.get("/q/who")).json()["login_url"] == link
 
 
 async def test_no_other_spelling_opens_a_private_path(tmp_path):
