@@ -187,6 +187,8 @@ class AdminRoutes:
         async with self._keys.changing():
             if viewer.is_admin:
                 name, text = wanted.name, await self._keys.make(wanted)
+            elif wanted.name.startswith("sign-in-"):
+                raise HttpProblem(422, "name: the gateway makes the keys that begin with sign-in-. Choose another name")
             elif viewer.person is not None and wanted.team in viewer.own_teams:
                 name, text = await make_own_key(self._keys, viewer.person, wanted)
             else:
