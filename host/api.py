@@ -65,6 +65,7 @@ from host.base.person import Person as Person
 from host.base.person import is_jwt as is_jwt
 from host.base.person import is_stranger as is_stranger
 from host.base.person import person_of as person_of
+from host.base.person import sign_in_outage as sign_in_outage
 from host.base.polling import OutageLog as OutageLog
 from host.base.polling import SideJob as SideJob
 from host.base.polling import run_polling as run_polling

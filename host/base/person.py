@@ -38,6 +38,12 @@ def person_of(scope: Scope) -> Person | None:
     return None if fields is None else Person(*fields)
 
 
+def sign_in_outage(scope: Scope) -> str | None:
+    """Why the host cannot check the request's sign-in now, or None."""
+    status, reason = scope.get(REFUSAL, (0, None))
+    return reason if status == 503 else None
+
+
 def is_jwt(token: bytes) -> bool:
     """Whether a token has the form of a JWT: three parts, of which the first is a JSON object in base64."""
     return token.startswith(b"ey") and token.count(b".") == 2

@@ -12,7 +12,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, Final
 
-from host.api import Scope, is_jwt, is_stranger
+from host.api import Scope, is_jwt, is_stranger, sign_in_outage
 from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, RequireKeys, TeamSettings
@@ -266,6 +266,8 @@ class Admission:
         key = self._by_digest.get(_digest(shown)) if shown and self._by_digest else None
         if self.awaits_stored_keys and (key is None or key.needs_reservations or (key.team_name and key.team is None)):
             raise ApiError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
+        if key is None and scope is not None and is_jwt(shown) and (outage := sign_in_outage(scope)):
+            raise ApiError(503, "sign_in_unavailable", f"This token cannot be checked: {outage}.", retry_after_s=5)
         if key is None and not self.needs_keys and not shown.startswith(PREFIX.encode()):
             if scope is not None and is_stranger(scope) and not self.administrator.has_sent(scope):
                 raise ApiError(401, "key_required", "This site is private. Sign in, or send a key of this gateway.")

@@ -68,6 +68,7 @@ async def test_members_and_leads_see_and_change_only_their_part(tmp_path):
             (signed_in("Nobody"), "GET", "keys", None, 401),
             (ADA, "POST", "keys", {"name": "x"}, 403),
             (ADA, "POST", "keys", {"name": "x", "team": "b"}, 403),
+            (ADA, "POST", "keys", {"name": "sign-in-b", "team": "a"}, 422),
             (ADA, "POST", "keys", {"name": "x" * 54, "team": "a"}, 422),
             (ADA, "POST", "keys", {"name": "x", "team": "a", "models": ["m"] * 9000}, 422),
             (ADA, "PATCH", f"keys/{ada}", {"budget_usd": 9}, 403),
@@ -184,6 +185,19 @@ async def test_a_canary_stays_with_a_person_whose_token_is_renewed(tmp_path):
             tokens = [issuer.token(groups=["b"], jti=str(number)) for number in range(16)]
             answers = [await chat(host, {"authorization": f"Bearer {each}"}, model="canary") for each in tokens]
             assert len({each.headers["x-quartet-provider"] for each in answers}) == 1
+
+
+async def test_a_token_gets_503_and_a_key_still_works_while_the_issuer_is_down(tmp_path):
+    with simulated_issuer() as issuer:
+        issuer.is_up = False
+        token = {"authorization": f"Bearer {issuer.token(groups=['a'])}"}
+        async with open_site(tmp_path, *issuer.sets) as host:
+            keyless = await chat(host, token)
+            key = (await host.http.post(f"{API}/keys", json={"name": "app"}, headers=ROOT)).json()["key"]
+            for answer in (keyless, await chat(host, token)):
+                assert (answer.status_code, answer.headers.get("retry-after")) == (503, "5")
+                assert "issuer cannot be read" in answer.text
+            assert (await chat(host, token | {"x-api-key": key})).status_code == 200
 
 
 async def test_the_playground_asks_no_member_for_a_key(tmp_path):
