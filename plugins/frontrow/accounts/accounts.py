@@ -1,7 +1,7 @@
 """Accounts and sessions for office and door staff.
 
 A session is a random cookie, of which the database keeps the digest: signing out, a new password or a removed account
-end it on every host at once. A session that a signed-in person begins counts only for that person.
+end it on every host at once. A session counts only while the signed-in person, or the lack of one, stays the same.
 """
 
 import hashlib
@@ -126,7 +126,7 @@ class Accounts:
         """The account of the request's cookie, else the highest role of its person's groups, else None."""
         cookie = cookie_of(scope)
         row = await self._postgres.fetch_one(_SIGNED_IN, [_digest(cookie)]) if cookie else None
-        if row is None or cookie.partition(".")[2] not in ("", _person_tag(scope)):
+        if row is None or cookie.partition(".")[2] != _person_tag(scope):
             person = person_of(scope)
             for role in ROLES:
                 if person and any(group in person.groups for group in self._groups.get(role, ())):

@@ -5,7 +5,7 @@ import tomllib
 from contextlib import AsyncExitStack
 
 from host.testing import running_host
-from tests.host.sign_in.kit import proxy_sets, signed_in
+from tests.host.sign_in.kit import ADMIN_TOKEN, proxy_sets, signed_in
 from tests.plugins.frontrow.office.app.kit import sell
 from tests.plugins.frontrow.office.app.visitor import PASSWORD, Visitor
 from tests.plugins.frontrow.shop import Shop, open_house
@@ -64,6 +64,20 @@ async def test_an_accounts_session_does_not_pass_to_the_browsers_next_person(pos
         assert await money("Dan") == 200
 
 
+async def test_a_session_that_began_without_a_person_counts_for_no_person(postgres_url, redis_url, tmp_path):
+    servers = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}
+    plugins = {"frontrow": {"roles": ROLES, "samples": False}}
+    sets = (*proxy_sets(tmp_path), "sign_in.private_paths=[]")
+    browser = Visitor(None)
+    async with running_host(plugins, sets=sets, **servers) as host, browser.http:
+        browser.http.base_url = host.url
+        await browser.see("/first-account")
+        await browser.send("/first-account", name="Management", password=PASSWORD, token=ADMIN_TOKEN)
+        for headers, status in (({}, 200), (signed_in("Cem", "ushers"), 403)):
+            answer = await browser.http.get("/frontrow/office/money", headers=headers, follow_redirects=False)
+            assert answer.status_code == status
+
+
 async def test_the_manuals_lines_open_the_shop_and_keep_the_office_private(postgres_url, redis_url, tmp_path):
     manual = (ROOT / "docs/operating/sign-in.md").read_text().partition("## A public ticket shop")[2]
     config, proxy = map(tomllib.loads, re.findall(r"```(?:toml|ini)\n(.*?)```", manual, re.DOTALL))
@@ -75,10 +89,11 @@ async def test_the_manuals_lines_open_the_shop_and_keep_the_office_private(postg
         host.http.headers.update(signed_in("Ada", "admins"))
         shop = Shop(None, host.http, *await open_house(host.http))
         host.http.headers.clear()
-        for page in ("/frontrow/programme", f"/frontrow/events/{shop.event_id}"):
+        # Authelia matches the query too.
+        for page in ("/frontrow/programme", "/frontrow/programme?lang=de", f"/frontrow/events/{shop.event_id}"):
             for path in (page, *re.findall(r'(?:src|href)="(/[^"?]*)', (await host.http.get(page)).text)):
                 assert skipped.search(path), path
                 assert (await host.http.get(path)).status_code != 401, path
-        for path in ("/", "/frontrow/office/", "/frontrow/door"):
+        for path in ("/", "/frontrow/office/", "/frontrow/door", "/frontrow/door?a.js"):
             assert not skipped.search(path), path
             assert (await host.http.get(path)).status_code == 401, path
