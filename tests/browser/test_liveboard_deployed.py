@@ -7,13 +7,12 @@ import os
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
-from itertools import product
 from pathlib import Path
 
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
-from playwright.sync_api import Browser, BrowserContext, Page, expect
+from playwright.sync_api import Browser, BrowserContext, Error, Page, expect
 
 from tests.browser.conftest import ARGUMENTS, find_chromium
 from tests.browser.liveboard import BOARD, add_note, choose, picture, settle, wait_until
@@ -29,8 +28,9 @@ pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
 PATIENCE_MS = 90_000
 SITES = [("nginx", "", LAST), pytest.param(("caddy", "/quartet", "0.1.2"), marks=[pytest.mark.slow, pytest.mark.long])]
-if os.environ.get("QUARTET_TEST_PROXIES") == "all":
-    SITES = [*product(("nginx", "caddy"), ("", "/quartet"), (LAST, "0.1.2")), ("nginx", "", "0.1.3")]
+if os.environ.get("QUARTET_TEST_PROXIES") == "others":
+    # With the two above, these cover each pair of proxy, path and service worker. Only 0.1.2 has another worker.
+    SITES = [("nginx", "/quartet", LAST), ("caddy", "", LAST), ("nginx", "", "0.1.2"), ("nginx", "", "0.1.3")]
 # A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
 FORGET = "([name, url]) => caches.open(name).then((cache) => cache.delete(url, { ignoreVary: true }))"
@@ -91,6 +91,20 @@ def context(browser: Browser) -> Iterator[BrowserContext]:
 def opened(context: BrowserContext, url: str) -> Page:
     page = context.new_page()
     page.goto(url, wait_until="commit")
+    return page
+
+
+def loaded(context: BrowserContext, url: str) -> Page:
+    """Open a page and wait for its files. A failure names the requests that have not ended."""
+    page, waiting = context.new_page(), {}
+    context.on("request", lambda request: waiting.update({request: request.url}))
+    for end in ("requestfinished", "requestfailed"):
+        context.on(end, lambda request: waiting.pop(request, None))
+    try:
+        page.goto(url)
+    except Error as error:
+        error.add_note(f"The page is at {page.url}. Open requests: {sorted(waiting.values())}")
+        raise
     return page
 
 
@@ -159,9 +173,8 @@ def test_a_board_works_through_an_upgrade_and_without_its_host(context: BrowserC
     settle(page)
     picture(page)
     wait_until(page, HAS_COPY, site.url)
-    wiki = context.new_page()
     embedded = f"{site.url}/liveboard/-/embed"
-    wiki.goto(f"{embedded}/plan")
+    wiki = loaded(context, f"{embedded}/plan")
     wait_until(wiki, IS_KEPT, ["liveboard-page-2", f"{embedded}/lobby"])
     asked = record_files(page)
 
