@@ -39,7 +39,10 @@ def portable(script: Iterable[bytes]) -> Iterator[bytes]:
             object_type = header["type"]
         if object_type == b"TABLE DATA" and line.startswith(b"COPY "):
             yield line
-            yield from _rows(lines)
+            for row in lines:
+                yield row
+                if row == _END_OF_ROWS:
+                    break
         elif object_type == b"" and line == _UNKNOWN_BEFORE_17:
             continue
         elif options := _COLUMN_OPTIONS.fullmatch(line):
@@ -50,10 +53,3 @@ def portable(script: Iterable[bytes]) -> Iterator[bytes]:
             yield _TRY % line
         else:
             yield line
-
-
-def _rows(lines: Iterator[bytes]) -> Iterator[bytes]:
-    for line in lines:
-        yield line
-        if line == _END_OF_ROWS:
-            return

@@ -114,10 +114,6 @@ class Plugin:
         """Postgres answers, and its unique index is in place."""
         await self.front_row.seats.inventory.check_unique_index()
 
-    async def check_payments(self) -> None:
-        """The payment provider works in both directions."""
-        await self.check_attention("payments")
-
     async def check_attention(self, area: Area) -> None:
         """The office's list has no entry of this area. The error reaches the log, so it names no buyer."""
         sources = self.ctx.postgres, self.settings, self.front_row.office

@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from decimal import Decimal
 from functools import partial
 from types import SimpleNamespace
 from typing import Any, Final, NamedTuple, cast
@@ -20,6 +21,7 @@ from plugins.frontrow.office import audit_routes, operator_routes
 from plugins.frontrow.office.app import invoice_pages, order_pages, place_pages
 from plugins.frontrow.office.order_changes import OrderChanges
 from plugins.frontrow.orders.checkout import Checkout
+from plugins.frontrow.orders.disputes import _SELECT, Dispute
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.payment_router import PaymentRouter
 from plugins.frontrow.orders.payments import PaymentProvider
@@ -30,10 +32,12 @@ from plugins.frontrow.orders.routes import OrderRoutes
 from plugins.frontrow.orders.stripe.webhooks import StripeWebhooks
 from plugins.frontrow.outbox.webhook_routes import WebhookRoutes
 from plugins.frontrow.sale import booking_routes, event_routes, order_lines, waiting_room_routes
+from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.plan_text import seat_batches
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.seats.claims import BatchedClaims, Claim, Claimed
 from plugins.frontrow.seats.inventory import Inventory
+from plugins.frontrow.service import Plugin
 from plugins.frontrow.stampede.chaos.faults import ALL_FAULTS, EndSessions, Fault, Record
 from plugins.frontrow.stampede.chaos.trials import STRIKE_AT
 from plugins.frontrow.stampede.demo.faults import note_fault, strike_stand
@@ -56,6 +60,7 @@ TICKET_OPERATIONS: Final = operations_of(TicketRoutes)
 WAITING_ROOM_OPERATIONS: Final = operations_of(waiting_room_routes.WaitingRoomRoutes)
 WEBHOOK_OPERATIONS: Final = operations_of(WebhookRoutes)
 
+LISTED_MAX: Final = 100
 INTERVAL_S: Final = 1.0
 """The greatest age of a metric. Each scrape now reads the current values."""
 KEEPER_ANSWERS_S: Final = 0.0
@@ -291,3 +296,20 @@ async def links_of(postgres: Postgres, order_id: str) -> tuple[Link | None, list
         if each.source_id and order_id in (each.id, each.source_id)
     }
     return links.pop(order_id, None), list(links.values())
+
+
+async def check_payments(self: Plugin) -> None:
+    """The payment provider works in both directions."""
+    await self.check_attention("payments")
+
+
+async def tax_rates(self: Performances, event_id: int) -> dict[str, Decimal]:
+    """The tax that each tier's price contains, in per cent, by the tier's code."""
+    query = "SELECT code, tax_rate FROM frontrow.tiers WHERE event_id = %s"
+    return dict(await self._postgres.fetch_all(query, [event_id]))
+
+
+async def open_disputes(postgres: Postgres) -> list[Dispute]:
+    """The undecided disputes, most urgent first."""
+    rows = await postgres.fetch_all(f"{_SELECT} WHERE state = 'open' ORDER BY due_by LIMIT %s", [LISTED_MAX])
+    return [Dispute(*row) for row in rows]

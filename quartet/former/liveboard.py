@@ -1,6 +1,6 @@
 """Liveboard's former names."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Set
 from contextlib import suppress
 from dataclasses import replace
 from typing import Final, cast
@@ -12,6 +12,7 @@ from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.frames import EDIT
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.board_log import BoardLog
+from plugins.liveboard.storage.history import History
 from plugins.liveboard.storage.store import RoomRow, Store
 
 COMMIT_AT: Final = 0.8
@@ -53,3 +54,14 @@ def frame_for_version_1(self: BoardLog, rev: int, last: int) -> bytes | None:
 
 async def claim_site(self: Store, room: str, site: bytes, token: bytes) -> bool:
     return await self.site_standing(room, site, token) == "active"
+
+
+async def aged_sites(self: History, room: str, sites: Set[bytes], age_s: float, idle_s: float) -> set[bytes]:
+    """Those of the sites that began to write more than `age_s` ago, and have written nothing for `idle_s`."""
+    rows = await self._postgres.fetch_all(
+        """SELECT site FROM liveboard.operations WHERE room = %s AND site = ANY(%s) GROUP BY site
+           HAVING min(committed_at) < now() - make_interval(secs => %s)
+              AND max(committed_at) < now() - make_interval(secs => %s)""",
+        (room, list(sites), age_s, idle_s),
+    )
+    return {row[0] for row in rows}

@@ -334,11 +334,8 @@ OPERATIONS: Final = operations_of(DoorRoutes)
 def _answer(decision: Decision, ticket: Ticket | None, valid_for: str = "") -> Response:
     at = decision.at.timestamp() if decision.at else None
     elsewhere = {"valid_for": valid_for} if valid_for else {}
-    return json_response(asdict(decision) | {"at": at, "ticket": _shown(ticket) if ticket else None} | elsewhere)
-
-
-def _shown(ticket: Ticket) -> dict[str, str]:
-    return {name: getattr(ticket, name) for name in TicketAtDoor.model_fields}
+    shown = {name: getattr(ticket, name) for name in TicketAtDoor.model_fields} if ticket else None
+    return json_response(asdict(decision) | {"at": at, "ticket": shown} | elsewhere)
 
 
 def _details(ticket: Ticket, party: str) -> dict[str, str]:

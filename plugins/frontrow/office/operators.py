@@ -187,12 +187,9 @@ def _cells(order: Order) -> tuple[Any, ...]:
     values = {name: getattr(order, name) for name in EXPORT_FIELDS}
     values["seats"] = " ".join(map(str, order.seats))
     values["steps"] = order.steps.strip()
-    return tuple(_safe(value) for value in values.values())
-
-
-def _safe(value: Any) -> Any:
-    """Escape a cell so that spreadsheets do not read it as a formula. Names are buyer input."""
-    return f"'{value}" if isinstance(value, str) and value[:1] in ("=", "+", "-", "@", "\t", "\r") else value
+    # Escape the cells so that spreadsheets do not read them as formulas. Names are buyer input.
+    signs = ("=", "+", "-", "@", "\t", "\r")
+    return tuple(f"'{value}" if isinstance(value, str) and value[:1] in signs else value for value in values.values())
 
 
 def _line(cells: tuple[Any, ...]) -> str:

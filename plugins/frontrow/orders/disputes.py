@@ -7,8 +7,6 @@ from typing import Final, Literal
 from host.api import Postgres
 from plugins.frontrow.orders.purchases import FIRST_OF
 
-LISTED_MAX: Final = 100
-
 _SAVE: Final = """
 INSERT INTO frontrow.disputes AS known (id, order_id, amount, currency, reason, state, due_by)
 VALUES (%s, %s, %s, %s, %s, %s, %s)
@@ -40,12 +38,6 @@ async def save_dispute(postgres: Postgres, dispute: Dispute) -> None:
     """Insert or update a dispute. A late webhook cannot reopen a closed one, or undo a win."""
     if await postgres.execute(_SAVE, astuple(dispute)) and dispute.state != "open":
         await postgres.execute(_WAKE_REFUNDS, [dispute.order_id])
-
-
-async def open_disputes(postgres: Postgres) -> list[Dispute]:
-    """The undecided disputes, most urgent first."""
-    rows = await postgres.fetch_all(f"{_SELECT} WHERE state = 'open' ORDER BY due_by LIMIT %s", [LISTED_MAX])
-    return [Dispute(*row) for row in rows]
 
 
 async def disputes_of(postgres: Postgres, order_id: str) -> list[Dispute]:

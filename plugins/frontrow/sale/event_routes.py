@@ -33,7 +33,7 @@ from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.search_results import SearchResults
 from plugins.frontrow.sale.venue_plan import SectionPlan, VenuePlan
-from plugins.frontrow.sale.venues import SeatMap, VenueExists, Venues
+from plugins.frontrow.sale.venues import VenueExists, Venues
 from plugins.frontrow.sale.watcher_places import WatcherPlaces
 
 VENUES: Final = "/api/frontrow/venues"
@@ -135,18 +135,15 @@ class EventRoutes:
         state = await self._venues.plan_state(venue_id)
         if state is None or not (state[1] or self._drafts.may_see(request.scope)):
             raise HttpProblem(404, "there is no such venue")
-        document = await self._encode_plan(venue_id, state[0])
-        return document.answer(request, [(b"cache-control", b"no-store")])
-
-    async def _encode_plan(self, venue_id: int, revision: int) -> CachedDocument:
-        """A plan is compressed once, and sent as the database has it."""
+        revision = state[0]
+        # A plan is compressed once, and sent as the database has it.
         async with self._encoding:
             known, document = self._plans.get(venue_id, (-1, None))
             if document is None or known != revision:
                 text = await self._venues.plan_text(venue_id) or ""
                 document = await trio.to_thread.run_sync(CachedDocument, text.encode(), limiter=self._ctx.threads)
                 self._plans[venue_id] = revision, document
-            return document
+        return document.answer(request, [(b"cache-control", b"no-store")])
 
     @Operation(
         "POST",
@@ -214,18 +211,14 @@ class EventRoutes:
         await self._drafts.check(request.scope, event.event_id)
         revision, document = self._maps.get(event.event_id, (-1, None))
         if document is None or revision != event.revision:
-            document = await self._encode_map(event)
+            # Visitors who arrive together wait for one encoding.
+            async with self._encoding:
+                revision, document = self._maps.get(event.event_id, (-1, None))
+                if document is None or revision != event.revision:
+                    document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
+                    self._maps[event.event_id] = event.revision, document
         is_draft = await self._drafts.is_draft(event.event_id)
         return document.answer(request, [(b"cache-control", b"no-store" if is_draft else b"public, no-cache")])
-
-    async def _encode_map(self, event: SeatMap) -> CachedDocument:
-        """Visitors who arrive together wait for one encoding."""
-        async with self._encoding:
-            revision, document = self._maps.get(event.event_id, (-1, None))
-            if document is None or revision != event.revision:
-                document = await trio.to_thread.run_sync(map_document, event, limiter=self._ctx.threads)
-                self._maps[event.event_id] = event.revision, document
-            return document
 
     @Operation(
         "GET",

@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from dataclasses import astuple, dataclass
 from datetime import UTC, datetime
-from decimal import Decimal
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -21,7 +20,6 @@ SELECT event.id, event.name, event.state, event.currency, event.places_per_buyer
   LEFT JOIN frontrow.series AS series ON series.id = known.series_id
  WHERE event.id = ANY(%s) AND event.is_public
 """
-_TAX_RATES: Final = "SELECT code, tax_rate FROM frontrow.tiers WHERE event_id = %s"
 _PICTURE: Final = """
 SELECT picture.id, content_type, content
   FROM frontrow.performances JOIN frontrow.pictures AS picture ON picture.id = picture_id WHERE event_id = %s
@@ -128,10 +126,6 @@ class Performances:
         """The performances of several events, by event id."""
         rows = await self._postgres.fetch_all(_FIND, [list(event_ids)])
         return {row[0]: _performance(row) for row in rows}
-
-    async def tax_rates(self, event_id: int) -> dict[str, Decimal]:
-        """The tax that each tier's price contains, in per cent, by the tier's code."""
-        return dict(await self._postgres.fetch_all(_TAX_RATES, [event_id]))
 
     async def picture(self, event_id: int) -> tuple[int, str, bytes] | None:
         """The picture of a performance: its id, which a new picture does not share, its media type and its content."""

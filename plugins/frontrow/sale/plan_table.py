@@ -153,7 +153,12 @@ class _Reader:
     def seat(self, number: int, cells: list[str]) -> TableSeat:
         """The seat of a row. It is only valid if there are no faults."""
         self._number, self._cells = number, cells
-        self._check_other_cells()
+        for place, cell in enumerate(cells):
+            if cell and place >= len(self._header):
+                self._refuse(MORE_CELLS, value=cell[:QUOTED_CHARS_MAX])
+                break
+            if cell and place not in self._places.values():
+                self._warn(IGNORED, self._header[place] or str(place + 1))
         section, row, label = self._name("section"), self._label("row"), self._label("number")
         if row and label and (other := self._seats.setdefault((section, row, label), number)) != number:
             self._refuse(SEAT_TWICE, value=f"{section} {row} {label}", other=other)
@@ -168,14 +173,6 @@ class _Reader:
             self._choice("aisle_after", _ANSWERS, "yes, no"),
             self._choice("blocked", _ANSWERS, "yes, no"),
         )
-
-    def _check_other_cells(self) -> None:
-        for place, cell in enumerate(self._cells):
-            if cell and place >= len(self._header):
-                self._refuse(MORE_CELLS, value=cell[:QUOTED_CHARS_MAX])
-                return
-            if cell and place not in self._places.values():
-                self._warn(IGNORED, self._header[place] or str(place + 1))
 
     def _text(self, column: str, chars_max: int) -> str:
         cell = self._cell(column)

@@ -26,7 +26,13 @@ class WatcherPlaces:
             HttpProblem: 503, all places are taken and this address has its share of them.
         """
         if not self._free:
-            self._make_room(address)
+            largest, places = max(self._taken.items(), key=lambda item: len(item[1]), default=("", set()))
+            # With a difference of one, two addresses would take the same place from each other for ever.
+            if len(places) <= len(self._taken.get(address, ())) + 1:
+                raise HttpProblem(503, "too many watch the maps now", headers={"Retry-After": "5"})
+            evicted = next(iter(places))
+            evicted.cancel("another address needs the place")
+            self._give_back(largest, evicted)
         place = trio.CancelScope()
         self._free -= 1
         self._taken.setdefault(address, set()).add(place)
@@ -35,15 +41,6 @@ class WatcherPlaces:
         finally:
             if not place.cancel_called:
                 self._give_back(address, place)
-
-    def _make_room(self, address: str) -> None:
-        largest, places = max(self._taken.items(), key=lambda item: len(item[1]), default=("", set()))
-        # With a difference of one, two addresses would take the same place from each other for ever.
-        if len(places) <= len(self._taken.get(address, ())) + 1:
-            raise HttpProblem(503, "too many watch the maps now", headers={"Retry-After": "5"})
-        place = next(iter(places))
-        place.cancel("another address needs the place")
-        self._give_back(largest, place)
 
     def _give_back(self, address: str, place: trio.CancelScope) -> None:
         self._free += 1

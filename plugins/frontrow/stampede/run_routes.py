@@ -88,7 +88,8 @@ class RunRoutes:
         else:
             live = await self._demos.stampede(request.scope, wanted)
         url = f"{RUNS}/{live.run_id}"
-        if _prefers_async(request.headers.get("prefer", "")):
+        preferences = request.headers.get("prefer", "").split(",")  # RFC 7240 §4.1
+        if "respond-async" in (part.split(";")[0].split("=")[0].strip().lower() for part in preferences):
             started = {key: live.head[key] for key in ("run_id", "url", "api_url")} | {"events_url": f"{url}/events"}
             return json_response(started, 202, {"Location": url, "Preference-Applied": "respond-async"})
         return json_response(await _result_of(live), 200, {"Content-Location": url})
@@ -154,16 +155,13 @@ class RunRoutes:
         document = None if live is not None else await self._find(run_id)
         async with EventStream(request.scope, request.receive, request.send, self._draining) as stream:
             if live is not None:
-                document = await self._follow(live, stream)
+                # Report until there is a result. A slow client gets fewer reports, never older ones.
+                while not live.finished.is_set():
+                    await stream.send(live.progress(), event="progress")
+                    with trio.move_on_after(self._progress_interval_s):
+                        await live.finished.wait()
+                document = await _result_of(live)
             await stream.send(document, event="result")
-
-    async def _follow(self, live: LiveRun, stream: EventStream) -> dict[str, Any]:
-        """Report until there is a result. A slow client gets fewer reports, never older ones."""
-        while not live.finished.is_set():
-            await stream.send(live.progress(), event="progress")
-            with trio.move_on_after(self._progress_interval_s):
-                await live.finished.wait()
-        return await _result_of(live)
 
     async def _find(self, run_id: str) -> dict[str, Any]:
         document = await self._runs.find(run_id)
@@ -194,9 +192,3 @@ async def _result_of(live: LiveRun) -> dict[str, Any]:
     if live.document is None:
         raise ServiceUnavailable(f"the plugin stopped during run {live.run_id}; its page will say what became of it")
     return live.document
-
-
-def _prefers_async(prefer: str) -> bool:
-    """Whether a Prefer header asks for `respond-async` (RFC 7240 §4.1)."""
-    preferences = (part.split(";")[0].split("=")[0].strip().lower() for part in prefer.split(","))
-    return "respond-async" in preferences

@@ -48,6 +48,9 @@ class Stats:
         telemetry, memory = self.telemetry, self._store.memory
         now, current = now_ms(), self._current()
         retry_budget = current.pipeline.retry_budget
+        tokens = {"input": 0, "output": 0}
+        for (_, kind), count in telemetry.tokens.items():
+            tokens[kind] += count
         document = {
             "at": time.time(),
             "started_at": self._began,
@@ -57,7 +60,7 @@ class Stats:
             **_totals(telemetry),
             "all_demos": self._demos and _totals(self._demos),
             "latency_ms": telemetry.percentiles_ms(),
-            "tokens": _by_kind(telemetry),
+            "tokens": tokens,
             "cost_usd": sum(telemetry.cost.values()) / NANO,
             "fallbacks": telemetry.totals["fallbacks_total"],
             "hedges": telemetry.totals["hedges_total"],
@@ -135,13 +138,6 @@ def hit_rate(by_cache: Mapping[str, int]) -> float | None:
     """The share of cacheable requests that needed no upstream call of their own. None before the first one."""
     served = by_cache["hit"] + by_cache["coalesced"]
     return served / (served + by_cache["miss"]) if served + by_cache["miss"] else None
-
-
-def _by_kind(telemetry: Telemetry) -> dict[str, int]:
-    made = {"input": 0, "output": 0}
-    for (_, kind), count in telemetry.tokens.items():
-        made[kind] += count
-    return made
 
 
 def _target(target: Target, now: int) -> dict[str, Any]:

@@ -52,16 +52,6 @@ class History:
             {"room": room, "bytes_max": bytes_max, "wait_s": wait_s},
         )
 
-    async def aged_sites(self, room: str, sites: Set[bytes], age_s: float, idle_s: float) -> set[bytes]:
-        """Those of the sites that began to write more than `age_s` ago, and have written nothing for `idle_s`."""
-        rows = await self._postgres.fetch_all(
-            """SELECT site FROM liveboard.operations WHERE room = %s AND site = ANY(%s) GROUP BY site
-               HAVING min(committed_at) < now() - make_interval(secs => %s)
-                  AND max(committed_at) < now() - make_interval(secs => %s)""",
-            (room, list(sites), age_s, idle_s),
-        )
-        return {row[0] for row in rows}
-
     async def times(self, room: str) -> list[tuple[int, float]]:
         """The first revision of each minute in which the board changed, with its Unix time."""
         return await self._postgres.fetch_all(

@@ -99,7 +99,11 @@ class ComparisonRoutes:
         live = self._comparisons.live
         async with EventStream(request.scope, request.receive, request.send, self._draining) as stream:
             if live is not None and live.document is document:
-                await _follow(live, stream)
+                # Report after each strategy until it is over.
+                while not live.is_over:
+                    changed = live.changed
+                    await stream.send(live.document, event="comparison")
+                    await changed.wait()
             await stream.send(document, event="comparison")
 
     async def _find(self, comparison_id: str) -> dict[str, Any]:
@@ -115,11 +119,3 @@ class ComparisonRoutes:
         except ServiceUnavailable:
             return None
         return found[0] if found else None
-
-
-async def _follow(live: LiveComparison, stream: EventStream) -> None:
-    """Report after each strategy until it is over."""
-    while not live.is_over:
-        changed = live.changed
-        await stream.send(live.document, event="comparison")
-        await changed.wait()

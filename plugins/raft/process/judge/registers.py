@@ -49,7 +49,12 @@ class Registers:
         """Use the keys until the trial is over."""
         while not self._trial.is_over:
             kind = rng.choice(("get", "get", "put", "cas"))
-            key = self._choose(rng)
+            place = rng.randrange(KEYS)
+            with self._lock:
+                if self._current[place].is_full:
+                    self._current[place] = _Key(f"k{len(self._keys)}")
+                    self._keys.append(self._current[place])
+                key = self._current[place]
             value = None if kind == "get" else f"v{next(self._numbers)}"
             done = Done(kind, value, key.last_read if kind == "cas" else None, called=time.monotonic())
             # The operation is on record before it is sent, because the verdict may not wait for its answer.
@@ -66,14 +71,6 @@ class Registers:
                 if kind == "get":
                     key.last_read = done.result or ""
             time.sleep(rng.random() * THINK_S)
-
-    def _choose(self, rng: random.Random) -> _Key:
-        place = rng.randrange(KEYS)
-        with self._lock:
-            if self._current[place].is_full:
-                self._current[place] = _Key(f"k{len(self._keys)}")
-                self._keys.append(self._current[place])
-            return self._current[place]
 
     def verdicts(self) -> dict[str, str]:
         """Judge the history of each key."""
