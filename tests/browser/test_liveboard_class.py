@@ -47,9 +47,27 @@ def test_work_in_progress_is_saved_after_the_freeze(join, tmp_path) -> None:
         expect(pupil.locator("#state")).to_have_text("Frozen · 1 waiting")
     switch(teacher, FREEZE)
     assert settle(teacher, drawing, writing) == 3
-    assert sorted(mark.get("text", "") for mark in marks(teacher, tmp_path)) == ["", "", "forty-two"]
+    assert sorted(mark.get("text", "") for mark in marks(teacher, tmp_path)) == ["", "", "forty"]
     draw(drawing, (500, 400), (520, 420))
     expect_revision(teacher, 4)
+
+
+def test_open_text_takes_no_keys_during_a_freeze(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+    add_note(pupil, "Answer", 700)
+    pupil.get_by_role("button", name="Edit text").click()
+    pupil.locator("#words").fill("forty")
+    switch(teacher, FREEZE)
+    expect(pupil.locator("#frozen")).to_contain_text("The owner has frozen the board")
+    for key in ("x", "Control+z"):
+        pupil.keyboard.press(key)
+        expect(pupil.locator("#words")).to_have_value("forty")
+    switch(teacher, FREEZE)
+    expect(pupil.locator("#state")).to_have_text("Saved")
+    pupil.keyboard.type("-two")
+    pupil.keyboard.press("Escape")
+    settle(teacher, pupil)
+    assert [mark["text"] for mark in marks(teacher, tmp_path)] == ["forty-two"]
 
 
 def test_export_names_the_pupil_whose_new_text_it_lacks(join, tmp_path) -> None:

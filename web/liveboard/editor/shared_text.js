@@ -258,7 +258,7 @@ export class SharedText extends EventTarget {
     const { undoHistory, replica } = this.#board;
     const step = isRedo ? undoHistory.nextRedo : undoHistory.nextUndo;
     // Only its own site can hide an operation.
-    if (!step || this.#isPaused || !this.steps.has(step) || Object.keys(step.sites).join() !== replica.identity.site) return;
+    if (!step || this.#isPaused || this.#field.readOnly || !this.steps.has(step) || Object.keys(step.sites).join() !== replica.identity.site) return;
     const before = this.#letters.map(nameOf);
     this.#busy(() => (isRedo ? this.#board.redo() : this.#board.undo()));
     this.sync();

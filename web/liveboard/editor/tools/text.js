@@ -81,6 +81,7 @@ export class TextEditor {
     document.addEventListener("selectionchange", () => this.#open && this.#tell());
     editor.addEventListener("looked", () => this.place());
     editor.board.addEventListener("picture", (event) => this.#follow(/** @type {CustomEvent} */ (event).detail));
+    editor.board.addEventListener("change", () => (field.readOnly = editor.board.isFrozen));
     unapplied?.addEventListener("refused", (event) => {
       const shared = this.#open?.shared;
       if (shared && keyOf(shared.mark) === /** @type {CustomEvent} */ (event).detail) this.#detach("refused");
