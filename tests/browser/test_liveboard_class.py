@@ -164,3 +164,20 @@ def test_choosing_a_protected_object_in_the_list_ends_the_earlier_selection(join
         pupil.get_by_role("application").press("Delete")
         settle(teacher, pupil)
         assert len(marks(teacher, tmp_path)) == left
+
+
+@pytest.mark.parametrize(("key", "form"), [("t", "text"), ("n", "note")])
+def test_new_text_outlives_a_tab_that_dies_without_warning(join, tmp_path, key, form) -> None:
+    pupil = join("edit")
+    add_note(pupil, "Finished", 400)
+    pupil.keyboard.press(key)
+    pupil.mouse.click(800, 500)
+    pupil.locator("#words").fill("forty")
+    expect(pupil.locator("#unapplied")).to_be_hidden()
+    # The storage as a killed tab leaves it, without `blur` or `pagehide`.
+    again = join("edit", storage_state=pupil.context.storage_state())
+    expect(again.get_by_label("Your text")).to_have_text("forty")
+    again.get_by_role("button", name="Put back").click()
+    assert [(mark["form"], mark["text"]) for mark in marks(again, tmp_path)] == [("note", "Finished"), (form, "forty")]
+    pupil.reload()
+    assert "forty" not in pupil.evaluate("Object.entries(localStorage).filter(([key]) => /unapplied/.test(key)).join()")

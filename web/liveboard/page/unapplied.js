@@ -8,7 +8,7 @@ import { withSettings } from "../client/settings.js";
 import { LostWrites } from "../editor/lost_writes.js";
 import { addTexts, emptyText, NOTE_UNITS } from "../editor/notes.js";
 import { revealSelection } from "../editor/sight.js";
-import { OWN, recall, remember } from "./address.js";
+import { OWN, randomKey, recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
 /** @typedef {import("../editor/lost_writes.js").Loss} Loss */
@@ -46,6 +46,8 @@ export class Unapplied extends EventTarget {
   #writes;
   /** @type {Loss[]} */
   #losses = [];
+  /** The new text in this page's field. Only other pages offer it. @type {Loss} */
+  #draft = { mark: randomKey(), reason: "refused", text: "" };
   #headline = html("p", { role: "alert" });
   #text = html("blockquote", { dir: "auto", tabindex: 0, "aria-label": "Your text" });
   #putBack = button("Put back as a new note", () => this.#restore());
@@ -80,6 +82,7 @@ export class Unapplied extends EventTarget {
     editor.board.addEventListener("change", () => this.#withdraw());
     addEventListener("storage", ({ key }) => key === OWN + this.#item && this.#load());
     this.#load();
+    this.#withdraw();
   }
 
   /** @param {{operation: import("../core/types.d.ts").Operation}[]} entries that were unsaved before this module was loaded */
@@ -112,6 +115,12 @@ export class Unapplied extends EventTarget {
     this.#withdraw();
   }
 
+  /** Stores a new text while it is typed, because a tab can die without an event. @param {import("../core/types.d.ts").Text | null} body */
+  keepDraft(body) {
+    this.#draft = { ...this.#draft, text: body?.text ?? "", marks: body?.form === "text" ? [body] : undefined };
+    this.#set(this.#losses);
+  }
+
   /** A text that the board has after all, as after an undo of the deletion, needs no notice. */
   #withdraw() {
     const { replica, link } = this.#editor.board;
@@ -129,14 +138,15 @@ export class Unapplied extends EventTarget {
   /** @param {Loss[]} losses */
   #set(losses) {
     this.#losses = losses;
-    remember(this.#item, losses.length ? JSON.stringify(losses) : "");
+    const stored = this.#draft.text.trim() ? [...losses, this.#draft] : losses;
+    remember(this.#item, stored.length ? JSON.stringify(stored) : "");
     this.#show();
   }
 
   #load() {
     try {
       this.#losses = JSON.parse(recall(this.#item) || "[]").filter(
-        (/** @type {Loss} */ { text }) => typeof text === "string",
+        (/** @type {Loss} */ { mark, text }) => typeof text === "string" && mark !== this.#draft.mark,
       );
     } catch {
       this.#losses = [];

@@ -185,6 +185,7 @@ export class TextEditor {
     else editor.stage.restoreAppearance();
     this.#tell();
     if (body) addTexts(editor, [{ ...body, text }]);
+    if (body) this.#unapplied?.keepDraft(null);
     if (!shared?.hasWritten || open.loss || text || open.mark.operation.kind !== "text") return;
     const { undoHistory } = editor.board;
     const before = undoHistory.nextUndo;
@@ -210,6 +211,7 @@ export class TextEditor {
     const text = wellFormed(this.#field.value);
     // Others see a new text as it is written.
     if (body) this.#editor.preview = piecesOf(text).slice(0, 1).map((piece) => ({ ...body, text: piece }));
+    if (body) this.#unapplied?.keepDraft({ ...body, text });
     if (loss) this.#offer({ ...loss, text }, loss.text);
     if (shared && boxFor(mark, this.#editor.stage.measure, text)) shared.sync();
     this.place();
