@@ -5,7 +5,7 @@ import os
 import subprocess
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
-from typing import Final
+from typing import IO, Final
 
 import psycopg
 from psycopg import sql
@@ -98,14 +98,7 @@ def _restore(database: Database, file: Path, schemas: list[str]) -> None:
         assert reading.stdout is not None
         assert writing.stdin is not None
         try:
-            writing.stdin.write(_NO_TIMEOUTS + b"SET client_min_messages = error;\nBEGIN;\n")
-            for schema in schemas:
-                name = sql.Identifier(schema).as_string(None)
-                writing.stdin.write(f"DROP SCHEMA IF EXISTS {name} CASCADE;\n".encode())
-            writing.stdin.writelines(portable(reading.stdout))
-            if reading.wait() == 0:
-                # The script has set the level again, and ANALYZE warns of tables that only a superuser may analyse.
-                writing.stdin.write(b"COMMIT;\nSET client_min_messages = error;\nANALYZE;\n")
+            _feed(reading, reading.stdout, writing.stdin, schemas)
             writing.stdin.close()
         except BrokenPipeError:
             # psql has ended and said why. What is still in the buffer goes nowhere.
@@ -114,3 +107,13 @@ def _restore(database: Database, file: Path, schemas: list[str]) -> None:
                 writing.stdin.close()
     if reading.returncode != 0 or writing.returncode != 0:
         raise HostError(f"{file} was not restored, and nothing was changed")
+
+
+def _feed(reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes], schemas: list[str]) -> None:
+    psql.write(_NO_TIMEOUTS + b"SET client_min_messages = error;\nBEGIN;\n")
+    for schema in schemas:
+        psql.write(f"DROP SCHEMA IF EXISTS {sql.Identifier(schema).as_string(None)} CASCADE;\n".encode())
+    psql.writelines(portable(script))
+    if reading.wait() == 0:
+        # The script has set the level again, and ANALYZE warns of the tables that only a superuser may analyse.
+        psql.write(b"COMMIT;\nSET client_min_messages = error;\nANALYZE;\n")

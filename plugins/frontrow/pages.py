@@ -76,13 +76,7 @@ class SalePages:
 
     async def front(self, request: Request) -> dict[str, Any]:
         """The page /frontrow: events, runs, the newest comparison and audit. Without a database it shows none."""
-        document: dict[str, Any] = {"is_demo_off": True}
-        if self._plugin.settings.demo:
-            # The runs and a comparison. A visitor starts with the recorded one: another's may have any size.
-            stampede, offer = self._front_row.stampede, self._offer(request)
-            newest = await stampede.comparison_routes.newest() if offer["is_admin"] else None
-            comparison = {"comparison": newest or self._recorded_comparison, "is_recorded": newest is None}
-            document = await stampede.run_routes.page_of_runs(request.params) | comparison | offer
+        document = await self._demo(request) if self._plugin.settings.demo else {"is_demo_off": True}
         try:
             with_drafts = self._front_row.sale.drafts.may_see(request.scope)
             without = self._front_row.sale.drafts.unlisted_samples(request.scope)
@@ -95,6 +89,13 @@ class SalePages:
             "more_events": has_more,
             "audit": audits[0] if audits else None,
         }
+
+    async def _demo(self, request: Request) -> dict[str, Any]:
+        """The runs and a comparison. A visitor starts with the recorded one: another's may have any size."""
+        stampede, offer = self._front_row.stampede, self._offer(request)
+        newest = await stampede.comparison_routes.newest() if offer["is_admin"] else None
+        comparison = {"comparison": newest or self._recorded_comparison, "is_recorded": newest is None}
+        return await stampede.run_routes.page_of_runs(request.params) | comparison | offer
 
     def _offer(self, request: Request) -> dict[str, Any]:
         """The faults and sizes that this reader may choose, and how many runs are kept."""
@@ -226,10 +227,7 @@ class SalePages:
         text = (await read_settings(self._front_row.ctx.postgres))[name] if name in DOCUMENTS else ""
         if not text:
             raise HttpProblem(404, "the shop has no such text")
-        # The paragraphs of a plain text. A line that starts with "# " is a heading.
-        parts = enumerate(re.split(r"^#{1,6} +(.+)$|\n[ \t]*\n", text, flags=re.MULTILINE))
-        blocks = [{"text": part.strip(), "is_heading": n % 2 == 1} for n, part in parts if part and part.strip()]
-        return self._frame(shop, language_of(request)) | {"name": name, "blocks": blocks}
+        return self._frame(shop, language_of(request)) | {"name": name, "blocks": _blocks(text)}
 
     async def lost_tickets(self, request: Request) -> dict[str, Any]:
         """The form that sends tickets again."""
@@ -257,6 +255,12 @@ def _tier(event: SeatMap, code: str, name: str, price: int, language: Language) 
     ]
     price_text = money(price, event.currency, language)
     return {"code": code, "name": name, "price": price, "price_text": price_text, "reductions": reductions}
+
+
+def _blocks(text: str) -> list[dict[str, Any]]:
+    """The paragraphs of a plain text. A line that starts with "# " is a heading."""
+    parts = re.split(r"^#{1,6} +(.+)$|\n[ \t]*\n", text, flags=re.MULTILINE)
+    return [{"text": part.strip(), "is_heading": n % 2 == 1} for n, part in enumerate(parts) if part and part.strip()]
 
 
 def performance_document(performance: Performance, language: Language, now: datetime | None = None) -> dict[str, Any]:

@@ -50,15 +50,7 @@ class Examination:
             yield from self._access_checks(settings)
         if not self._is_running and "configuration" not in self._failed:
             yield Check("plugin", partial(enabled_plugins.check_notes, self._inventory))
-        folder = settings.data.dir
-        if folder.is_absolute() or "folder" not in self._failed:
-            yield Check("data folder", partial(machine.check_data_dir, folder))
-            names = [plugin.name for plugin in self._inventory.ordered]
-            yield Check("data folder", partial(machine.check_data_entries, folder, names))
-            if settings.postgres.url.is_embedded:
-                yield Check("Postgres data", partial(servers.check_embedded_data, folder))
-        yield Check("Postgres", partial(servers.postgres_findings, settings, self._inventory))
-        yield Check("Redis", partial(servers.redis_findings, settings, self._inventory))
+        yield from self._storage_checks(settings)
         wanted = settings.server.limits.connections_max
         yield Check(
             "open files", lambda: machine.check_descriptors(wanted, resource.getrlimit(resource.RLIMIT_NOFILE)[0])
@@ -75,6 +67,17 @@ class Examination:
         if self._arguments.url:
             yield Check("front door", partial(access.check_public_url, settings, self._arguments.url))
         yield Check("names", partial(access.check_names, settings))
+
+    def _storage_checks(self, settings: Settings) -> Iterator[Check]:
+        folder = settings.data.dir
+        if folder.is_absolute() or "folder" not in self._failed:
+            yield Check("data folder", partial(machine.check_data_dir, folder))
+            names = [plugin.name for plugin in self._inventory.ordered]
+            yield Check("data folder", partial(machine.check_data_entries, folder, names))
+            if settings.postgres.url.is_embedded:
+                yield Check("Postgres data", partial(servers.check_embedded_data, folder))
+        yield Check("Postgres", partial(servers.postgres_findings, settings, self._inventory))
+        yield Check("Redis", partial(servers.redis_findings, settings, self._inventory))
 
     def _read_settings(self) -> list[Finding]:
         try:

@@ -187,9 +187,12 @@ def _cells(order: Order) -> tuple[Any, ...]:
     values = {name: getattr(order, name) for name in EXPORT_FIELDS}
     values["seats"] = " ".join(map(str, order.seats))
     values["steps"] = order.steps.strip()
-    # Escape the cells so that spreadsheets do not read them as formulas. Names are buyer input.
-    signs = ("=", "+", "-", "@", "\t", "\r")
-    return tuple(f"'{value}" if isinstance(value, str) and value[:1] in signs else value for value in values.values())
+    return tuple(_safe(value) for value in values.values())
+
+
+def _safe(value: Any) -> Any:
+    """Escape a cell so that spreadsheets do not read it as a formula. Names are buyer input."""
+    return f"'{value}" if isinstance(value, str) and value[:1] in ("=", "+", "-", "@", "\t", "\r") else value
 
 
 def _line(cells: tuple[Any, ...]) -> str:

@@ -189,15 +189,17 @@ class MapStreams:
                 told = bytearray(live.availability.states)
                 watched = WatchedMap(live, told=told, read_at=live.read_at, free=live.free())
                 self._watched[event_id] = watched
-                try:
-                    watched.cursor = await self._feed.end(watched.live.event.event_id)
-                except AWAY:
-                    watched.cursor = "0-0"
-                after = watched.version
-                watched.version = max(parse_version(watched.cursor) or (0, 0), (after[0], after[1] + 1))
+                await self._catch_up(watched)
                 if self._nursery is not None:
                     self._nursery.start_soon(self._read_on, watched)
         return watched if self._nursery is not None else None
+
+    async def _catch_up(self, watched: WatchedMap) -> None:
+        try:
+            watched.cursor = await self._feed.end(watched.live.event.event_id)
+        except AWAY:
+            watched.cursor = "0-0"
+        watched.version = max(parse_version(watched.cursor) or (0, 0), (watched.version[0], watched.version[1] + 1))
 
     async def _read_on(self, watched: WatchedMap) -> None:
         """Read updates until the map has no watchers left."""

@@ -63,11 +63,7 @@ def _add_page(document: FPDF, booked: TicketSet, ticket: Ticket, place: str, lan
     write(ticket.reduction, 18, "B", beside)
     write(f"{ticket.tier} · {ticket.price}", 11, width=beside)
     write(ticket.holder, 14, width=beside)
-    left = _LEFT_MM + _WIDTH_MM - _CODE_MM
-    size, dark = runs(ticket.code)
-    module = _CODE_MM / size
-    for x, y, length in dark:
-        document.rect(left + x * module, top + y * module, length * module, module, style="F")
+    _draw_code(document, ticket.code, _LEFT_MM + _WIDTH_MM - _CODE_MM, top)
     document.set_y(max(document.get_y(), top + _CODE_MM) + 6)
     write(texts["ticket_once"], 9)
     if ticket.reduction:
@@ -88,3 +84,10 @@ def _draw_brand(document: FPDF, brand: Brand) -> float:
             document.rect(_LEFT_MM, top, _WIDTH_MM, _RULE_MM, style="F")
         top += _RULE_MM + 4
     return top
+
+
+def _draw_code(document: FPDF, code: str, left: float, top: float) -> None:
+    size, dark = runs(code)
+    module = _CODE_MM / size
+    for x, y, length in dark:
+        document.rect(left + x * module, top + y * module, length * module, module, style="F")

@@ -107,9 +107,11 @@ class PriceRoutes:
     def _warning(self, unpriced: list[str]) -> str:
         more = f" and {len(unpriced) - NAMES_SHOWN} more" if len(unpriced) > NAMES_SHOWN else ""
         models = f"The price is unknown for {', '.join(unpriced[:NAMES_SHOWN])}{more}. {REMEDY}" if unpriced else ""
+        return " ".join(filter(None, (models, self._unknown_counts(), self._updates.fault)))
+
+    def _unknown_counts(self) -> str:
         seen, free = self._telemetry.unknown_counts, self._telemetry.free_counts
         since = time.time() - RECENT.total_seconds()
         names = [f"{name} ({provider})" for (provider, name), at in seen.items() if at > since and name not in free]
         remedy = "Upgrade Quartet. If they cost nothing, list them in plugins.gateway.free_counts."
-        counts = f"Bills may lack these unknown counts: {', '.join(names[:NAMES_SHOWN])}. {remedy}" if names else ""
-        return " ".join(filter(None, (models, counts, self._updates.fault)))
+        return f"Bills may lack these unknown counts: {', '.join(names[:NAMES_SHOWN])}. {remedy}" if names else ""

@@ -104,21 +104,24 @@ METHODS: Final = {
 """For each method: the call that serves it, its request and its answer."""
 
 
+def _describe(message: descriptor_pb2.DescriptorProto, fields: str) -> None:
+    if "|" in fields:
+        message.oneof_decl.add(name="choice")
+    for place, text in enumerate(fields.split(), start=1):
+        typed, _, number = text.lstrip("*|").partition("=")
+        name, _, kind = typed.partition(":")
+        field = message.field.add(name=name, number=int(number or place), oneof_index=0 if text[0] == "|" else None)
+        field.label = field.LABEL_REPEATED if text[0] == "*" else field.LABEL_OPTIONAL
+        if kind in MESSAGES:
+            field.type, field.type_name = field.TYPE_MESSAGE, f".store.{kind}"
+        else:
+            field.type = field.Type.Value(f"TYPE_{kind.upper() or 'BYTES'}")
+
+
 def _build() -> dict[str, Any]:
     file = descriptor_pb2.FileDescriptorProto(name="store", package="store", syntax="proto3")
     for name, fields in MESSAGES.items():
-        message = file.message_type.add(name=name)
-        if "|" in fields:
-            message.oneof_decl.add(name="choice")
-        for place, text in enumerate(fields.split(), start=1):
-            typed, _, number = text.lstrip("*|").partition("=")
-            key, _, kind = typed.partition(":")
-            field = message.field.add(name=key, number=int(number or place), oneof_index=0 if text[0] == "|" else None)
-            field.label = field.LABEL_REPEATED if text[0] == "*" else field.LABEL_OPTIONAL
-            if kind in MESSAGES:
-                field.type, field.type_name = field.TYPE_MESSAGE, f".store.{kind}"
-            else:
-                field.type = field.Type.Value(f"TYPE_{kind.upper() or 'BYTES'}")
+        _describe(file.message_type.add(name=name), fields)
     classes = message_factory.GetMessages([file], descriptor_pool.DescriptorPool())
     return {name: classes[f"store.{name}"] for name in MESSAGES}
 
