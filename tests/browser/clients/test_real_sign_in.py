@@ -193,7 +193,7 @@ def test_keys_and_the_admin_token_work_although_the_proxy_fills_authorization(is
         host_process(plugins, data_dir=tmp_path, sets=tuple(sets)) as host,
         stack.oauth2_proxy(tmp_path, issuer, host.url, option) as site,
     ):
-        bob = visit("bob", f"{site}/livez").request
+        bob = visit("bob", f"{site}/-/person").request
         seen = bob.get(f"{site}/-/person", headers={"x-forwarded-groups": "admins"}).json()
         assert sorted(seen["person"]["groups"]) == ["sales", "ushers"]
         made = bob.post(f"{site}/api/gateway/keys", data={"name": "app"}, headers={"x-admin-token": ADMIN_TOKEN})

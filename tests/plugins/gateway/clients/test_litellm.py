@@ -308,7 +308,7 @@ def plain(tmp_path_factory, postgres_server_url):
         *(case("good", "429 at a budget", key=key_of(name)) for name in ("of-poor-team", "of-poor-user", "no-money")),
         *(case("good", times=3, key=key_of(name)) for name in ("rate", "tier")),
         case("good", "'no-rate': LiteLLM blocks it", key=key_of("no-rate")),
-        case("good", "'reader': it would lose key.allowed_routes", key=key_of("reader")),
+        case("good", "'reader': its type may call no model", key=key_of("reader")),
         case("good", "'member': it would lose member.max_budget", key=key_of("member")),
         case("good", "'per-model': it would lose key.model_rpm_limit", key=key_of("per-model")),
     ],
