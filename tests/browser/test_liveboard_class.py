@@ -4,7 +4,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, make_room, marks, settle
+from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, make_room, marks, settle, wait_until
 
 pytestmark = pytest.mark.browser
 
@@ -181,3 +181,17 @@ def test_new_text_outlives_a_tab_that_dies_without_warning(join, tmp_path, key, 
     assert [(mark["form"], mark["text"]) for mark in marks(again, tmp_path)] == [("note", "Finished"), (form, "forty")]
     pupil.reload()
     assert "forty" not in pupil.evaluate("Object.entries(localStorage).filter(([key]) => /unapplied/.test(key)).join()")
+
+
+def test_second_tab_does_not_offer_a_text_that_is_still_being_typed(join) -> None:
+    pupil = join("edit")
+    other = pupil.context.new_page()
+    other.goto(pupil.url)
+    settle(pupil, other)
+    add_note(other, "Finished", 400)
+    other.evaluate("addEventListener('storage', ({ newValue }) => (window.hasHeard ||= /forty/.test(newValue)))")
+    pupil.keyboard.press("t")
+    pupil.mouse.click(800, 500)
+    pupil.locator("#words").fill("forty")
+    wait_until(other, "() => window.hasHeard")
+    assert other.locator("#unapplied").is_hidden()

@@ -46,8 +46,8 @@ export class Unapplied extends EventTarget {
   #writes;
   /** @type {Loss[]} */
   #losses = [];
-  /** The new text in this page's field. Only other pages offer it. @type {Loss} */
-  #draft = { mark: randomKey(), reason: "refused", text: "" };
+  /** The new text in this page's field. Only later pages offer it. @type {Loss} */
+  #draft = { mark: `draft ${randomKey()}`, reason: "refused", text: "" };
   #headline = html("p", { role: "alert" });
   #text = html("blockquote", { dir: "auto", tabindex: 0, "aria-label": "Your text" });
   #putBack = button("Put back as a new note", () => this.#restore());
@@ -80,7 +80,7 @@ export class Unapplied extends EventTarget {
       this.offer(loss);
     });
     editor.board.addEventListener("change", () => this.#withdraw());
-    addEventListener("storage", ({ key }) => key === OWN + this.#item && this.#load());
+    addEventListener("storage", ({ key }) => key === OWN + this.#item && this.#load(this.#losses));
     this.#load();
     this.#withdraw();
   }
@@ -143,10 +143,12 @@ export class Unapplied extends EventTarget {
     this.#show();
   }
 
-  #load() {
+  /** @param {Loss[]} [known] if given, any other draft is still being typed */
+  #load(known) {
+    const isOpen = (mark = "") => mark.startsWith("draft ") && known?.every((each) => each.mark !== mark);
     try {
       this.#losses = JSON.parse(recall(this.#item) || "[]").filter(
-        (/** @type {Loss} */ { mark, text }) => typeof text === "string" && mark !== this.#draft.mark,
+        (/** @type {Loss} */ { mark, text }) => typeof text === "string" && !isOpen(mark),
       );
     } catch {
       this.#losses = [];

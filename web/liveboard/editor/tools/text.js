@@ -141,6 +141,7 @@ export class TextEditor {
     field.focus({ preventScroll: true });
     // A new text keeps what was typed before this script was there.
     if (mark) field.select();
+    else if (field.value) this.#typed();
     this.#tell();
   }
 
