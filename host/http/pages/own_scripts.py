@@ -12,14 +12,17 @@ from typing import Final
 
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
 _BOARD: Final = f"{_WEB}liveboard{os.sep}"
-_COMMENTS: Final = re.compile(rb"\A(?:// [^\n]*\n)+|/\*\*\s.*?\*/", re.DOTALL)
+_JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
+_COMMENTS: Final = re.compile(rb"\A(?:// [^\n]*\n)+|" + _JSDOC.pattern, re.DOTALL)
 
 
 def as_served(real_path: str, content: bytes) -> bytes:
     """The content of a file as browsers get it. Files of other plugins stay as they are."""
     if not (real_path.startswith(_WEB) and real_path.endswith(".js")):
         return content
-    return _COMMENTS.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)
+    # Browsers replace a service worker if one byte differs. In Chromium, a page that opens meanwhile can hang.
+    comments = _JSDOC if real_path.endswith("service-worker.js") else _COMMENTS
+    return comments.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)
 
 
 def is_for_outdated_board(real_path: str, headers: Mapping[str, str]) -> bool:

@@ -1,5 +1,6 @@
 """The site's scripts are served without their JSDoc comments, and are the same programs."""
 
+import runpy
 import subprocess
 from pathlib import Path
 
@@ -7,6 +8,7 @@ from host.http.pages.own_scripts import as_served
 from host.http.pages.static import StaticFolder
 from tests.host.http.memory import ask
 from tests.needs import missing
+from tests.released.releases import LAST, code_of
 
 ROOT = Path(__file__).resolve().parents[4]
 WEB = ROOT / "web"
@@ -38,3 +40,10 @@ async def test_own_script_loses_its_types_and_a_plugins_script_stays_whole(tmp_p
     (tmp_path / "dom.js").write_bytes(source)
     assert b"@param" not in (await ask(StaticFolder(WEB / "assets", "/a"), "GET", "/a/dom.js")).body
     assert (await ask(StaticFolder(tmp_path, "/a"), "GET", "/a/dom.js")).body == source
+
+
+def test_unchanged_service_worker_has_the_bytes_that_the_last_release_served():
+    release, name = code_of(LAST).resolve(), "liveboard/page/service-worker.js"
+    as_released = runpy.run_path(release / "host/http/pages/own_scripts.py")["as_served"]
+    source = (release / "web" / name).read_bytes()
+    assert as_served(str(WEB / name), source) == as_released(str(release / "web" / name), source)
