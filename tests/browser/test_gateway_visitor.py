@@ -10,7 +10,7 @@ from playwright.sync_api import expect
 from host.testing import host_process
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 pytestmark = pytest.mark.browser
 

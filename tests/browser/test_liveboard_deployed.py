@@ -20,8 +20,8 @@ from tests.browser.liveboard_files import PNG, exported
 from tests.host.http.server.proxies_kit import caddyfile, nginx_conf
 from tests.host.http.serving import CERTIFICATE
 from tests.needs import needed
+from tests.ports import free_port
 from tests.released.releases import CHECKOUT, LAST, Installation
-from tests.servers.postgres import free_port
 from tests.soak.cluster.programs import Program
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]

@@ -19,7 +19,7 @@ from tests.browser.conftest import TIMEOUT_MS, Visit, watch
 from tests.browser.tour import ADMIN_TOKEN, STOPS, Stop, ready
 from tests.host.http.server.proxies_kit import nginx_conf
 from tests.needs import needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 pytestmark = pytest.mark.browser
 

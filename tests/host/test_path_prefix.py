@@ -25,7 +25,7 @@ from host.testing import running_host
 from tests.host.http.server.proxies_kit import caddyfile, nginx_conf, running
 from tests.host.http.serving import serving
 from tests.needs import needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 MOUNTS = ("/", "/tide", "/api/tide", "/assets", "/-/live")
 LINKS = Links("/quartet", MOUNTS)

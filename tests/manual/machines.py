@@ -4,7 +4,7 @@ import re
 import subprocess
 
 from tests.manual.reader import Reader
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 FIRST_MEMBERS = (1, 2, 3)
 

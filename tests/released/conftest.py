@@ -3,7 +3,8 @@
 import pytest
 from aiosmtpd.controller import Controller
 
-from tests.plugins.frontrow.mail_server import MailServer, free_port
+from tests.plugins.frontrow.mail_server import MailServer
+from tests.ports import free_port
 
 
 @pytest.fixture(scope="module")

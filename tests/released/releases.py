@@ -10,7 +10,7 @@ from typing import Any, Final
 from benchmarks import release
 from host.config.toml_text import toml_value
 from tests.needs import missing, needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 from tests.soak.cluster.programs import Program
 
 LAST: Final = release.VERSION

@@ -20,10 +20,11 @@ from trio.to_thread import run_sync
 
 from host.api import TrioTransport
 from plugins.raft.sim.history import Seen
-from tests.plugins.frontrow.mail_server import MailServer, free_port
+from tests.plugins.frontrow.mail_server import MailServer
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
 from tests.plugins.gateway.budgets.meter import PRICE, Meter, running_meter
 from tests.plugins.liveboard.conftest import Client
+from tests.ports import free_port
 from tests.released.releases import Installation
 from tests.soak import buyers, lab_users, sale, spenders
 from tests.soak.chatters import Chatter

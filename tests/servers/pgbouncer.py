@@ -22,7 +22,8 @@ from psycopg.conninfo import conninfo_to_dict
 from psycopg.rows import dict_row
 
 from host.services.embedded.owner import server_user
-from tests.servers.postgres import PATIENCE_S, free_port
+from tests.ports import free_port
+from tests.servers.postgres import PATIENCE_S
 from tests.waiting import wait_until
 
 _OPTIONS: Final = {"pool_mode": "transaction", "default_pool_size": 3, "max_client_conn": 500}

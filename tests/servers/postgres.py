@@ -5,10 +5,8 @@ The calls block, and need no pytest. They find a server's processes in Linux's /
 
 import contextlib
 import os
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 from collections.abc import Iterator, Mapping
@@ -21,6 +19,7 @@ import psycopg
 
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
+from tests.ports import free_port
 from tests.waiting import wait_until
 
 PATIENCE_S: Final = 90.0
@@ -158,17 +157,6 @@ def replicated_postgres(
     """Run a new primary with a synchronous standby."""
     with postgres_server(ports[0], settings) as primary, standby_of(primary, ports[1], settings) as standby:
         yield ReplicatedPostgres(primary, standby)
-
-
-_PORTS = iter(random.SystemRandom().sample(range(10_000, 30_000), 5_000))
-
-
-def free_port() -> int:
-    """A free port of 127.0.0.1, below those that the system gives to outgoing connections at any moment."""
-    for port in _PORTS:
-        with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            return port
-    raise AssertionError("this process has used all of its ports")
 
 
 @contextlib.contextmanager

@@ -3,7 +3,7 @@
 import contextlib
 import json
 import os
-import random
+import secrets
 import signal
 import socket
 import ssl
@@ -21,7 +21,7 @@ from quartet_raft.network.directory import Address
 
 START_TIMEOUT_S: Final = 30.0
 ELECTION_TIMEOUT_S: Final = 20.0
-_PORTS: Final = (12_000, 20_000)
+_PORTS: Final = range(21_000, 32_000, 2)
 # A port that was handed out still looks free until its process has started.
 _handed_out: Final[deque[Address]] = deque(maxlen=1000)
 
@@ -170,9 +170,21 @@ def free_addresses(count: int) -> list[Address]:
     """
     found: list[Address] = []
     while len(found) < count:
-        address = Address("127.0.0.1", random.randrange(*_PORTS))
-        with contextlib.suppress(OSError), socket.create_server(address):
-            if address not in found and address not in _handed_out:
+        address = Address("127.0.0.1", secrets.choice(_PORTS))
+        if address not in found and address not in _handed_out:
+            with contextlib.suppress(OSError):
+                _claim(address)
                 found.append(address)
     _handed_out.extend(found)
     return found
+
+
+def _claim(address: Address) -> None:
+    """Leave the next port in TIME_WAIT, so that the same claim by any process raises OSError for about a minute."""
+    with socket.socket() as mark, socket.socket() as probe:
+        mark.bind((address.host, address.port + 1))
+        probe.bind(address)
+        mark.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # Servers may still listen there.
+        mark.listen()
+        with socket.create_connection(mark.getsockname()):
+            mark.accept()[0].close()

@@ -7,7 +7,6 @@ import re
 import secrets
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -15,6 +14,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import httpx
+
+from tests.ports import free_port
 
 ROOT = Path(__file__).parents[3]
 FOLDER = ROOT / ".cache" / "clients" / "sign-in"
@@ -25,11 +26,6 @@ CLIENT_SECRET = "only-for-tests"
 START_S = 600
 PEOPLE = {"ada": ["research", "research-leads", "desk"], "bob": ["sales", "ushers"], "root": ["admins"]}
 """Each one's password is the name."""
-
-
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as bound:
-        return bound.getsockname()[1]
 
 
 def _realm():

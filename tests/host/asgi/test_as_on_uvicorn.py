@@ -25,7 +25,7 @@ from tests.host.fake_plugins import install
 from tests.host.http.server.proxies_kit import nginx_conf, running
 from tests.host.http.serving import CERTIFICATE, ENGINES
 from tests.needs import needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 PLUGIN = """
 from pathlib import Path

@@ -11,7 +11,7 @@ import httpx
 import pytest
 
 from tests.host.services.embedded_kit import public_directory
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 from tests.waiting import wait_until
 
 CARELESS_PARENT = """

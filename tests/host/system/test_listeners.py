@@ -16,7 +16,7 @@ from tests.host.http.server.proxies_kit import running
 from tests.host.http.serving import CERTIFICATE
 from tests.host.services.proxy import open_proxy
 from tests.needs import needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 TOKEN = "a-token-that-nobody-guesses"
 NGINX = """daemon off;

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import signal
-import socket
 import sys
 from collections.abc import Iterator
 from contextlib import AsyncExitStack
@@ -23,6 +22,7 @@ from tests.host.fake_plugins import install
 from tests.host.services.embedded_kit import until_ended
 from tests.host.workers.kit import PATIENCE_S, client_of, kill, new_client, only, whole
 from tests.plugins.liveboard.conftest import Client, stroke
+from tests.ports import free_port
 
 PATHS = ("/", "/frontrow", "/api/frontrow/events", "/liveboard", "/api/liveboard/rooms", "/gateway", "/v1/models")
 LAB_PATHS = ("/raft-lab", "/api/raft/state")
@@ -59,8 +59,7 @@ class Mailbox:
 
     def __init__(self) -> None:
         self.recipients: list[str] = []
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.port = free.getsockname()[1]
+        self.port = free_port()
 
     async def handle_DATA(self, server: Any, session: Any, envelope: Any) -> str:
         self.recipients += envelope.rcpt_tos

@@ -3,7 +3,6 @@
 import asyncio
 import email
 import math
-import socket
 import ssl
 import threading
 from email import policy
@@ -11,6 +10,8 @@ from email import policy
 import trustme
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
+
+from tests.ports import free_port
 
 
 class MailServer:
@@ -36,12 +37,6 @@ class MailServer:
         self.taken.append(email.message_from_bytes(envelope.content, policy=policy.default))
         await asyncio.to_thread(self.may_answer.wait, 60)
         return self.receipts.pop(0) if self.receipts else "250 OK"
-
-
-def free_port():
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return free.getsockname()[1]
 
 
 def serve_mail(monkeypatch, tmp_path):

@@ -1,6 +1,5 @@
 """`/mcp`: tools of real MCP servers, over HTTP and stdio, called by the client of the protocol's own SDK."""
 
-import socket
 import subprocess
 import sys
 from collections.abc import AsyncIterator, Iterator
@@ -19,6 +18,7 @@ from plugins.gateway.request_log.entries import Search
 from tests.closed_port import CLOSED
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import House, open_house
+from tests.ports import free_port
 from tests.waiting import eventually
 
 PEER = [sys.executable, "-m", "tests.plugins.gateway.mcp_peer"]
@@ -41,10 +41,7 @@ def http_peer(port: int) -> Iterator[None]:
 
 @pytest.fixture
 def port() -> int:
-    """A port that was free a moment ago."""
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return int(taken.getsockname()[1])
+    return free_port()
 
 
 def local(**more: Any) -> dict[str, Any]:

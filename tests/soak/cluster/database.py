@@ -8,8 +8,9 @@ from pathlib import Path
 import psycopg
 
 from host.services.embedded.owner import server_user
+from tests.ports import free_port
 from tests.servers import pgbouncer
-from tests.servers.postgres import PATIENCE_S, PostgresServer, free_port, postgres_server, standby_of
+from tests.servers.postgres import PATIENCE_S, PostgresServer, postgres_server, standby_of
 from tests.soak.cluster.manual import adapted, settings_in
 from tests.soak.cluster.programs import Program
 from tests.waiting import wait_until

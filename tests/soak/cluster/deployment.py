@@ -14,7 +14,7 @@ from typing import Final
 
 import trustme
 
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 from tests.servers.redis_cluster import redis_cluster
 from tests.soak.cluster.database import Database
 from tests.soak.cluster.manual import adapted, settings_in

@@ -19,7 +19,7 @@ from tests.host.fake_plugins import install
 from tests.host.http.server.proxies_kit import replaced, running
 from tests.host.http.serving import CERTIFICATE
 from tests.needs import needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 pytestmark = [pytest.mark.slow, pytest.mark.parametrize("proxy", ["nginx", "caddy"])]
 

@@ -19,7 +19,7 @@ from host.http.guards.security import Policy
 from tests.host.http.server.proxies_kit import caddyfile, nginx_conf, running
 from tests.host.http.serving import CERTIFICATE, read_all, serving
 from tests.needs import needed
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 BODY = os.urandom(300_000)
 

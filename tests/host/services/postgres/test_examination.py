@@ -15,7 +15,8 @@ from host.testing_servers import fresh_database
 from tests.host.commands.kit import ORDERS, RELEASED, quartet
 from tests.host.services.pooler_kit import left_behind, pooler
 from tests.host.services.postgres_kit import pool
-from tests.servers.postgres import free_port, replicated_postgres
+from tests.ports import free_port
+from tests.servers.postgres import replicated_postgres
 from tests.waiting import wait_until
 
 

@@ -17,7 +17,8 @@ from host.services.postgres.pooled import PooledConnection
 from tests.host.services.postgres.failover_kit import NEVER_S, PATIENCE_S, before, fill, in_thread
 from tests.host.services.postgres_kit import connected, pool, proxied, until_running, value
 from tests.host.services.proxy import Fate
-from tests.servers.postgres import PostgresServer, ReplicatedPostgres, free_port, postgres_server, replicated_postgres
+from tests.ports import free_port
+from tests.servers.postgres import PostgresServer, ReplicatedPostgres, postgres_server, replicated_postgres
 
 PORT = "SELECT inet_server_port()"
 INSERT = "INSERT INTO numbers VALUES (%s)"

@@ -1,17 +1,17 @@
 """A real Apache Kafka on loopback, with ACLs. Running this module installs it, which needs Maven and Java 17."""
 
 import json
-import socket
 import subprocess
 import time
 import uuid
-from contextlib import ExitStack
 from pathlib import Path
 
 import confluent_kafka as kafka
 import trustme
 from confluent_kafka import admin
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat, load_pem_private_key
+
+from tests.ports import free_port
 
 JARS = Path(__file__).parents[4] / ".cache" / "clients" / "kafka"
 JAVA = ("java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", f"{JARS}/*")
@@ -46,10 +46,7 @@ class Broker:
 
     def __init__(self, folder):
         self.folder = folder
-        with ExitStack() as stack:
-            names = "PLAINTEXT", "CONTROLLER", "SSL", "SASL_SSL"
-            bound = {name: stack.enter_context(socket.create_server(("127.0.0.1", 0))) for name in names}
-            self.addresses = {name: f"127.0.0.1:{each.getsockname()[1]}" for name, each in bound.items()}
+        self.addresses = {name: f"127.0.0.1:{free_port()}" for name in ("PLAINTEXT", "CONTROLLER", "SSL", "SASL_SSL")}
         authority = trustme.CA()
         authority.cert_pem.write_to_path(folder / "ca.pem")
         for name in ("broker", "writer"):

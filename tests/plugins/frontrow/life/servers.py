@@ -4,7 +4,6 @@ import email
 import json
 import os
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -23,6 +22,7 @@ from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
 from tests.plugins.frontrow.life.clock import Clock, find_library, remove_shared_memory
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
+from tests.ports import free_port
 
 START_TIMEOUT_S = 180.0
 STOP_TIMEOUT_S = 30.0
@@ -58,7 +58,7 @@ class Servers:
         self.clock = Clock(folder)
         self.stripe = StripeMock(self.clock.now)
         self.mailbox = Mailbox()
-        self.port, self.mail_port = _free_port(), _free_port()
+        self.port, self.mail_port = free_port(), free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self.log = folder / "host.log"
         self.kills = 0
@@ -237,9 +237,3 @@ def _until(is_done: Callable[[], bool], what: str) -> None:
         if time.monotonic() > deadline:
             raise TimeoutError(f"{what} did not start within {START_TIMEOUT_S:.0f} s")
         time.sleep(0.1)
-
-
-def _free_port() -> int:
-    with socket.socket() as free:
-        free.bind(("127.0.0.1", 0))
-        return free.getsockname()[1]

@@ -1,6 +1,5 @@
 """llama.cpp's server with SmolLM2, on one core."""
 
-import socket
 import subprocess
 import time
 from collections.abc import Callable
@@ -11,6 +10,7 @@ from typing import Final
 import httpx
 
 from tests.plugins.gateway.clients.installed import LLAMA_SERVER, MODEL
+from tests.ports import free_port
 
 CONTEXT_TOKENS: Final = 1024
 PATIENCE_S: Final = 120.0
@@ -20,9 +20,7 @@ class LlamaServer:
     """One server with one slot. It keeps its port when it is started again."""
 
     def __init__(self, log: Path) -> None:
-        with socket.socket() as taken:
-            taken.bind(("127.0.0.1", 0))
-            self._port = int(taken.getsockname()[1])
+        self._port = free_port()
         self.url = f"http://127.0.0.1:{self._port}"
         self.process: subprocess.Popen[bytes] | None = None
         self._log = log

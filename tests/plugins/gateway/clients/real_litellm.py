@@ -15,7 +15,7 @@ import psycopg
 
 from benchmarks import gateway_rivals
 from tests.plugins.gateway.clients.kit import isolated
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 VERSION = "1.108.22"
 FOLDER = gateway_rivals.FOLDER / "litellm"

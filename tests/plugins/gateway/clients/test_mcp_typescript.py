@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import socket
 import subprocess
 from pathlib import Path
 
@@ -12,6 +11,7 @@ import trio
 from plugins.gateway.request_log.entries import Search
 from tests.plugins.gateway.clients.installed import NODE, NOT_INSTALLED, program
 from tests.plugins.gateway.kit import open_house
+from tests.ports import free_port
 from tests.web.kit import find_node
 
 PATIENCE_S = 60
@@ -30,8 +30,7 @@ async def test_the_first_call_after_a_restart_succeeds_and_a_cancellation_arrive
         "const p = require('net').Server.prototype, listen = p.listen;"
         "p.listen = function (port, then) { return listen.call(this, port, '127.0.0.1', then); };"
     )
-    with socket.create_server(("127.0.0.1", 0)) as taken:
-        port = taken.getsockname()[1]
+    port = free_port()
     command = [find_node(), "-r", str(loopback), str(program("mcp-server-everything")), "streamableHttp"]
     async with open_house(tmp_path, tool_servers={"ref": {"url": f"http://127.0.0.1:{port}/mcp"}}) as house:
 

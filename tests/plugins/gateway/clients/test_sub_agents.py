@@ -17,7 +17,7 @@ from tests.plugins.gateway.month import shapes
 from tests.plugins.gateway.month.account import OPUS, Account
 from tests.plugins.gateway.month.provider import GATEWAY, Gate, Provider
 from tests.plugins.gateway.month.serving import serving
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 from tests.waiting import wait_until
 
 BUDGET_USD = 5

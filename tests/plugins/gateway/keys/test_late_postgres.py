@@ -14,7 +14,8 @@ from host.runtime.supervisor import Supervised
 from host.testing import RunningHost, running_host
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.keys.admission import NOT_LOADED
-from tests.servers.postgres import PostgresServer, free_port, postgres_server
+from tests.ports import free_port
+from tests.servers.postgres import PostgresServer, postgres_server
 
 pytestmark = pytest.mark.slow
 

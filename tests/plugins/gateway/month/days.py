@@ -19,8 +19,8 @@ from tests.plugins.gateway.month.site import Site
 from tests.plugins.gateway.month.team import PATIENCE_S, SUB_AGENTS, Team, together
 from tests.plugins.gateway.month.tool_servers import ToolServers
 from tests.plugins.gateway.month.verdicts import BILL, Budget, Verdicts
+from tests.ports import free_port
 from tests.released.releases import CHECKOUT, LAST
-from tests.servers.postgres import free_port
 
 TEAM: Final = Budget("shop", ("ann", "ben", "cam", "eve"), 400, "month")
 KEYS: Final = (

@@ -11,7 +11,7 @@ from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
 from tests.plugins.gateway.month.serving import serving
-from tests.servers.postgres import free_port
+from tests.ports import free_port
 
 BAD_QUERY: Final = "("
 """The server `tickets` answers it with an error of the protocol."""

@@ -83,9 +83,9 @@ async def test_a_stream_is_relayed_the_same_wherever_it_is_cut() -> None:
     assert await relayed(STREAM) == whole
     for at in range(len(wire)):
         assert await relayed([part for part in (wire[:at], wire[at:]) if part]) == whole
-    random.seed(7)
+    chance = random.Random(7)
     for _ in range(100):
-        cuts = sorted(random.sample(range(1, len(wire)), 12))
+        cuts = sorted(chance.sample(range(1, len(wire)), 12))
         assert await relayed([wire[a:b] for a, b in zip([0, *cuts], [*cuts, len(wire)], strict=True)]) == whole
 
 
