@@ -17,7 +17,12 @@ PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # once, the longest first. They come before test-all, which uses the clients' etcd.
 SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades test-clients-sign-in test-clients-frontrow \
   autobahn-short lint soak-storm audit
-RELEASE_STEPS := "test-all WITHOUT=clients" "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
+# test-all runs in parts, so that an interrupted check loses less. The clients' tests have their own steps.
+TESTS_OF_browser := tests/browser
+TESTS_OF_plugins := tests/plugins
+TESTS_OF_rest := tests --ignore=$(TESTS_OF_browser) --ignore=$(TESTS_OF_plugins)
+RELEASE_STEPS := "test-all PART=browser" "test-all PART=plugins" "test-all PART=rest" \
+  "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
@@ -49,7 +54,7 @@ test-nearest: setup
 
 ## test-all: every test once, which renews tests/durations.json
 test-all: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) --write-durations $(if $(WITHOUT),--ignore-glob='*/$(WITHOUT)')
+	@$(BIN)/python -m pytest $(EVERY_CORE) --write-durations $(if $(PART),$(or $(TESTS_OF_$(PART)),$(error PART is browser or plugins or rest)) --ignore-glob='*/clients')
 
 ## test-quick: the tests of `make test` that need no browser and are not marked `chaos`
 test-quick: setup
