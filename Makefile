@@ -21,9 +21,10 @@ SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades 
 TESTS_OF_browser := tests/browser
 TESTS_OF_plugins := tests/plugins
 TESTS_OF_rest := tests --ignore=$(TESTS_OF_browser) --ignore=$(TESTS_OF_plugins)
-RELEASE_STEPS := "test-all PART=browser" "test-all PART=plugins" "test-all PART=rest" \
-  "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
-  "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster --shared $(SHARED_STEPS)
+# The longest steps come last, because a repair starts the check again.
+RELEASE_STEPS := "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
+  "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster \
+  "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
 .PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
