@@ -69,6 +69,7 @@ class SessionReservations:
             while self._lacks(key, self.open_count + 1):
                 await self.add(key)
         self.asked.append(event_id)
+        self._record()
 
     async def listen(self, key: Key) -> None:
         """Call it before an event goes out after which the provider may begin a response by itself."""
@@ -90,6 +91,8 @@ class SessionReservations:
 
     def begin(self, response_id: object) -> None:
         """The provider has begun a response."""
+        if not self.asked:
+            self._record()
         del self.asked[:1]
         self.running.append(response_id)
 
@@ -115,6 +118,11 @@ class SessionReservations:
         for reservation in (self._place, *self._responses):
             if reservation is not None:
                 reservation.release()
+
+    def _record(self) -> None:
+        """Tell the book that a response is open. Until then, its reservation would count as nothing after a kill."""
+        if self._responses:
+            self._responses[0].wake_soon()
 
     @property
     def _needed(self) -> int:

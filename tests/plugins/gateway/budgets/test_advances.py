@@ -12,6 +12,9 @@ from plugins.gateway.budgets.reservations import RENEW_S, Budgets
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.admission import Key
+from plugins.gateway.keys.limits import LocalLimits
+from plugins.gateway.realtime.reservations import SessionReservations
+from tests.plugins.gateway.price_kit import route_to
 
 WRITE_S = 0.002
 
@@ -143,3 +146,27 @@ async def test_resting_keys_do_not_lengthen_the_writes_of_others(autojump_clock,
 async def test_a_stop_gives_the_advance_back(autojump_clock, process):
     await process.budgets.close()
     assert process.book.holds["a"] == (0, 0)
+
+
+@pytest.mark.parametrize("budget_nano_usd", [10**7, 10**12])
+@pytest.mark.parametrize("begun_by", ["client", "listening client", "provider"])
+async def test_a_kill_counts_a_realtime_response_from_its_start(autojump_clock, process, begun_by, budget_nano_usd):
+    key = process.keys["b"] = Key("b", spending=Spending(budget_nano_usd))
+    limits = LocalLimits()
+    limits.budgets = process.budgets
+    session = SessionReservations(limits, route_to())
+    for number in range(3):
+        if begun_by != "client":
+            await session.listen(key)
+            await trio.sleep(0.5)
+            assert process.book.holds["b"][1] == 0
+        if begun_by == "provider":
+            session.begin(number)
+        else:
+            await session.ask(key, number)
+        await trio.sleep(0.01)
+        assert process.book.holds["b"][1] == session.likely_nano_usd() > 0
+        process.budgets.bill("b", 100)
+        session.end(number, 100)
+        await trio.sleep(0.5)
+        assert process.book.holds["b"][1] == 0
