@@ -28,6 +28,7 @@ AppSend = Callable[[Any], Awaitable[None]]
 
 # The write deadline is renewed after each part that was taken.
 SEND_PART_BYTES = 64 * KIB
+_BODY_WAIT_S = 0.5  # An early answer waits so long for the end of its request, to keep the connection.
 
 
 class AppsConnection(Protocol):
@@ -90,7 +91,7 @@ class Apps:
 
     async def _run_app(self, app: ASGIApp, scope: Scope, inbox: "_Inbox", send: AppSend) -> None:
         connection = self._connection
-        guarded_send = self._guarded(send, is_http2=scope["http_version"] == "2")
+        guarded_send = self._guarded(send, inbox, is_http2=scope["http_version"] == "2")
         try:
             await app(scope, inbox.receive, guarded_send)
         except* (AnswerAborted, ClientDisconnected):
@@ -115,7 +116,7 @@ class Apps:
             log.debug("an answer could not be ended", error=repr(error))
             self._connection.end()
 
-    def _guarded(self, send: AppSend, *, is_http2: bool) -> AppSend:
+    def _guarded(self, send: AppSend, inbox: "_Inbox", *, is_http2: bool) -> AppSend:
         """Build the `send` callable passed to an app.
 
         Shielded: hypercorn's protocols do several steps for one message, and a cancellation between two of them (an app
@@ -130,8 +131,11 @@ class Apps:
             if connection.is_broken or _is_closed_websocket(send):
                 await trio.lowlevel.checkpoint()
                 return
-            if message["type"] == "websocket.http.response.start" and not is_http2:
-                # Hypercorn closes after a refusal. Unless it says so, a client or proxy sends its next request here.
+            if message["type"] == "http.response.start" and not is_http2 and not inbox.body_ended.is_set():
+                with trio.move_on_after(_BODY_WAIT_S, shield=True):
+                    await inbox.body_ended.wait()
+            if message["type"].endswith("http.response.start") and not is_http2 and not inbox.body_ended.is_set():
+                # Hypercorn closes after an early answer or a refused WebSocket. A client must not send more here.
                 message = {**message, "headers": [*message.get("headers", ()), (b"connection", b"close")]}
             for part in _parts(message) if is_http2 else (message,):
                 with trio.CancelScope(shield=True, deadline=trio.current_time() + stall_s) as shield:
@@ -154,6 +158,7 @@ class _Inbox:
         self._put, self._receive = trio.open_memory_channel[Message](messages_max)
         self._disconnect: Message = {"type": f"{kind}.disconnect"}
         self._is_disconnected = False
+        self.body_ended = trio.Event()
 
     async def put(self, message: Message) -> None:
         """Queue a message for the app; drop it if the app has finished or the client has disconnected."""
@@ -163,6 +168,8 @@ class _Inbox:
                 self._is_disconnected, self._disconnect = True, message
             self._put.close()
             return
+        if message.get("more_body") is False:
+            self.body_ended.set()
         with contextlib.suppress(trio.BrokenResourceError, trio.ClosedResourceError):
             await self._put.send(message)
 

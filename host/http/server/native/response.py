@@ -157,8 +157,8 @@ class Http1Cycle(RequestResponseCycle):
         return lines, length
 
     def _will_leave_body_unread(self) -> bool:
-        """Whether part of the request will stay unread, which prevents reusing the connection."""
+        """Whether part of the request may stay unread, which prevents reusing the connection."""
         if self.request.expects_continue and not self._has_continued:
             # The client may send its body all the same, or not: nobody could tell it from the next request.
             return True
-        return self.request.content_length - self._read_bytes > DISCARDED_BYTES_MAX
+        return self.request.is_chunked or self.request.content_length - self._read_bytes > DISCARDED_BYTES_MAX

@@ -244,3 +244,17 @@ async def test_connections_of_one_peer_are_limited(engine_name: str) -> None:
 
 
 # WebSockets
+
+
+@every_engine
+@pytest.mark.parametrize(
+    ("framing", "closes"),
+    [(b"Content-Length: 3000000", True), (b"Transfer-Encoding: chunked", True), (b"Content-Length: 0", False)],
+)
+async def test_an_answer_before_a_long_upload_announces_the_close(engine_name, framing, closes):
+    async def app(scope, receive, send):
+        await answer(send, b"refused", 403)
+
+    async with serving(app, engine_name=engine_name) as server, await server.connect() as peer:
+        await peer.send(HEAD + framing + b"\r\n\r\n")
+        assert (b"connection: close" in (await peer.until(b"refused")).lower()) == closes
