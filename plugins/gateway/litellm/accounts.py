@@ -157,7 +157,7 @@ def _read(url: str) -> dict[str, dict[str, _Row]]:
     """Rows come as JSON, because their columns differ between LiteLLM's versions. Older ones also lack some tables."""
     tables: dict[str, dict[str, _Row]] = {kind: {} for kind in _TABLES}
     try:
-        with psycopg.connect(url, connect_timeout=10) as connection:
+        with psycopg.connect(url, connect_timeout=10, prepare_threshold=None) as connection:  # Poolers need None.
             connection.read_only, connection.isolation_level = True, psycopg.IsolationLevel.REPEATABLE_READ
             for kind, (name, column) in _TABLES.items():
                 table = f'"LiteLLM_{name}"'

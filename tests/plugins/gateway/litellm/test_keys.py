@@ -9,6 +9,7 @@ from host.api import HostError
 from plugins.gateway.admin.key_import import import_accounts
 from plugins.gateway.litellm.accounts import Accounts
 from plugins.gateway.litellm.conversion import budget_period
+from tests.host.services.pooler_kit import pooler
 from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import open_house
 
@@ -62,6 +63,13 @@ def test_a_wrong_database_gets_an_error_without_its_password(postgres_url):
     for url in (postgres_url, "hush", "postgresql://me:hush%zz@127.0.0.1/db"):
         with pytest.raises(HostError, match=r"cannot read LiteLLM's database: (?!.*hush)"):
             Accounts(url, SAMPLE, ())
+
+
+def test_an_import_leaves_no_prepared_statement_in_litellms_pooler(postgres_url):
+    with pooler(postgres_url, default_pool_size=1) as bouncer, psycopg.connect(bouncer.url, autocommit=True) as other:
+        other.execute(TABLES)
+        Accounts(bouncer.url, SAMPLE, ())
+        assert other.execute("SELECT name FROM pg_prepared_statements").fetchall() == []
 
 
 def test_a_budget_never_renews_sooner():
