@@ -51,7 +51,17 @@ def program(name: str) -> Path:
 
 
 def main() -> None:
-    """Install all of them."""
+    """Install all of them, unless that was done with the same versions and sources."""
+    sources = sorted(path for path in Path(__file__).parent.glob("*/*") if path.suffix in (".go", ".java", ".xml"))
+    wanted = b"".join(path.read_bytes() for path in (Path(__file__), *sources))
+    record = FOLDER / "gateway-installed-from"
+    if not record.exists() or record.read_bytes() != wanted:
+        record.unlink(missing_ok=True)
+        _install()
+        record.write_bytes(wanted)
+
+
+def _install() -> None:
     for name, requirement in PYTHON.items():
         _environment(name, requirement)
     NODE.mkdir(parents=True, exist_ok=True)
