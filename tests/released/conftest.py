@@ -1,10 +1,10 @@
 """Servers that the hosts of several formats need."""
 
 import pytest
-from aiosmtpd.controller import Controller
 
 from tests.plugins.frontrow.mail_server import MailServer
 from tests.ports import free_port
+from tests.servers.smtp import Controller
 
 
 @pytest.fixture(scope="module")

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import httpx
 import psycopg
-from aiosmtpd.controller import Controller
 
 from host.testing import started_host
 from plugins.raft.process.local import LocalGroup, local_group
 from tests.archives import unpack
 from tests.plugins.liveboard.conftest import Client
 from tests.released.reading import CENTURY, board_as_page_reads_it, known_part, pdf_texts, quartet
+from tests.servers.smtp import Controller
 from tests.waiting import wait_until
 
 API, OFFICE = "/api/frontrow", "/frontrow/office"

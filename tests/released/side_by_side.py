@@ -15,7 +15,6 @@ from typing import Any, Final
 import httpx
 import psycopg
 import trio
-from aiosmtpd.controller import Controller
 from trio.to_thread import run_sync
 
 from host.api import TrioTransport
@@ -26,6 +25,7 @@ from tests.plugins.gateway.budgets.meter import PRICE, Meter, running_meter
 from tests.plugins.liveboard.conftest import Client
 from tests.ports import free_port
 from tests.released.releases import Installation
+from tests.servers.smtp import Controller
 from tests.soak import buyers, lab_users, sale, spenders
 from tests.soak.chatters import Chatter
 from tests.soak.clerks import OFFICE, Clerk, GroupClerk, open_office

@@ -15,7 +15,6 @@ from uuid import uuid4
 import httpx
 import pytest
 import trio
-from aiosmtpd.controller import Controller
 
 from host.testing import HostProcess, host_process
 from tests.host.fake_plugins import install
@@ -23,6 +22,7 @@ from tests.host.services.embedded_kit import until_ended
 from tests.host.workers.kit import PATIENCE_S, client_of, kill, new_client, only, whole
 from tests.plugins.liveboard.conftest import Client, stroke
 from tests.ports import free_port
+from tests.servers.smtp import Controller
 
 PATHS = ("/", "/frontrow", "/api/frontrow/events", "/liveboard", "/api/liveboard/rooms", "/gateway", "/v1/models")
 LAB_PATHS = ("/raft-lab", "/api/raft/state")

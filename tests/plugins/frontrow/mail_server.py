@@ -8,10 +8,10 @@ import threading
 from email import policy
 
 import trustme
-from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
 
 from tests.ports import free_port
+from tests.servers.smtp import Controller
 
 
 class MailServer:

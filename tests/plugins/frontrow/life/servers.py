@@ -15,7 +15,6 @@ from email.message import EmailMessage
 from pathlib import Path
 
 import httpx
-from aiosmtpd.controller import Controller
 from anyio.from_thread import start_blocking_portal
 
 from host.services.embedded.binaries import find_postgres, find_redis
@@ -23,6 +22,7 @@ from host.services.embedded.owner import server_user
 from tests.plugins.frontrow.life.clock import Clock, find_library, remove_shared_memory
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
 from tests.ports import free_port
+from tests.servers.smtp import Controller
 
 START_TIMEOUT_S = 180.0
 STOP_TIMEOUT_S = 30.0
