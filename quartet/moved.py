@@ -335,6 +335,7 @@ MOVED_NAMES: Final = {
     "plugins.frontrow.texts:short_time": "quartet.former.frontrow",
     "plugins.frontrow.tickets.routes:OPERATIONS": "quartet.former.frontrow:TICKET_OPERATIONS",
     "plugins.frontrow.tickets.routes:TicketRoutes.add_to": "quartet.former",
+    "plugins.gateway.admin.commands:IMPORT_LITELLM IMPORT_LITELLM_KEYS": "plugins.gateway.admin.import_commands",
     "plugins.gateway.admin.routes:OPERATIONS": "quartet.former.gateway:ADMIN_OPERATIONS",
     "plugins.gateway.config.settings:BedrockAccess Target TargetSettings": "plugins.gateway.config.providers",
     "plugins.gateway.core.accepted:fitted": "quartet.former.gateway",

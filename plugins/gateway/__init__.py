@@ -221,7 +221,8 @@ def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
     """`quartet gateway keys`, `teams`, `spend`, `prices` and the imports from LiteLLM."""
-    from plugins.gateway.admin.commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS, KEYS, PRICES, SPEND, TEAMS
+    from plugins.gateway.admin.commands import KEYS, PRICES, SPEND, TEAMS
+    from plugins.gateway.admin.import_commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS
 
     return (KEYS, TEAMS, SPEND, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS)
 
