@@ -30,7 +30,8 @@ PATIENCE_MS = 90_000
 SITES = [("nginx", "", LAST), pytest.param(("caddy", "/quartet", "0.1.2"), marks=[pytest.mark.slow, pytest.mark.long])]
 if os.environ.get("QUARTET_TEST_PROXIES") == "others":
     # With the two above, these cover each pair of proxy, path and service worker. Only 0.1.2 has another worker.
-    SITES = [("nginx", "/quartet", LAST), ("caddy", "", LAST), ("nginx", "", "0.1.2"), ("nginx", "", "0.1.3")]
+    SITES = [("nginx", "/quartet", LAST), ("caddy", "", LAST)]
+    SITES += [("nginx", "", old) for old in ("0.1.2", "0.1.3", "0.1.4")]
 # A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
 FORGET = "([name, url]) => caches.open(name).then((cache) => cache.delete(url, { ignoreVary: true }))"

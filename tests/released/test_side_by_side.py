@@ -20,6 +20,6 @@ def test_rolling_upgrade_fails_no_request_and_loses_nothing(postgres_url, redis_
     print(dict(sorted(tally.counts.items())))
     assert not tally.broken, "\n".join(tally.broken)
     assert tally.counts["strokes"]
-    if old == LAST:
+    if old in ("0.1.4", LAST):
         assert tally.counts["imported tickets"]
         assert tally.counts["office reservation: 303"]

@@ -1,6 +1,6 @@
 """Judge a month of a team's work with the gateway.
 
-    python -m tests.plugins.gateway.month [--short] [--workers 2] [--version 0.1.4]
+    python -m tests.plugins.gateway.month [--short] [--workers 2] [--version 0.2.0]
 
 The host starts as the last release and is upgraded to the version under judgement.
 Prints what was done and each kind of fault with examples. The exit code is 1 if there is a fault.

@@ -60,7 +60,10 @@ def keys_by_etcd_api(url: str) -> dict[str, Any]:
 
 
 # Nodes of 0.1.3 do not compare their states. Leaders of 0.1.2 also keep the time of leases in another way.
-@pytest.mark.parametrize("version", [LAST, *(pytest.param(old, marks=pytest.mark.long) for old in ("0.1.3", "0.1.2"))])
+EARLIER = [pytest.param(old, marks=pytest.mark.long) for old in ("0.1.4", "0.1.3", "0.1.2")]
+
+
+@pytest.mark.parametrize("version", [LAST, *EARLIER])
 def test_revisions_leases_and_watches_go_on_through_an_upgrade(tmp_path: Path, version: str) -> None:
     with MixedGroup(tmp_path, code_of(version)) as group:
 
