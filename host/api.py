@@ -38,7 +38,9 @@ from host.asgi import read_json as read_json
 from host.asgi import send_json as send_json
 from host.asgi import send_problem as send_problem
 from host.asgi import text_response as text_response
+from host.asgi.declared_inputs import DeclaredInputs as DeclaredInputs
 from host.asgi.json_file import read_json_file as read_json_file
+from host.asgi.parameters import read_flag as read_flag
 from host.asgi.router import operations_of as operations_of
 from host.asgi.router import routes_of as routes_of
 from host.asgi.websocket import WebSocket as WebSocket
@@ -129,7 +131,7 @@ if TYPE_CHECKING:
     from host.services.redis.pubsub import Missed as Missed
     from host.services.redis.pubsub import PubSubMessage as PubSubMessage
 
-API_VERSION = "1.6"
+API_VERSION = "1.7"
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {

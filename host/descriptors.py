@@ -125,6 +125,10 @@ class Operation:
 
     With `admin`, the host lets only administrators in, if the plugin's `requires_api` is "1.5" or later. An older
     plugin must call `ctx.require_admin` itself. So must a handler with `admin_or`, which names whom else it lets in.
+
+    From `requires_api` "1.7" on, a `Router` refuses the inputs that a changing operation does not declare. `form` has
+    the JSON Schema of each field of a form. `raw_body` declares a body without a model, such as a file.
+    `own_inputs` leaves all inputs to the handler, for a protocol with rules of its own.
     """
 
     method: str
@@ -136,6 +140,9 @@ class Operation:
     admin: bool = False
     example: Mapping[str, Any] | None = None
     admin_or: str = ""
+    form: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    raw_body: bool = False
+    own_inputs: bool = False
 
     def __call__(self, handler: AnyFunction) -> AnyFunction:
         """Declare that the function or method handles this operation, and return it."""

@@ -2,19 +2,16 @@
 
 from collections.abc import Mapping
 from typing import Any, TypeVar, overload
-from urllib.parse import parse_qsl
 
 from pydantic import BaseModel, ValidationError
 
 from host.asgi.body import JSON_BYTES_MAX, invalid, parse_json_aside, read_body
+from host.asgi.parameters import QUERY_FIELDS_MAX as QUERY_FIELDS_MAX
+from host.asgi.parameters import is_incidental, query_pairs
 from host.base.asgi_types import Receive, Scope, Send
-from host.base.errors import HttpProblem
 from host.base.person import Person, person_of
 
 Model = TypeVar("Model", bound=BaseModel)
-
-# More parameters than this in one query are an attack on the parser, not a question.
-QUERY_FIELDS_MAX = 100
 
 
 def header(scope: Scope, name: bytes) -> bytes | None:
@@ -88,22 +85,17 @@ class Request:
             HttpProblem: 400 when there are too many, or they are not UTF-8.
         """
         if self._query is None:
-            try:
-                pairs = parse_qsl(
-                    self.scope["query_string"].decode("ascii"),
-                    keep_blank_values=True,
-                    errors="strict",
-                    max_num_fields=QUERY_FIELDS_MAX,
-                )
-            except ValueError as error:
-                raise HttpProblem(400, f"the query cannot be read: {error}") from None
-            self._query = dict(pairs)
+            self._query = dict(query_pairs(self.scope))
         return self._query
 
     def query_as(self, model: type[Model]) -> Model:
         """The query, validated. Raises `HttpProblem` 422 with every fault."""
+        query = self.query
+        if model.model_config.get("extra") == "forbid":
+            known = {field.alias or name for name, field in model.model_fields.items()}
+            query = {name: value for name, value in query.items() if name in known or not is_incidental(name)}
         try:
-            return model.model_validate(self.query)
+            return model.model_validate(query)
         except ValidationError as error:
             raise invalid(error, "query") from None
 

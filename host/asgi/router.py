@@ -4,7 +4,7 @@ A literal segment wins over a parameter. The order in which routes are added doe
 """
 
 from collections.abc import Awaitable, Callable, Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import wraps
 from inspect import isroutine
 from typing import Any, TypeVar
@@ -13,6 +13,7 @@ from urllib.parse import unquote
 from host.asgi.admin_routes import ADMIN_ROUTES
 from host.asgi.answers import Response, empty_response, problem_from, problem_response, send_problem
 from host.asgi.body import ClientDisconnected
+from host.asgi.input_guard import INPUT_GUARD, InputGuard, route_key
 from host.asgi.request import Request
 from host.base.asgi_types import Message, Receive, Scope, Send
 from host.base.errors import HttpProblem
@@ -20,6 +21,13 @@ from host.descriptors import Operation
 
 Handler = Callable[[Request], Awaitable[Response | None]]
 AnyHandler = TypeVar("AnyHandler", bound=Handler)
+
+
+@dataclass(frozen=True, slots=True)
+class _Route:
+    handler: Handler
+    key: str
+    operation: Operation | None
 
 
 def routes_of(*sources: object, prefix: str = "") -> list[tuple[Operation, Any]]:
@@ -66,11 +74,13 @@ class Router:
     handler returns a `Response`, or None when it sent its answer by `request.send`.
 
     `Router(*sources)` starts with the routes that the sources declare, as `include` adds them.
+    With `checks_inputs`, it refuses undeclared inputs also outside a plugin, for example under `serve`.
     """
 
-    def __init__(self, *sources: object) -> None:
+    def __init__(self, *sources: object, checks_inputs: bool = False) -> None:
+        self._input_guard = InputGuard() if checks_inputs else None
         self._root = _Node()
-        self._static: dict[str, dict[str, Handler]] = {}
+        self._static: dict[str, dict[str, _Route]] = {}
         self.include(*sources)
 
     def include(self, *sources: object, prefix: str = "") -> None:
@@ -78,6 +88,9 @@ class Router:
         assert not any(isinstance(source, type) for source in sources), "a router needs objects, not their classes"
         for operation, handler in routes_of(*sources, prefix=prefix):
             self.add(operation.method, operation.path, _for_admins(operation, handler) if operation.admin else handler)
+            # A handler behind the administrators' guard no longer carries its operations.
+            routes = self._node_of(operation.path).handlers
+            routes[operation.method] = replace(routes[operation.method], operation=operation)
 
     def add(self, method: str, template: str, handler: Handler) -> None:
         """Add a route. Raises ValueError when the template is malformed or the route is taken."""
@@ -88,15 +101,20 @@ class Router:
         assert method == method.upper(), f"methods are upper case: {method}"
         if not template.startswith("/"):
             raise ValueError(f"a path begins with '/': {template!r}")
+        node = self._node_of(template)
+        if method in node.handlers:
+            raise ValueError(f"{method} {template} is there twice")
+        operation = next((each for each in meant if each.method == method), None)
+        node.handlers[method] = _Route(handler, route_key(method, template), operation)
+        if "{" not in template:
+            self._static[template] = node.handlers
+
+    def _node_of(self, template: str) -> "_Node":
         node = self._root
         segments = template.split("/")[1:]
         for index, segment in enumerate(segments):
             node = node.child(segment, template, is_last=index == len(segments) - 1)
-        if method in node.handlers:
-            raise ValueError(f"{method} {template} is there twice")
-        node.handlers[method] = handler
-        if "{" not in template:
-            self._static[template] = node.handlers
+        return node
 
     def route(self, method: str, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """A decorator that adds its function."""
@@ -133,6 +151,11 @@ class Router:
 
     def match(self, method: str, path: str) -> tuple[Handler | None, dict[str, str], frozenset[str]]:
         """The handler, the parameters, and the methods that the path knows (none: there is no such path)."""
+        route, params, methods = self._find(method, path)
+        handler = None if route is None else route.handler
+        return handler, params, methods
+
+    def _find(self, method: str, path: str) -> tuple[_Route | None, dict[str, str], frozenset[str]]:
         handlers = self._static.get(path)
         params: dict[str, str] = {}
         if handlers is None:
@@ -140,10 +163,10 @@ class Router:
             if found is None:
                 return None, {}, frozenset()
             handlers, params = found
-        handler = handlers.get(method)
-        if handler is None and method == "HEAD":
-            handler = handlers.get("GET")
-        return handler, params, frozenset(handlers)
+        route = handlers.get(method)
+        if route is None and method == "HEAD":
+            route = handlers.get("GET")
+        return route, params, frozenset(handlers)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request or WebSocket."""
@@ -160,13 +183,18 @@ class Router:
 
         method = scope["method"]
         try:
-            handler, params, methods = self.match(method, scope["path"])
-            if handler is None:
+            route, params, methods = self._find(method, scope["path"])
+            send_answer: Send = watched_send
+            if route is None:
                 answer: Response | None = _without_handler(method, scope["path"], methods)
             else:
-                answer = await handler(Request(scope, receive, watched_send, params))
+                request = Request(scope, receive, watched_send, params)
+                if method != "GET" or scope.get("query_string"):
+                    await self._check_inputs(request, route)
+                    send_answer = request.send
+                answer = await route.handler(request)
             if answer is not None:
-                await answer.send(watched_send, head=method == "HEAD")
+                await answer.send(send_answer, head=method == "HEAD")
         except ClientDisconnected:
             raise
         except Exception as error:
@@ -175,10 +203,17 @@ class Router:
                 raise
             await send_problem(send, problem)
 
+    async def _check_inputs(self, request: Request, route: _Route) -> None:
+        guard = request.scope.get(INPUT_GUARD, self._input_guard)
+        if guard is not None:
+            await guard.admit(request, route.key, route.operation)
+
     async def _serve_websocket(self, scope: Scope, receive: Receive, send: Send) -> None:
-        handler, params, _ = self.match("WEBSOCKET", scope["path"])
-        if handler is not None:
-            await handler(Request(scope, receive, send, params))
+        route, params, _ = self._find("WEBSOCKET", scope["path"])
+        if route is not None:
+            request = Request(scope, receive, send, params)
+            await self._check_inputs(request, route)
+            await route.handler(request)
             return
         # A close before the accept is a refused handshake (ASGI websocket spec).
         await send({"type": "websocket.close", "code": 1000})
@@ -228,7 +263,7 @@ class _Node:
     __slots__ = ("handlers", "literals", "name", "parameter", "rest", "rest_name")
 
     def __init__(self) -> None:
-        self.handlers: dict[str, Handler] = {}
+        self.handlers: dict[str, _Route] = {}
         self.literals: dict[str, _Node] = {}
         self.name = ""
         self.parameter: _Node | None = None
@@ -252,7 +287,7 @@ class _Node:
         self.name, self.parameter = _same(self.name, name, template), self.parameter or _Node()
         return self.parameter
 
-    def find(self, segments: list[str], index: int) -> tuple[dict[str, Handler], dict[str, str]] | None:
+    def find(self, segments: list[str], index: int) -> tuple[dict[str, _Route], dict[str, str]] | None:
         """The handlers below this node for the segments from `index` on, with the parameters on the way."""
         if index == len(segments):
             return (self.handlers, {}) if self.handlers else None

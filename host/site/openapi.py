@@ -7,6 +7,7 @@ from typing import Any
 from pydantic import BaseModel
 from pydantic.json_schema import models_json_schema
 
+from host.asgi.parameters import ValueRule
 from host.descriptors import Answer, Mount, Operation
 from host.http.guards.security import SAFE_METHODS
 
@@ -69,6 +70,10 @@ def _answers_before(owner: str, mount: Mount, operation: Operation) -> dict[int,
         answers[503] = "The plugin is not running now (Retry-After)"
     if operation.admin or operation.admin_or:
         answers |= {401: "Without the admin token", 403: "Not the admin token", 429: "Too many wrong tokens"}
+    has_query = any(parameter.get("in") == "query" for parameter in operation.parameters)
+    if not operation.own_inputs and (has_query or operation.method not in SAFE_METHODS):
+        answers[400] = "The request cannot be read"
+        answers[422] = "An input is unknown or has a wrong value; `errors` lists every fault"
     if operation.method in SAFE_METHODS:
         return answers
     answers[413] = "The body is too large"
@@ -119,12 +124,28 @@ def _operation(owner: str, operation: Operation, schemas: dict[str, Any]) -> dic
         if operation.example is not None:
             body["example"] = dict(operation.example)
         document["requestBody"] = {"required": True, "content": {"application/json": body}}
+    if operation.form:
+        content = document.setdefault("requestBody", {"content": {}})["content"]
+        content.update(_form_content(operation.form))
     for status, answer in operation.responses.items():
         document["responses"][str(status)] = _response(status, answer, references)
     if operation.admin or operation.admin_or:
         document["security"] = [{}, {"admin": []}]
         document["description"] = f"For administrators{operation.admin_or and ' and '}{operation.admin_or}."
     return document
+
+
+def _form_content(fields: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
+    """The schema of a form, under its media type."""
+    schema: dict[str, Any] = {"type": "object", "properties": {}, "patternProperties": {}}
+    for name, field in fields.items():
+        if name.endswith("*"):
+            schema["patternProperties"]["^" + re.escape(name.removesuffix("*"))] = field
+        else:
+            schema["properties"][name] = field
+    has_files = any(ValueRule(field).is_file for field in fields.values())
+    media_type = "multipart/form-data" if has_files else "application/x-www-form-urlencoded"
+    return {media_type: {"schema": schema}}
 
 
 def _response(status: int, answer: Answer, references: Mapping[Any, Any]) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from typing import Any
 import trio
 
 from host.asgi import EventStream, Handler, Request, Response, Router, empty_response, json_response, text_response
+from host.asgi.parameters import read_flag
 from host.asgi.router import operations_of
 from host.base.errors import HttpProblem
 from host.base.person import REFUSAL
@@ -69,16 +70,16 @@ class _SystemRoutes:
         plugin, site = request.query.get("plugin"), self._site
         if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.order}:
             raise HttpProblem(404, f"no plugin {plugin!r} is enabled")
-        if plugin is None and "host" in request.query:
+        if plugin is None and read_flag(request.query, "host"):
             is_ready = await self._whole.is_open()
             lines = ["[+] the host has started and is not draining" if is_ready else "[-] the host starts or drains"]
         else:
             is_ready, lines = await self._whole.readiness(plugin)
-        if "verbose" in request.query and not self._is_admin(request):
+        if read_flag(request.query, "verbose") and not self._is_admin(request):
             # The reason stands in brackets.
             lines = [line.partition(" (")[0] if line.startswith("[-]") else line for line in lines]
         verdict = "ready" if is_ready else "not ready"
-        body = "\n".join([*lines, verdict]) if "verbose" in request.query else verdict
+        body = "\n".join([*lines, verdict]) if read_flag(request.query, "verbose") else verdict
         return text_response(body + "\n", status=200 if is_ready else 503)
 
     async def readyz_options(self, request: Request) -> Response:
@@ -162,7 +163,7 @@ def system_routes(
     `authorize` lets only an administrator pass.
     """
     routes = _SystemRoutes(whole, draining, authorize)
-    router = Router(routes)
+    router = Router(routes, checks_inputs=True)
     undocumented: dict[str, Handler] = {"/healthz": routes.readyz, "/openapi.json": routes.openapi}
     for path, handler in undocumented.items():
         router.add("GET", path, handler)

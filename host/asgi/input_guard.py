@@ -1,0 +1,160 @@
+"""Holds the requests of a `Router` to their `DeclaredInputs`, before a handler sees them."""
+
+import re
+import sys
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from dataclasses import dataclass, replace
+from functools import partial
+from io import BytesIO
+from typing import Final
+from urllib.parse import quote
+
+import trio
+
+from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, read_body
+from host.asgi.declared_inputs import NAME_CHARS_MAX, DeclaredInputs
+from host.asgi.parameters import query_pairs
+from host.asgi.request import Request
+from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
+from host.base.errors import HttpProblem
+from host.descriptors import Mount, Operation, Page
+
+INPUT_GUARD: Final = "quartet.input_guard"
+"""The key of the plugin's `InputGuard` in a request's scope."""
+
+_ENFORCED_FROM_API: Final = (1, 7)
+_IGNORED_HEADER: Final = b"x-quartet-ignored"
+_IGNORED_BYTES_MAX: Final = 1000
+"""By default, nginx takes 4 kB of an answer's headers."""
+_FORM_TYPES: Final = ("application/x-www-form-urlencoded", "multipart/form-data")
+_FORM_PARTS_MAX: Final = 10_000
+
+
+@dataclass(frozen=True, slots=True)
+class _Declaration:
+    operation: Operation
+    inputs: DeclaredInputs
+
+
+def route_key(method: str, template: str) -> str:
+    """Identifies a route, whatever the names of its path's parameters are."""
+    path = re.sub(r"\{[^{}]*\}", "{}", template)
+    return f"{method.upper()} {path}"
+
+
+def guard_inputs(routes: Sequence[Mount | Page], requires_api: str) -> list[Mount | Page]:
+    """A plugin's routes, with routers that check their inputs if the plugin's API is new enough.
+
+    Raises:
+        HostError: an operation cannot be checked.
+    """
+    version = tuple(map(int, requires_api.split(".")))
+    if version < _ENFORCED_FROM_API:
+        return list(routes)
+    mounts = [route for route in routes if isinstance(route, Mount)]
+    guard = InputGuard(operation for mount in mounts for operation in mount.operations)
+    guarded: list[Mount | Page] = []
+    for route in routes:
+        if isinstance(route, Mount):
+            guarded.append(replace(route, app=partial(_serve_with, guard, route.app)))
+        else:
+            guarded.append(route)
+    return guarded
+
+
+class InputGuard:
+    """Checks requests. An operation in `listed` replaces the one that the route's handler declares."""
+
+    def __init__(self, listed: Iterable[Operation] = ()) -> None:
+        self._declarations = {route_key(each.method, each.path): _declaration_of(each) for each in listed}
+
+    async def admit(self, request: Request, key: str, of_handler: Operation | None) -> None:
+        """Check a request for the route `key`. The handler can still read the whole body.
+
+        Raises:
+            HttpProblem: the request has an input that the route would drop or cannot read.
+            ClientDisconnected: the client left in the middle of its body.
+        """
+        if key not in self._declarations:
+            self._declarations[key] = _declaration_of(of_handler)
+        declaration = self._declarations[key]
+        if declaration is None:
+            return
+        if request.scope["query_string"]:
+            ignored = declaration.inputs.check_query(query_pairs(request.scope))
+            if ignored:
+                request.send = partial(_send_with_ignored, request.send, ignored)
+        if declaration.inputs.needs_body or declaration.operation.form:
+            await _check_body(request, declaration)
+
+
+def _declaration_of(operation: Operation | None) -> _Declaration | None:
+    if operation is None or operation.own_inputs:
+        return None
+    return _Declaration(operation, DeclaredInputs(operation))
+
+
+def _serve_with(guard: InputGuard, app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
+    scope[INPUT_GUARD] = guard
+    return app(scope, receive, send)
+
+
+async def _send_with_ignored(send: Send, names: list[str], message: Message) -> None:
+    if message["type"] == "http.response.start":
+        listed = ", ".join(quote(name[:NAME_CHARS_MAX], safe="") or '""' for name in names)
+        value = listed.encode()[:_IGNORED_BYTES_MAX].rstrip(b", ")
+        message = {**message, "headers": [*message.get("headers", ()), (_IGNORED_HEADER, value)]}
+    await send(message)
+
+
+async def _check_body(request: Request, declaration: _Declaration) -> None:
+    operation = declaration.operation
+    if operation.request is None and not operation.form:
+        bytes_max = LOOP_BYTES_MAX
+    elif INPUT_GUARD in request.scope:
+        # The dispatcher applies the mount's limit.
+        bytes_max = sys.maxsize
+    else:
+        bytes_max = JSON_BYTES_MAX
+    body = await read_body(request.receive, bytes_max)
+    request.receive = _replaying(body, request.receive)
+    if not body:
+        return
+    content_type = request.headers.get("content-type", "")
+    check: Callable[[], None] = partial(declaration.inputs.check_body, body)
+    # curl labels every body as a form, also JSON.
+    if content_type.lower().startswith(_FORM_TYPES) and not body.lstrip().startswith((b"{", b"[")):
+        check = partial(_check_form, declaration.inputs, content_type, body)
+    if len(body) > LOOP_BYTES_MAX:
+        await trio.to_thread.run_sync(check)
+    else:
+        check()
+
+
+def _replaying(body: bytes, receive: Receive) -> Receive:
+    """A `receive` that begins with a body that has been read already."""
+    unread: list[Message] = [{"type": "http.request", "body": body, "more_body": False}]
+
+    async def replay() -> Message:
+        if unread:
+            return unread.pop()
+        return await receive()
+
+    return replay
+
+
+def _check_form(inputs: DeclaredInputs, content_type: str, body: bytes) -> None:
+    # Werkzeug is slow to import, and few routers ever get a form.
+    from werkzeug.exceptions import RequestEntityTooLarge
+    from werkzeug.formparser import FormDataParser
+    from werkzeug.http import parse_options_header
+
+    media_type, options = parse_options_header(content_type)
+    parser = FormDataParser(stream_factory=lambda *_, **__: BytesIO(), silent=False, max_form_parts=_FORM_PARTS_MAX)
+    try:
+        _, texts, files = parser.parse(BytesIO(body), media_type.lower(), len(body), options)
+    except RequestEntityTooLarge:
+        raise HttpProblem(413, f"the form has more than {_FORM_PARTS_MAX} parts") from None
+    except ValueError as error:
+        raise HttpProblem(400, f"the form cannot be read: {error}") from None
+    inputs.check_form(texts.items(multi=True), [name for name, _ in files.items(multi=True)])

@@ -1,0 +1,104 @@
+"""Reads the texts of a query or a form, and checks each against its JSON Schema."""
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+from urllib.parse import parse_qsl
+
+from pydantic_core import CoreSchema, SchemaValidator, ValidationError, core_schema
+
+from host.base.asgi_types import Scope
+from host.base.errors import HttpProblem
+from host.base.validation_messages import complaint
+
+# More parameters than this in one query are an attack on the parser, not a question.
+QUERY_FIELDS_MAX: Final = 100
+
+_CLICK_IDS: Final = ("dclid", "fbclid", "gbraid", "gclid", "igshid", "msclkid", "srsltid", "ttclid", "twclid", "wbraid")
+_TRACKERS: Final = ("_ga", "_gl", "_hsenc", "_hsmi", "gad_campaignid", "gad_source", "mc_cid", "mc_eid", "mkt_tok")
+# jQuery adds `_` to get past caches. The host's sign-in reads `page_person` on every route.
+_INCIDENTAL: Final = frozenset(("_", "page_person", *_CLICK_IDS, *_TRACKERS))
+_INCIDENTAL_PREFIXES: Final = ("utm_", "mtm_", "__cf_")
+
+_FLAG_SCHEMA: Final = core_schema.union_schema([core_schema.bool_schema(), core_schema.int_schema()])
+_FLAG: Final = SchemaValidator(_FLAG_SCHEMA)
+_BOUNDS: Final = {"minimum": "ge", "maximum": "le", "exclusiveMinimum": "gt", "exclusiveMaximum": "lt"}
+_TEXT_RULES: Final = {"minLength": "min_length", "maxLength": "max_length", "pattern": "pattern"}
+
+
+class Mistake(NamedTuple):
+    """What is wrong with a value. `code` is the type of pydantic's error."""
+
+    code: str
+    detail: str
+
+
+def query_pairs(scope: Scope) -> list[tuple[str, str]]:
+    """The names and values of a query. Raises `HttpProblem` 400 if there are too many, or they are not UTF-8."""
+    try:
+        query = scope["query_string"].decode("ascii")
+        return parse_qsl(query, keep_blank_values=True, errors="strict", max_num_fields=QUERY_FIELDS_MAX)
+    except ValueError as error:
+        raise HttpProblem(400, f"the query cannot be read: {error}") from None
+
+
+def is_incidental(name: str) -> bool:
+    """Whether browsers, newsletters or proxies add this parameter without meaning the route."""
+    return name in _INCIDENTAL or name.startswith(_INCIDENTAL_PREFIXES)
+
+
+def read_flag(values: Mapping[str, str], name: str) -> bool:
+    """Whether a switch of a query or form is on. A name without a value turns it on.
+
+    Raises:
+        HttpProblem: 422 if the value is neither a whole number nor a word such as true, false, yes or no.
+    """
+    if name not in values:
+        return False
+    try:
+        return bool(_FLAG.validate_python(values[name] or True))
+    except ValidationError:
+        raise HttpProblem(422, f"{name}: expected true or false") from None
+
+
+class ValueRule:
+    """The values that one parameter or field takes."""
+
+    def __init__(self, schema: Mapping[str, Any]) -> None:
+        alternatives = [each for each in schema.get("anyOf", [schema]) if each.get("type") != "null"]
+        self.may_repeat = any(each.get("type") == "array" for each in alternatives)
+        single_values = [each.get("items", each) for each in alternatives]
+        self.is_file = any(each.get("format") == "binary" for each in single_values)
+        choices = core_schema.union_schema([_validation_of(each) for each in single_values])
+        self._validator = SchemaValidator(choices)
+
+    def mistake_in(self, text: str) -> Mistake | None:
+        """Forms send their empty fields too, so the handler decides what an empty text means."""
+        if not text:
+            return None
+        if self.is_file:
+            return Mistake("file_type", "expected a file in a multipart form")
+        try:
+            self._validator.validate_python(text)
+        except ValidationError as error:
+            first = error.errors(include_url=False, include_input=False)[0]
+            return Mistake(first["type"], complaint(first))
+        return None
+
+
+def _validation_of(schema: Mapping[str, Any]) -> CoreSchema:
+    """Pydantic's form of the JSON Schema of a single value."""
+    bounds = {option: schema[keyword] for keyword, option in _BOUNDS.items() if keyword in schema}
+    validation: CoreSchema
+    match schema.get("type"):
+        case "boolean":
+            validation = _FLAG_SCHEMA
+        case "integer":
+            validation = core_schema.int_schema(**bounds)
+        case "number":
+            validation = core_schema.float_schema(allow_inf_nan=False, **bounds)
+        case _:
+            rules = {option: schema[keyword] for keyword, option in _TEXT_RULES.items() if keyword in schema}
+            validation = core_schema.str_schema(**rules)
+    if "enum" not in schema:
+        return validation
+    return core_schema.chain_schema([validation, core_schema.literal_schema(list(schema["enum"]))])
