@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any, Final, Literal
+from urllib.parse import quote
 
 from pydantic import BaseModel, RootModel, ValidationError
 from pydantic_core import from_json
@@ -12,8 +13,10 @@ from host.asgi.parameters import Mistake, ValueRule, is_incidental
 from host.base.errors import HostError, HttpProblem
 from host.descriptors import Operation
 
-NAME_CHARS_MAX: Final = 80
+_NAME_CHARS_MAX: Final = 80
 """An answer repeats this much of an unknown name."""
+_IGNORED_CHARS_MAX: Final = 1000
+"""By default, nginx takes 4 kB of an answer's headers."""
 
 _READING_METHODS: Final = ("GET", "HEAD", "OPTIONS", "WEBSOCKET")
 # What HTTP clients write when they have nothing to send. PHP writes an empty object as `[]`.
@@ -96,6 +99,13 @@ class DeclaredInputs:
         _refuse("query", list(self._query.wrong_values(pairs)))
         return unknown
 
+    @staticmethod
+    def headers_for(ignored: Iterable[str]) -> dict[str, str]:
+        """The headers that tell a client which parameters `check_query` has ignored."""
+        listed = ", ".join(quote(name[:_NAME_CHARS_MAX], safe="") for name in ignored)
+        value = listed[:_IGNORED_CHARS_MAX].strip(", ")
+        return {"x-quartet-ignored": value} if value else {}
+
     def check_form(self, pairs: Iterable[tuple[str, str]], files: Iterable[str] = ()) -> None:
         """Check a form's texts, and the names of the fields that carry a file."""
         pairs = list(pairs)
@@ -130,7 +140,7 @@ class DeclaredInputs:
     def _refuse_unknown(self, place: _Place, names: list[str]) -> None:
         faults = []
         for name in names[:FAULTS_MAX]:
-            shown = name[:NAME_CHARS_MAX]
+            shown = name[:_NAME_CHARS_MAX]
             if place == "body":
                 shown = "#/" + shown.replace("~", "~0").replace("/", "~1")
             faults.append(_Fault(shown, Mistake(_UNKNOWN, f"is unknown in the {place}; {self._advice(name)}")))

@@ -7,12 +7,12 @@ from dataclasses import dataclass, replace
 from functools import partial
 from io import BytesIO
 from typing import Final
-from urllib.parse import quote
 
 import trio
 
+from host.asgi.answers import encode_headers
 from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, read_body
-from host.asgi.declared_inputs import NAME_CHARS_MAX, DeclaredInputs
+from host.asgi.declared_inputs import DeclaredInputs
 from host.asgi.parameters import query_pairs
 from host.asgi.request import Request
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
@@ -23,9 +23,6 @@ INPUT_GUARD: Final = "quartet.input_guard"
 """The key of the plugin's `InputGuard` in a request's scope."""
 
 _ENFORCED_FROM_API: Final = (1, 7)
-_IGNORED_HEADER: Final = b"x-quartet-ignored"
-_IGNORED_BYTES_MAX: Final = 1000
-"""By default, nginx takes 4 kB of an answer's headers."""
 _FORM_TYPES: Final = ("application/x-www-form-urlencoded", "multipart/form-data")
 _FORM_PARTS_MAX: Final = 10_000
 
@@ -101,9 +98,8 @@ def _serve_with(guard: InputGuard, app: ASGIApp, scope: Scope, receive: Receive,
 
 async def _send_with_ignored(send: Send, names: list[str], message: Message) -> None:
     if message["type"] == "http.response.start":
-        listed = ", ".join(quote(name[:NAME_CHARS_MAX], safe="") or '""' for name in names)
-        value = listed.encode()[:_IGNORED_BYTES_MAX].rstrip(b", ")
-        message = {**message, "headers": [*message.get("headers", ()), (_IGNORED_HEADER, value)]}
+        added = encode_headers(DeclaredInputs.headers_for(names))
+        message = {**message, "headers": [*message.get("headers", ()), *added]}
     await send(message)
 
 

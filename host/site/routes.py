@@ -57,8 +57,10 @@ class _SystemRoutes:
         "/readyz",
         "Whether the host takes traffic; `?verbose` says why not, `?plugin=NAME` answers for one plugin, "
         "and `?host` for the host alone, whatever its plugins and services do",
-        parameters=tuple(
-            {"name": name, "in": "query", "schema": {"type": "string"}} for name in ("verbose", "plugin", "host")
+        parameters=(
+            {"name": "verbose", "in": "query", "schema": {"type": "boolean"}},
+            {"name": "plugin", "in": "query", "schema": {"type": "string"}},
+            {"name": "host", "in": "query", "schema": {"type": "boolean"}},
         ),
         responses={
             200: "ready",

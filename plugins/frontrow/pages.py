@@ -113,7 +113,8 @@ class SalePages:
 
     async def programme(self, request: Request) -> dict[str, Any]:
         """The published performances by date: all of them, or those of one series."""
-        series_id, number = id_in(request.query.get("series", "")), id_in(request.query.get("page", "")) or 0
+        series_id = _number_in(request, "series")
+        number = _number_in(request, "page") or 0
         data = await self._front_row.sale.page_data.programmes.ask((series_id, number))
         language = language_of(request)
         return self._frame(data.shop, language) | {
@@ -255,6 +256,15 @@ def _tier(event: SeatMap, code: str, name: str, price: int, language: Language) 
     ]
     price_text = money(price, event.currency, language)
     return {"code": code, "name": name, "price": price, "price_text": price_text, "reductions": reductions}
+
+
+def _number_in(request: Request, name: str) -> int | None:
+    """A parameter's number, or None without one. Any other value names no page, so it raises `HttpProblem` 404."""
+    text = request.query.get(name, "")
+    number = id_in(text)
+    if text and number is None:
+        raise HttpProblem(404, f"{name}: expected a whole number")
+    return number
 
 
 def _blocks(text: str) -> list[dict[str, Any]]:

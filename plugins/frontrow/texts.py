@@ -24,6 +24,15 @@ LANGUAGES: Final[tuple[Language, ...]] = ("en", "de", "fr", "es")
 LANGUAGE_NAMES: Final = {"en": "English", "de": "Deutsch", "fr": "Français", "es": "Español"}
 COOKIE: Final = "frontrow_language"
 """The cookie for the buyer's language. Precedence: `?lang=`, this cookie, the browser's languages."""
+LANGUAGE_PARAMETER: Final = {
+    "name": "lang",
+    "in": "query",
+    "description": f"One of {', '.join(LANGUAGES)}, also with a region such as de-AT",
+    "schema": {
+        "type": "string",
+        "pattern": f"^({'|'.join(LANGUAGES)}|{'|'.join(LANGUAGES).upper()})([_-][A-Za-z0-9]+)?$",
+    },
+}
 
 _ACCEPTED_MAX: Final = 20
 _LANGUAGE: Final = re.compile(r"\s*([a-zA-Z]{2,3})(?:-[\w-]*)?\s*(?:;\s*q=([01](?:\.\d{0,3})?))?\s*")
@@ -92,7 +101,7 @@ def _locale_at(time: datetime, language: Language) -> str:
 
 @lru_cache(maxsize=128)
 def _negotiate(asked: str, kept: str, accept_language: str) -> Language:
-    wanted = [asked, kept, *_accepted(accept_language)]
+    wanted = [asked.lower().partition("-")[0], kept, *_accepted(accept_language)]
     return cast("Language", negotiate_locale([each for each in wanted if each], LANGUAGES) or "en")
 
 

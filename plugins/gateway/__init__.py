@@ -102,7 +102,7 @@ def quartet_info() -> PluginInfo:
     """The gateway's description and dependencies. It uses Postgres and Redis as configured."""
     return PluginInfo(
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
-        requires_api="1.6",
+        requires_api="1.7",
         services_of=_services,
         notes_of=_notes,
         redis_rights=(
@@ -169,13 +169,13 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
             # Limits are by key.
             rate_limit="none",
         )
-        yield from with_sdk_paths(mount)
+        yield from map(_with_own_inputs, with_sdk_paths(mount))
     yield from health_mounts(ctx)
     if state.mcp is not None:
         yield Mount(
             "/mcp",
             with_people(state.keyed, state.admission, state.keys),
-            (MCP_OPERATION,),
+            (replace(MCP_OPERATION, own_inputs=True),),
             own_sign_in=True,
             body_bytes_max=state.settings.body_bytes_max,
             request_timeout_s=slow_s,
@@ -206,6 +206,11 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
     yield Page("/gateway/keys", "Keys and teams", WEB, "admin/keys.html", request_context=state.admin.keys_page)
     yield Page("/gateway/spend", "Spend", WEB, "admin/spend.html", request_context=state.spend.page)
     yield Page("/gateway/providers", "Providers", WEB, "admin/providers.html", request_context=state.providers.page)
+
+
+def _with_own_inputs(mount: Mount) -> Mount:
+    """The providers' APIs have their own rules for unknown inputs, and their own shape of an error."""
+    return replace(mount, operations=tuple(replace(each, own_inputs=True) for each in mount.operations))
 
 
 @hookimpl

@@ -90,7 +90,7 @@ class Liveboard:
             BoardFaults(self.rooms, routes.admit_editor),
         )
         routes.add_to(self.router)
-        self.router.websocket("/api/liveboard/rooms/{room}/socket")(self.handler.serve)
+        self.router.include(self.handler)
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve the rooms until cancelled; ask all clients to reconnect when the plugin drains."""

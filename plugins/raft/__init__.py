@@ -41,7 +41,7 @@ def quartet_info() -> PluginInfo:
     """The plugin's description."""
     return PluginInfo(
         summary="Consensus under failure: Raft that one can break and replay bit for bit.",
-        requires_api="1.5",
+        requires_api="1.7",
         config=Settings,
     )
 

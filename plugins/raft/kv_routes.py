@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of
+from host.api import HttpProblem, Operation, Request, Response, Router, json_response, operations_of, read_flag
 from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from quartet_raft.core import kv
@@ -55,8 +55,13 @@ class SessionAnswer(BaseModel):
 
 
 _UNAVAILABLE: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
-_NODE: Final = {"name": "node", "in": "query", "schema": {"type": "integer"}, "description": "Ask this node"}
-_STALE: Final = {"name": "stale", "in": "query", "schema": {"type": "integer"}, "description": "1: allow a stale value"}
+NODE_PARAMETER: Final = {"name": "node", "in": "query", "schema": {"type": "integer"}, "description": "Ask this node"}
+STALE_PARAMETER: Final = {
+    "name": "stale",
+    "in": "query",
+    "schema": {"type": "boolean"},
+    "description": "Allow a stale value",
+}
 _SESSION: Final = (
     {"name": "Raft-Session", "in": "header", "schema": {"type": "integer"}, "description": "The session"},
     {"name": "Raft-Sequence", "in": "header", "schema": {"type": "integer"}, "description": "The command's number"},
@@ -90,34 +95,33 @@ class KvRoutes:
         "POST",
         "/sessions",
         "Open a session",
-        parameters=(_NODE,),
+        parameters=(NODE_PARAMETER,),
         admin=True,
         responses={201: SessionAnswer, **_DOWN, **_BAD},
     )
     async def register(self, request: Request) -> Response:
         self._may(request)
-        return json_response({"session": await self._store.register(_node_of(request))}, 201)
+        return json_response({"session": await self._store.register(node_of(request))}, 201)
 
     @Operation(
         "GET",
         "/{key}",
         "Read a key, linearizably",
-        parameters=(_NODE, _STALE),
+        parameters=(NODE_PARAMETER, STALE_PARAMETER),
         responses={200: KeyAnswer, 404: "No such key", **_DOWN, **_BAD},
     )
     async def get(self, request: Request) -> Response:
         if self._count is not None:
             self._count(request.scope)
         key = self.key_of(request)
-        is_stale = request.query.get("stale", "") not in ("", "0")
-        return answer_of(key, await self._store.read(key, _node_of(request), is_stale=is_stale))
+        return answer_of(key, await self._store.read(key, node_of(request), is_stale=wants_stale(request)))
 
     @Operation(
         "PUT",
         "/{key}",
         "Write a key",
         request=PutRequest,
-        parameters=(_NODE, *_SESSION),
+        parameters=(NODE_PARAMETER, *_SESSION),
         admin=True,
         responses={200: KeyAnswer, **_CONFLICT, **_BAD},
     )
@@ -129,21 +133,21 @@ class KvRoutes:
             operation = kv.Operation("put", key, wish.value.encode())
         else:
             operation = kv.Operation("swap", key, wish.value.encode(), wish.expected.encode())
-        answer = await self._store.write(operation, session_of(request), _node_of(request))
+        answer = await self._store.write(operation, session_of(request), node_of(request))
         return answer_of(key, answer, wish.value)
 
     @Operation(
         "DELETE",
         "/{key}",
         "Delete a key",
-        parameters=(_NODE, *_SESSION),
+        parameters=(NODE_PARAMETER, *_SESSION),
         admin=True,
         responses={200: KeyAnswer, 404: "No such key", **_CONFLICT, **_BAD},
     )
     async def delete(self, request: Request) -> Response:
         self._may(request)
         key = self.key_of(request)
-        answer = await self._store.write(kv.Operation("delete", key), session_of(request), _node_of(request))
+        answer = await self._store.write(kv.Operation("delete", key), session_of(request), node_of(request))
         return answer_of(key, answer)
 
     @staticmethod
@@ -182,7 +186,12 @@ def check_key(text: str) -> bytes:
     return key
 
 
-def _node_of(request: Request) -> int | None:
+def wants_stale(request: Request) -> bool:
+    """Whether a read may be stale. An empty value keeps it linearizable."""
+    return bool(request.query.get("stale")) and read_flag(request.query, "stale")
+
+
+def node_of(request: Request) -> int | None:
     text = request.query.get("node", "")
     if not text:
         return None

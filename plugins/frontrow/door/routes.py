@@ -32,7 +32,7 @@ from plugins.frontrow.office.printed import label_words
 from plugins.frontrow.pacing import paced
 from plugins.frontrow.sale.booking_routes import id_of
 from plugins.frontrow.sale.shop import read_shop
-from plugins.frontrow.texts import Language, date_and_time, language_of, page_texts
+from plugins.frontrow.texts import LANGUAGE_PARAMETER, Language, date_and_time, language_of, page_texts
 from plugins.frontrow.tickets.check_in import Decision, Reason, Verdict
 from plugins.frontrow.tickets.tickets import Ticket, Tickets
 
@@ -157,6 +157,7 @@ class DoorRoutes:
         "GET",
         TICKETS,
         "All tickets of an event, for a phone at the door",
+        parameters=(LANGUAGE_PARAMETER,),
         responses={200: "Tickets", **_REFUSALS},
     )
     async def tickets(self, request: Request) -> Response:
@@ -181,6 +182,7 @@ class DoorRoutes:
         ADMISSIONS,
         "Let somebody in with a ticket, once",
         request=AdmissionRequest,
+        parameters=(LANGUAGE_PARAMETER,),
         responses={200: AdmissionAnswer, 422: "Not a scan", **_REFUSALS},
     )
     async def admit(self, request: Request) -> Response:
@@ -208,6 +210,7 @@ class DoorRoutes:
         SEARCH,
         "Find tickets that a phone's list cannot: by an invoice or an order, or for another performance",
         request=SearchRequest,
+        parameters=(LANGUAGE_PARAMETER,),
         responses={200: "Tickets", 422: "Not a search", **_REFUSALS},
     )
     async def search(self, request: Request) -> Response:
@@ -255,6 +258,7 @@ class DoorRoutes:
         "POST",
         CODES,
         "Read the QR code in a JPEG picture, for browsers that cannot",
+        raw_body=True,
         responses={200: CodeAnswer, 403: _NOBODY, 422: "No picture", 503: _AWAY},
     )
     async def read_code(self, request: Request) -> Response:

@@ -17,6 +17,7 @@ from host.api import (
     json_response,
     problem_from,
     problem_response,
+    read_flag,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.demo_ids import is_demo
@@ -151,7 +152,7 @@ class OrderRoutes:
         "GET",
         f"{ORDERS}/{{order_id}}",
         "An order; with `paid`, FrontRow asks the payment provider about it at once",
-        parameters=({"name": "paid", "in": "query", "schema": {"type": "string"}},),
+        parameters=({"name": "paid", "in": "query", "schema": {"type": "boolean"}},),
         responses={200: OrderAnswer, 404: "No such order", 503: _AWAY},
     )
     async def order(self, request: Request) -> Response:
@@ -159,7 +160,7 @@ class OrderRoutes:
         refunds = await self._checkout.refunds.of_order(order.id) if order.captured else []
         is_admin = self._is_admin(request.scope)
         document = order_document(order, refunds, for_staff=is_admin)
-        if "paid" in request.query:
+        if read_flag(request.query, "paid"):
             await self._checkout.check_payment_soon(order.id)
         if is_admin:
             document["details"] = await self._checkout.details(order.id)
@@ -238,6 +239,7 @@ class OrderRoutes:
         "POST",
         REPORTS,
         "What the payment provider reports, signed; each event counts once",
+        own_inputs=True,
         responses={
             200: "Noted, now or before",
             400: "Not a report",

@@ -68,7 +68,9 @@ class ShopRoutes:
     )
     async def initial(self, request: Request) -> Response:
         letter = request.query.get("letter", "")[:1]
-        picture = _INITIAL.format(readable(_colour_of(request), "light"), escape(letter) if letter.isalnum() else "")
+        if letter and not letter.isalnum():
+            raise HttpProblem(422, "letter: expected a letter or a digit")
+        picture = _INITIAL.format(readable(_colour_of(request), "light"), escape(letter))
         return _file(picture.encode(), b"image/svg+xml", _FOR_EVER)
 
     @Operation(
@@ -116,7 +118,10 @@ def shop_document(shop: Shop, *, has_samples: bool) -> dict[str, Any]:
 
 
 def _colour_of(request: Request) -> str:
-    return read_colour(request.query.get("colour", "")) or DEFAULT_COLOUR
+    colour = read_colour(request.query.get("colour") or DEFAULT_COLOUR)
+    if colour is None:
+        raise HttpProblem(422, "colour: expected three or six hexadecimal digits, such as 8a1538")
+    return colour
 
 
 def _file(content: bytes, content_type: bytes, caching: bytes) -> Response:

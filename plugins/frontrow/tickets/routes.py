@@ -11,7 +11,7 @@ from host.api import HttpProblem, Operation, Request, Response, Turns, json_resp
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.orders.service import Orders
 from plugins.frontrow.orders.store import NoOrder, Order
-from plugins.frontrow.texts import Language, language_of
+from plugins.frontrow.texts import LANGUAGE_PARAMETER, Language, language_of
 from plugins.frontrow.tickets.calendar import calendar_file
 from plugins.frontrow.tickets.tickets import Ticket, Tickets, TicketSet
 
@@ -46,7 +46,6 @@ class TicketsAnswer(BaseModel):
 
 _AWAY: Final = "The database is unavailable; a retry is safe"
 _NO_TICKETS: Final = "No such order, or it has no tickets"
-_LANGUAGE: Final = {"name": "lang", "in": "query", "schema": {"type": "string", "enum": ["en", "de", "fr", "es"]}}
 
 
 class TicketRoutes:
@@ -62,7 +61,7 @@ class TicketRoutes:
         "GET",
         TICKETS,
         "The tickets of an order; none until it is confirmed, unless the desk issues them earlier",
-        parameters=(_LANGUAGE,),
+        parameters=(LANGUAGE_PARAMETER,),
         responses={200: TicketsAnswer, 404: "No such order", 503: _AWAY},
     )
     async def tickets(self, request: Request) -> Response:
@@ -74,7 +73,7 @@ class TicketRoutes:
         "GET",
         PRINTED,
         "The tickets of an order to print",
-        parameters=(_LANGUAGE,),
+        parameters=(LANGUAGE_PARAMETER,),
         responses={200: "application/pdf", 404: _NO_TICKETS, 503: _AWAY},
     )
     async def printed(self, request: Request) -> Response:

@@ -63,7 +63,12 @@ class PriceRoutes:
         return await self._changed(request, self._updates.update())
 
     @Operation(
-        "PUT", PRICES, "Load the body, a price list in the format of genai-prices", responses=_CHANGED, admin=True
+        "PUT",
+        PRICES,
+        "Load the body, a price list in the format of genai-prices",
+        responses=_CHANGED,
+        admin=True,
+        raw_body=True,
     )
     async def upload(self, request: Request) -> Response:
         """Load the list in the body."""

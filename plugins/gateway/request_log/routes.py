@@ -17,6 +17,9 @@ _FRESH: Final = {"Cache-Control": "no-store"}
 _FROM_CACHE: Final = ("hit", "coalesced")
 _DATES: Final = ("since", "until")
 _DATE: Final = "%Y-%m-%dT%H:%M"
+_FILTERS: Final = tuple(
+    {"name": name, "in": "query", "schema": schema} for name, schema in Search.model_json_schema()["properties"].items()
+)
 
 
 class RequestLogRoutes:
@@ -36,7 +39,14 @@ class RequestLogRoutes:
         self._log = log
         router.include(self)
 
-    @Operation("GET", PATH, "Search the log of requests, the newest first", responses={200: "Requests"}, admin=True)
+    @Operation(
+        "GET",
+        PATH,
+        "Search the log of requests, the newest first",
+        parameters=_FILTERS,
+        responses={200: "Requests"},
+        admin=True,
+    )
     async def search(self, request: Request) -> Response:
         """The entries that match the query."""
         self._ctx.require_admin(request.scope)

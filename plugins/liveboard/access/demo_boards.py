@@ -2,9 +2,9 @@
 
 import re
 from typing import Final
-from urllib.parse import parse_qs
+from urllib.parse import parse_qsl
 
-from host.api import HttpProblem, Scope
+from host.api import HttpProblem, Scope, read_flag
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage.store import LANDING, LOBBY, RoomRow
 
@@ -19,8 +19,8 @@ def is_landing(name: str) -> bool:
 
 def wants_demo(name: str, scope: Scope, settings: Settings) -> bool:
     """Whether a client opens a board as a demo."""
-    query = parse_qs(scope.get("query_string", b"").decode("latin-1"), keep_blank_values=True)
-    return settings.demo and (name == LOBBY or is_landing(name) or "demo" in query)
+    query = dict(parse_qsl(scope.get("query_string", b"").decode("latin-1"), keep_blank_values=True))
+    return settings.demo and (name == LOBBY or is_landing(name) or read_flag(query, "demo"))
 
 
 def is_demo(row: RoomRow, settings: Settings) -> bool:

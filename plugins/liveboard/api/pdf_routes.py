@@ -28,6 +28,7 @@ class PdfRoutes:
         "POST",
         "/api/liveboard/pdf/{room}",
         "Store the pages of a PDF as images. Send the file as the body. A long one needs several calls.",
+        raw_body=True,
         parameters=({"name": "first", "in": "query", "schema": _Query.model_json_schema()["properties"]["first"]},),
         responses={
             201: "The total number of pages, and the images of the next ones.",

@@ -267,6 +267,7 @@ class RoomRoutes:
         "POST",
         "/api/liveboard/rooms/{room}/images",
         "Upload an image. Send the file as the body, with its content type.",
+        raw_body=True,
         responses={
             201: "Kept.",
             **_ENTRY,

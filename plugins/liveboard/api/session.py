@@ -10,6 +10,7 @@ import trio
 from host.api import (
     ClientDisconnected,
     HttpProblem,
+    Operation,
     Request,
     ServiceError,
     TokenBucket,
@@ -64,6 +65,12 @@ class WebSocketHandler:
         self.logger = logger
         self.settings = rooms.settings
 
+    @Operation(
+        "WEBSOCKET",
+        "/api/liveboard/rooms/{room}/socket",
+        "Take part in a board.",
+        parameters=({"name": "demo", "in": "query", "schema": {"type": "boolean"}},),
+    )
     async def serve(self, request: Request) -> None:
         """Serve one client until either side leaves. A cancellation closes the socket without a goodbye."""
         offered = request.scope.get("subprotocols") or ()

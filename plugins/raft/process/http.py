@@ -8,6 +8,7 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import HostError, HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
+from host.api import Operation as HttpOperation
 from plugins.raft import kv_client
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
@@ -56,6 +57,7 @@ class ProcessStore:
     async def read(self, key: bytes, node: int | None, *, is_stale: bool) -> Answer:
         """Read on this node, regardless of which node leads."""
         if is_stale:
+            self._require_own(node)
             await trio.lowlevel.checkpoint()
             answer = kv_client.stale_read(self._runner, key)
         else:
@@ -66,8 +68,7 @@ class ProcessStore:
 
     async def call(self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
         """Call `run` and convert its exceptions to errors for the HTTP client."""
-        if node is not None and node != self._directory.number:
-            raise HttpProblem(422, f"this is node {self._directory.number}: ask node {node} itself")
+        self._require_own(node)
         try:
             return await run()
         except NotTaken as error:
@@ -82,6 +83,10 @@ class ProcessStore:
             raise kv_client.problem_of(error) from None
         except NodeStopped as error:
             raise HttpProblem(503, str(error), headers={"Retry-After": "1"}) from None
+
+    def _require_own(self, node: int | None) -> None:
+        if node is not None and node != self._directory.number:
+            raise HttpProblem(422, f"this is node {self._directory.number}: ask node {node} itself")
 
 
 class MemberRequest(BaseModel):
@@ -104,7 +109,7 @@ def make_app(
     health: Health | None = None,
 ) -> Router:
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
-    router = Router()
+    router = Router(checks_inputs=True)
     store = ProcessStore(runner, directory, options.timeout_s)
     StoreRoutes(store, machine, feed, members.all_upgraded, members.all_current).add_to(router)
     add_probes(router, runner, machine, transport, health)
@@ -114,12 +119,12 @@ def make_app(
         if options.secret and not knows_secret(request.scope, options.secret):
             raise HttpProblem(401, "this needs the group's secret: set --secret-file", type="secret")
 
-    @router.get("/members")
+    @HttpOperation("GET", "/members", "The members")
     async def get_members(request: Request) -> Response:
         group = {"group": directory.group, "identity": directory.identity, "is_upgraded": members.all_current()}
         return json_response(group | {"members": members.describe()})
 
-    @router.post("/members")
+    @HttpOperation("POST", "/members", "Add a member", request=MemberRequest)
     async def add_member(request: Request) -> Response:
         admit(request)
         body = await request.json(MemberRequest)
@@ -130,7 +135,7 @@ def make_app(
         await store.call(None, "/members", lambda: members.add(body.id, address))
         return json_response({"members": members.describe()}, 202)
 
-    @router.delete("/members/{id}")
+    @HttpOperation("DELETE", "/members/{id}", "Remove a member")
     async def remove_member(request: Request) -> Response:
         admit(request)
         text = request.params["id"]
@@ -139,12 +144,13 @@ def make_app(
         await store.call(None, f"/members/{text}", lambda: members.remove(int(text)))
         return json_response({"members": members.describe()})
 
-    @router.get("/backup")
+    @HttpOperation("GET", "/backup", "A backup of the store")
     async def backup(request: Request) -> None:
         admit(request)
         await store.call(None, "/backup", lambda: runner.read(b"", options.timeout_s))
         await send_backup(request, freeze(runner.node, runner.machine))
 
+    router.include(get_members, add_member, remove_member, backup)
     return router
 
 

@@ -15,10 +15,19 @@ from typing import Final, Protocol
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import EventStream, HttpProblem, Request, Response, Router, json_response
+from host.api import EventStream, HttpProblem, Operation, Request, Response, Router, json_response
 from plugins.raft import kv_client, kv_routes
 from plugins.raft.kv_client import Answer, Session
-from plugins.raft.kv_routes import KvRoutes, answer_of, check_key, session_of
+from plugins.raft.kv_routes import (
+    NODE_PARAMETER,
+    STALE_PARAMETER,
+    KvRoutes,
+    answer_of,
+    check_key,
+    node_of,
+    session_of,
+    wants_stale,
+)
 from plugins.raft.process.upkeep import wait_for_upgrade, wall_clock_ms
 from plugins.raft.process.watch import STEPS_MAX, Change, Feed
 from quartet_raft.core import kv
@@ -31,6 +40,10 @@ BODY_BYTES_MAX: Final = 8 * 1024 * 1024
 LIST_MAX: Final = 1000
 LIST_BYTES_MAX: Final = 8 * 1024 * 1024
 CHANGES_MAX: Final = 128
+
+_PREFIX: Final = {"name": "prefix", "in": "query", "schema": {"type": "string"}}
+_AFTER: Final = {"name": "after", "in": "query", "schema": {"type": "string"}}
+_LIMIT: Final = {"name": "limit", "in": "query", "schema": {"type": "integer"}}
 
 
 class _Body(BaseModel):
@@ -131,6 +144,7 @@ class StoreRoutes(KvRoutes):
         router.add("POST", "/changes", self.change)
         router.add("GET", "/watch", self.watch)
 
+    @Operation("PUT", "/kv/{key:path}", "Write a key", request=PutBody, parameters=(NODE_PARAMETER,))
     async def put(self, request: Request) -> Response:
         key = self.key_of(request)
         body = await request.json(PutBody, BODY_BYTES_MAX)
@@ -142,9 +156,10 @@ class StoreRoutes(KvRoutes):
         else:
             conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
             command = await self._changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)))
-        answer = await self._process.change(command, self.path_of(key), session_of(request), None)
+        answer = await self._process.change(command, self.path_of(key), session_of(request), node_of(request))
         return answer_of(key, answer, body.value)
 
+    @Operation("POST", "/changes", "Write several keys, all or none", request=ChangesBody)
     async def change(self, request: Request) -> Response:
         body = await request.json(ChangesBody, BODY_BYTES_MAX)
         conditions = tuple(
@@ -179,12 +194,13 @@ class StoreRoutes(KvRoutes):
         writes = tuple(Write(key, value, ttl_ms and now_ms + ttl_ms) for key, value, ttl_ms in changes.writes)
         return encode_changes(changes._replace(writes=writes))
 
+    @Operation("GET", "/kv", "List keys in order", parameters=(_PREFIX, _AFTER, _LIMIT, STALE_PARAMETER))
     async def list(self, request: Request) -> Response:
         prefix, cursor = request.query.get("prefix", "").encode(), request.query.get("after", "")
         limit = request.query.get("limit", str(LIST_MAX))
         if not limit.isascii() or not limit.isdigit() or len(limit) > 9 or not 0 < int(limit) <= LIST_MAX:
             raise HttpProblem(422, f"limit is a number from 1 to {LIST_MAX:,}")
-        await self._store.read(b"", None, is_stale=request.query.get("stale", "") not in ("", "0"))
+        await self._store.read(b"", None, is_stale=wants_stale(request))
         # More entries may have been applied since the read. A watch from its index would repeat their changes.
         index = self._feed.index()
         found: list[dict[str, str]] = []
@@ -198,6 +214,7 @@ class StoreRoutes(KvRoutes):
             size, last = size + len(key) + len(value), key
         return json_response({"items": found, "index": index, "after": None})
 
+    @Operation("GET", "/watch", "Follow the changes", parameters=(_PREFIX, _AFTER))
     async def watch(self, request: Request) -> None:
         """Tell of changes after an index: by default, of those from now on."""
         prefix = request.query.get("prefix", "").encode()

@@ -20,12 +20,18 @@ export function landingRoom() {
   return room;
 }
 
+/** A demo board expires soon, so `?demo=0` must not ask for one. @param {string} search */
+export function asksForDemo(search) {
+  const value = new URLSearchParams(search).get("demo");
+  return value !== null && /^(|1|true|yes|on)$/i.test(value);
+}
+
 /** @param {{pathname: string, hash: string, search: string, origin: string}} location */
 export function placeOf({ pathname, hash, search, origin }, defaultRoom = () => "lobby") {
   const room = pathname.split("/liveboard/")[1]?.split("/").at(-1) || defaultRoom();
   const key = keyIn(search + hash);
   const seed = Number.parseInt(new URLSearchParams(search).get("seed") ?? "", 10);
-  const demo = new URLSearchParams(search).has("demo") ? "?demo" : "";
+  const demo = asksForDemo(search) ? "?demo" : "";
   return { room, key, seed: Number.isFinite(seed) ? seed : null, socket: asPerson(`${origin.replace(/^http/, "ws")}/api/liveboard/rooms/${room}/socket${demo}`) };
 }
 

@@ -12,7 +12,7 @@ import { announceChanges } from "./announcements.js";
 import { keepContentInSight } from "./first_view.js";
 import { offerNaming } from "../panels/own_name.js";
 import { People } from "../panels/people.js";
-import { asPerson, credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
+import { asksForDemo, asPerson, credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
 import { chooseLanding, rejoin, watchShared } from "./landing.js";
 import { createScreen, lazy } from "./screen.js";
 import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
@@ -43,7 +43,7 @@ const offersDemo = "offersDemo" in frame.dataset;
 const landing = offersDemo && !placeOf(location, () => "").room ? await chooseLanding("sharesDemo" in frame.dataset) : null;
 const place = placeOf(location, landing ? () => landing.room : undefined);
 const isAlwaysDemo = /^(lobby|landing-[0-9a-f]{32})$/.test(place.room);
-const isDemo = offersDemo && (isAlwaysDemo || new URLSearchParams(location.search).has("demo"));
+const isDemo = offersDemo && (isAlwaysDemo || asksForDemo(location.search));
 frame.toggleAttribute("data-demo", isDemo);
 const chance = crypto.getRandomValues(new Uint16Array(2));
 // Without the host, the links that this browser knows must do.

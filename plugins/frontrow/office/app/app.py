@@ -17,6 +17,7 @@ from plugins.frontrow.office.app.exchange_pages import ExchangePages
 from plugins.frontrow.office.app.guard import Guard, OfficeOf, refusal
 from plugins.frontrow.office.app.guest_pages import GuestPages
 from plugins.frontrow.office.app.import_pages import ImportPages
+from plugins.frontrow.office.app.inputs import InputCheck
 from plugins.frontrow.office.app.invoice_pages import InvoicePages
 from plugins.frontrow.office.app.money_pages import MoneyPages
 from plugins.frontrow.office.app.order_page import OrderPage
@@ -89,6 +90,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     ImportPages(guard, ctx)
     MoneyPages(guard, ctx)
     VoucherPages(guard, ctx)
+    InputCheck(app)
 
     @app.errorhandler(HttpProblem)
     async def refuse(problem: HttpProblem) -> ResponseReturnValue:

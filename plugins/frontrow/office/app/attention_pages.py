@@ -5,8 +5,9 @@ from uuid import UUID
 from quart import redirect, request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import PluginContext
+from host.api import PluginContext, read_flag
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, Takes, texts
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.attention import AREAS, Entry, mend, read_attention
 
@@ -62,8 +63,9 @@ class AttentionPages:
         guard.add_action("/events/reader/forget", self.forget_reader)
         guard.add_action("/recount", self.recount)
 
+    @Takes(query={"waiting": FLAG})
     async def retry_mails(self, key: UUID | None = None) -> ResponseReturnValue:
-        await self._office().mails.retry(str(key) if key else None, with_lost="waiting" not in request.args)
+        await self._office().mails.retry(str(key) if key else None, with_lost=not read_flag(request.args, "waiting"))
         return redirect(url_for("home", retried=1), 303)
 
     async def dismiss_mails(self, key: UUID) -> ResponseReturnValue:
@@ -78,10 +80,12 @@ class AttentionPages:
     async def dismiss_webhooks(self, key: int) -> ResponseReturnValue:
         return await self._mend("dismiss webhooks", key)
 
+    @Takes(query=texts("key"))
     async def mend_events(self, receiver: str, verb: str) -> ResponseReturnValue:
         reader = request.args.get("key", "").replace("\0", "")
         return await self._mend(f"{verb} {receiver}", reader, retried=1 if verb == "retry" else None)
 
+    @Takes(query=texts("key"))
     async def forget_reader(self) -> ResponseReturnValue:
         return await self.mend_events("reader", "forget")
 

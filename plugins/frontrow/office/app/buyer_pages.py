@@ -9,6 +9,7 @@ from quart.typing import ResponseReturnValue
 from host.api import PluginContext
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.erasure import StillOpen, count_orders, erase_buyer
@@ -30,9 +31,11 @@ class BuyerPages:
         guard.add("/performances/<int:event_id>/message", self.message, post=self.send_message)
         guard.add_action("/orders/<uuid:order_id>/erase", self.erase_buyer)
 
+    @Takes(query={"queued": NUMBER})
     async def message(self, event_id: int) -> ResponseReturnValue:
         return await self._message_page(await self._performance(event_id), Form({}))
 
+    @Takes(texts("subject", "text"))
     async def send_message(self, event_id: int) -> ResponseReturnValue:
         performance, form = await self._performance(event_id), Form(await request.form)
         subject = form.text("subject", is_required=True)
@@ -42,6 +45,7 @@ class BuyerPages:
         count = await self._office().mails.write_to_buyers(event_id, subject, text, account().name)
         return redirect(url_for("message", event_id=event_id, queued=count), 303)
 
+    @Takes({"sure": FLAG})
     async def erase_buyer(self, order_id: UUID) -> ResponseReturnValue:
         found = await self._page.found(order_id)
         if not Form(await request.form).is_checked("sure"):

@@ -8,10 +8,11 @@ import trio
 from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import HttpProblem, PluginContext
+from host.api import HttpProblem, PluginContext, read_flag
 from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, NUMBERS, SIGNED_NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.sell_pages import live_seats, read_places, shown_places
 from plugins.frontrow.office.app.texts import say, when
@@ -30,16 +31,18 @@ class ExchangePages:
         page.parts["exchanges"] = self._of_order
         guard.add("/orders/<uuid:order_id>/exchange", self.another_date, "box-office", post=self.take_exchange)
 
+    @Takes({"difference": SIGNED_NUMBER, "method": TEXT})
     async def take_exchange(self, order_id: UUID) -> ResponseReturnValue:
         return await self.another_date(order_id)
 
+    @Takes(query={"ticket": NUMBERS, "to": NUMBER, "seat": NUMBERS, "quote": FLAG, **texts("section", "area-*")})
     async def another_date(self, order_id: UUID) -> ResponseReturnValue:
         order, office, form = await self._page.undisputed(order_id), self._office(), Form(request.args)
         tickets, seats = (tuple(sorted(set(request.args.getlist(name, id_of)))) for name in ("ticket", "seat"))
         if not tickets:
             return await self._page.refuse(order_id, say("Tick the tickets that you want to exchange."))
         live, quote = await live_seats(office, id_of(form.text("to"))), None
-        wanted = read_places(form, live.event, seats).selection if "quote" in request.args else None
+        wanted = read_places(form, live.event, seats).selection if read_flag(request.args, "quote") else None
         if wanted and wanted.places != len(tickets):
             form.refuse("places", say("Choose one place for each ticket. Tickets: {count}.", count=len(tickets)))
         try:

@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 from pydantic import ValidationError
 from quart import request
 
+from host.api import HttpProblem, read_flag
 from plugins.frontrow.core.money import read_amount
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.schedule import exists
@@ -74,8 +75,18 @@ class Form:
         return choices[choices.index(found)]
 
     def is_checked(self, name: str) -> bool:
-        """Whether a box is ticked."""
-        return bool(self.values.get(name))
+        """Whether a box is ticked. An empty value means no, and so do words such as "no" and "false"."""
+        if not self.values.get(name):
+            return False
+        try:
+            return read_flag(self.values, name)
+        except HttpProblem:
+            # A button may carry any value. `Takes` limits the values of a box.
+            return True
+
+    def suffixes(self, prefix: str) -> list[str]:
+        """What follows the prefix in the names of the filled fields that begin with it."""
+        return [name.removeprefix(prefix) for name, value in self.values.items() if name.startswith(prefix) and value]
 
     def integer(self, name: str, least: int, most: int) -> int | None:
         """A whole number, None when the field is empty."""

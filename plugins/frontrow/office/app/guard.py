@@ -5,7 +5,7 @@ import hmac
 import secrets
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
-from functools import partial
+from functools import partial, wraps
 from typing import Any, Final
 
 from quart import Response, abort, g, redirect, render_template, request, url_for
@@ -86,6 +86,7 @@ class Guard:
         if (sent_forms := self._sent_forms) is None:
             return action
 
+        @wraps(action)
         async def act(**values: Any) -> ResponseReturnValue:
             return await act_once(sent_forms, partial(action, **values))
 

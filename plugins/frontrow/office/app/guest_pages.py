@@ -7,6 +7,7 @@ from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
 from plugins.frontrow.office.app.guard import Guard
+from plugins.frontrow.office.app.inputs import TEXT, Takes, one_of
 from plugins.frontrow.office.app.texts import kind_of, say
 from plugins.frontrow.office.guests import WORDS_CHARS_MAX, find_guests, guests, guests_named
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, table
@@ -25,6 +26,7 @@ class GuestPages:
         guard.add("/performances/<int:event_id>/guests", self.guest_list, "box-office", "door")
         guard.add("/performances/<int:event_id>/guests.xlsx", self.guest_file, "box-office")
 
+    @Takes(query={"by": one_of("name", "place"), "words": TEXT})
     async def guest_list(self, event_id: int) -> ResponseReturnValue:
         performance = await self._performance(event_id)
         by_place = request.args.get("by") == "place"

@@ -9,6 +9,7 @@ from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FILE, TEXT, Takes, texts
 from plugins.frontrow.office.app.texts import language_now
 from plugins.frontrow.office.imports import RUNS, plan_import, run_import, undo_run
 from plugins.frontrow.office.ticket_table import Rows, read_tickets, text_of
@@ -34,6 +35,7 @@ class ImportPages:
         runs = [with_local_times(row, event.time_zone) for row in await self._ctx.postgres.fetch_all(RUNS, [event_id])]
         return await render_template("import.html", performance=event, runs=runs, **shown)
 
+    @Takes({"file": FILE, "anyway": {"type": "array", "items": TEXT}, **texts("table", "night", "confirm", "undo")})
     async def import_file(self, event_id: int) -> ResponseReturnValue:
         event, form, files = await self._guard.performance(event_id), await request.form, await request.files
         postgres, sale = self._ctx.postgres, self._guard.office().sale

@@ -6,8 +6,9 @@ from uuid import UUID
 from quart import Response, request
 from quart.typing import ResponseReturnValue
 
-from host.api import PluginContext
+from host.api import PluginContext, read_flag
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, Takes
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.invoice_routes import invoice_document, print_in_thread
@@ -35,8 +36,10 @@ class InvoicePages:
         headers = {"content-disposition": f'attachment; filename="{invoice.number}.pdf"'}
         return Response(await print_in_thread(self._ctx, invoice), content_type="application/pdf", headers=headers)
 
+    @Takes({"keep_rates": FLAG})
     async def correct_invoice(self, order_id: UUID) -> ResponseReturnValue:
-        order, with_rates = await self._page.found(order_id), "keep_rates" not in await request.form
+        order = await self._page.found(order_id)
+        with_rates = not read_flag(await request.form, "keep_rates")
         if not await self._office().orders.invoices.correct(order.id, with_rates=with_rates, actor=account().name):
             return await self._page.refuse(order_id, say("There is nothing to correct on this order’s invoice."))
         return self._page.saved(order_id)

@@ -6,9 +6,10 @@ from typing import Final
 from quart import Response, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import OutcomeUnknown, PluginContext
+from host.api import HttpProblem, OutcomeUnknown, PluginContext
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import NUMBER, Takes, texts
 from plugins.frontrow.office.app.texts import method_of, say
 from plugins.frontrow.office.money import Summary, add_to, categories, journal
 from plugins.frontrow.office.open_refunds import overpayments
@@ -34,9 +35,11 @@ class MoneyPages:
         guard.add("/performances/<int:event_id>/money", self.event_money, post=self.compare_money, is_repeatable=True)
         guard.add_action("/payouts/<int:payout_id>/remove", self.remove_payout)
 
+    @Takes(query=texts("from", "to"))
     async def money(self) -> ResponseReturnValue:
         return await self._page(Form({}))
 
+    @Takes(texts("paid_on", "amount", "fee", "currency", "reference"))
     async def add_payout(self) -> ResponseReturnValue:
         form = Form(await request.form)
         currency, paid_on = form.currency("currency"), form.day("paid_on")
@@ -53,6 +56,7 @@ class MoneyPages:
         await self._payouts.remove(payout_id, account().name)
         return redirect(url_for("money"), 303)
 
+    @Takes(query={"performance": NUMBER, **texts("from", "to")})
     async def money_file(self) -> ResponseReturnValue:
         event_id = request.args.get("performance", type=id_of)
         first, last = (None, None) if event_id is not None else _days(Form(request.args))
@@ -125,4 +129,9 @@ def _days(form: Form) -> tuple[date, date]:
     today = datetime.now(UTC).date()
     first = form.day("from") or today.replace(day=1)
     following = (first.replace(day=1) + timedelta(days=32)).replace(day=1)
-    return first, form.day("to") or following - timedelta(days=1)
+    last = form.day("to") or following - timedelta(days=1)
+    if form.errors:
+        name = next(iter(form.errors))
+        text = say("The value of “{name}” in this address cannot be read.", name=name)
+        raise HttpProblem(422, f"{text} {form.errors[name]}")
+    return first, last

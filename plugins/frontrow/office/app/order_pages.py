@@ -9,6 +9,7 @@ from host.api import PluginContext
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.app.forms import Form, id_of, page_number
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.order_search import find_orders
@@ -29,6 +30,7 @@ class OrderPages:
         guard.add_action("/orders/<uuid:order_id>/refund", self.refund_order, "box-office")
         guard.add_action("/orders/<uuid:order_id>/ticket", self.send_ticket, "box-office")
 
+    @Takes(query={"words": TEXT, "performance": NUMBER, "page": NUMBER})
     async def orders(self) -> ResponseReturnValue:
         words = request.args.get("words", "").strip()[:100].replace("\x00", "")
         event_id = request.args.get("performance", type=id_of)
@@ -39,9 +41,11 @@ class OrderPages:
             "orders.html", orders=found, has_more=has_more, words=words, page=page, performance=performance
         )
 
+    @Takes(query=texts("saved", "sold", "exchanged", "undecided"))
     async def order(self, order_id: UUID) -> ResponseReturnValue:
         return await self._page.render(order_id, Form({}))
 
+    @Takes(texts("name", "email", "address", "language"))
     async def save_buyer(self, order_id: UUID) -> ResponseReturnValue:
         found = await self._page.found(order_id)
         form = Form(await request.form)
@@ -72,6 +76,7 @@ class OrderPages:
         await self._page.note(found, "send ticket")
         return redirect(url_for("order", order_id=order_id), 303)
 
+    @Takes(texts("why", "seen"))
     async def refund_order(self, order_id: UUID) -> ResponseReturnValue:
         found = await self._page.undisputed(order_id)
         if refusal := await self._page.refuse_stale(found):

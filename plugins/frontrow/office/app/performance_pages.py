@@ -7,9 +7,10 @@ from zoneinfo import ZoneInfo, available_timezones
 from quart import Response, abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import PluginContext
+from host.api import PluginContext, read_flag
 from plugins.frontrow.office.app.forms import Form, page_number
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FILE, FLAG, NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.performance_times import TIMES, read_times
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.open_refunds import count_refunds
@@ -29,6 +30,15 @@ REPEATS_MAX: Final = 6
 """Further dates in one form."""
 VENUES_MAX: Final = 500
 
+_FORMER_NOTICES: Final = ("told", "untold")
+"""A page of an earlier release sends its form to an address with these parameters."""
+_DETAILS: Final = {
+    **texts("name", "series", "place", "address", "text", "places_per_buyer_max", "time_zone", *TIMES),
+    **{f"shown_{name}": TEXT for name in TIMES},
+    "picture": FILE,
+    "no_picture": FLAG,
+}
+
 
 class PerformancePages:
     """Everybody in the office sees the list; organisers change it."""
@@ -46,8 +56,10 @@ class PerformancePages:
         guard.add_action("/performances/<int:event_id>/cancel", self.cancel_performance)
         guard.add_action("/performances/<int:event_id>/archive", self.archive)
 
+    @Takes(query={"archive": FLAG, "page": NUMBER, **texts("words", "retried")})
     async def home(self) -> ResponseReturnValue:
-        words, is_archived = request.args.get("words", "").strip()[:100].replace("\x00", ""), "archive" in request.args
+        words = request.args.get("words", "").strip()[:100].replace("\x00", "")
+        is_archived = read_flag(request.args, "archive")
         page = page_number()
         found, has_more = await list_performances(
             self._ctx.postgres, words=words, page=page, is_archived=is_archived, with_samples=self._ctx.config.demo
@@ -65,6 +77,7 @@ class PerformancePages:
     async def new_performance(self) -> ResponseReturnValue:
         return await self._new(Form({}))
 
+    @Takes(texts("venue", "name", "time_zone", "starts_at"))
     async def add_performance(self) -> ResponseReturnValue:
         form = Form(await request.form)
         venue_id = form.integer("venue", 1, 2**62)
@@ -82,10 +95,12 @@ class PerformancePages:
                 form.refuse("venue", say("Choose one of these."))
         return await self._new(form), 422
 
+    @Takes(query=texts("saved", *_FORMER_NOTICES))
     async def performance(self, event_id: int) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
         return await self._page(event_id, saved=saved)
 
+    @Takes(_DETAILS)
     async def save_performance(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
         form = Form(await request.form)
@@ -115,6 +130,7 @@ class PerformancePages:
         await programme.correct(details, account().name)
         return _saved(event_id)
 
+    @Takes({"sure": FLAG, **texts("state", "tax")})
     async def set_sale(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
         form = Form(await request.form)
@@ -133,13 +149,14 @@ class PerformancePages:
                 return await self._page(event_id, form=form), 422
             tiers = [replace(tier, tax_rate=rate, has_tax_rate=True) for tier in await self._untaxed(event_id)]
             await self._office().prices.save(event_id, found.currency or "EUR", tiers, account().name)
-        if is_offered and form.values.get("sure") != "yes":
+        if is_offered and not form.is_checked("sure"):
             free = [tier for tier in await self._office().prices.tiers(event_id) if tier.places and not tier.price]
             if free:
                 return await render_template("publish_free.html", performance=found, state=state, free=free), 422
         await self._office().operators.set_sale(event_id, state, account().name)
         return _saved(event_id)
 
+    @Takes({f"repeat_{n}": TEXT for n in range(REPEATS_MAX)})
     async def repeat(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
         form, zone = Form(await request.form), ZoneInfo(found.time_zone)
@@ -157,6 +174,7 @@ class PerformancePages:
             return await self._refuse(event_id, say("Give this performance a date first."))
         return redirect(url_for("home", words=found.name), 303)
 
+    @Takes({"reason": TEXT, "sure": FLAG})
     async def cancel_performance(self, event_id: int) -> ResponseReturnValue:
         await self._performance(event_id)
         form = Form(await request.form)
@@ -168,6 +186,7 @@ class PerformancePages:
         await self._office().programme.cancel(event_id, reason, account().name)
         return _saved(event_id)
 
+    @Takes(texts("archived"))
     async def archive(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
         # Scripts for earlier versions send no `archived`, and mean the opposite of the present state.
@@ -178,6 +197,7 @@ class PerformancePages:
         await self._office().programme.archive(event_id, account().name, is_archived=is_archived)
         return _saved(event_id)
 
+    @Takes(query=texts("version"))
     async def picture(self, event_id: int) -> ResponseReturnValue:
         found = await self._office().sale.performances.picture(event_id) or abort(404)
         return Response(found[2], content_type=found[1], headers={"x-content-type-options": "nosniff"})

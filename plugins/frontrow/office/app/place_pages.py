@@ -12,6 +12,7 @@ from host.api import HttpProblem, PluginContext
 from plugins.frontrow.office.app.desk_refusals import refusal_of
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBERS, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.sell_pages import live_seats
 from plugins.frontrow.office.app.texts import say
@@ -47,6 +48,9 @@ class PlacePages:
         page.parts["places"] = self._places
         guard.add_action("/orders/<uuid:order_id>/places", self.change_places, "box-office")
 
+    @Takes(
+        {"seat": NUMBERS, "nth": NUMBERS, "exchange": FLAG} | texts("seen", "places", "reason", "new_seats", "new-*")
+    )
     async def change_places(self, order_id: UUID) -> ResponseReturnValue:
         """Give some places back, or exchange them for the seats that are named."""
         found = await self._page.undisputed(order_id)
@@ -55,6 +59,9 @@ class PlacePages:
         values = await request.form
         form = Form(values)
         seats = _numbers(values.getlist("seat"))
+        if unread := _unread_fields(form):
+            text = say("Nothing was changed, because this form does not take “{name}”.", name=unread[0])
+            return await self._page.refuse(order_id, text)
         try:
             if form.is_checked("exchange"):
                 await self._exchange(found, form, seats)
@@ -98,6 +105,18 @@ class PlacePages:
         tickets = {row[0]: row[1:] for row in await postgres.fetch_all(_TICKETS, [order.id])}
         lines = (await places_of(postgres, [order.id])).get(order.id, [])
         return [ShownPlace(line, *tickets.get(line.nth or line.seat_id, (0, ""))) for line in lines]
+
+
+def _unread_fields(form: Form) -> list[str]:
+    """The filled fields that the chosen action would drop. New seats without `exchange` would cause a refund."""
+    suffixes = form.suffixes("new-")
+    if form.is_checked("exchange"):
+        names = [f"new-{suffix}" for suffix in suffixes if not _numbers([suffix])]
+        names += ["nth", "places"]
+    else:
+        names = [f"new-{suffix}" for suffix in suffixes]
+        names.append("new_seats")
+    return [name for name in names if form.values.get(name, "").strip()]
 
 
 def _numbers(texts: Iterable[str]) -> list[int]:

@@ -12,6 +12,7 @@ from host.api import HttpProblem, read_json
 from plugins.frontrow.core.money import UNUSUAL_DECIMALS
 from plugins.frontrow.office.app.forms import id_of
 from plugins.frontrow.office.app.guard import Guard
+from plugins.frontrow.office.app.inputs import NUMBER, Takes
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.plan_files import from_pretix, is_json
 from plugins.frontrow.sale.plan_table import read_seats, table_text
@@ -40,6 +41,7 @@ class PlanPages:
         venues, _ = await self._office().sale.venues.venues(with_drafts=True, after=0, limit=PLANS_MAX)
         return await render_template("plans.html", plans=venues)
 
+    @Takes(query={"from": NUMBER})
     async def new_plan(self) -> ResponseReturnValue:
         """An empty plan, or a copy of another one."""
         copied_id = request.args.get("from", type=id_of)
@@ -55,10 +57,12 @@ class PlanPages:
         text = await self._office().sale.venues.plan_text(venue_id) or abort(404)
         return Response(text, content_type="application/json")
 
+    @Takes(raw_body=True)
     async def check_plan(self) -> ResponseReturnValue:
         plan = await _read_plan()
         return plan if isinstance(plan, tuple) else jsonify(warnings=await _warnings(plan))
 
+    @Takes(raw_body=True)
     async def read_plan_file(self) -> ResponseReturnValue:
         """Answer a file's bytes with its text as `json`, or with its seats as a `table` like the editor's export."""
         data = await request.get_data()
@@ -69,6 +73,7 @@ class PlanPages:
             return jsonify(faults=_said(error.faults)), 422
         return jsonify(warnings=_said(warnings), **content)
 
+    @Takes(query={"revision": NUMBER}, raw_body=True)
     async def create_plan(self) -> ResponseReturnValue:
         plan = await _read_plan()
         if isinstance(plan, tuple):
@@ -80,6 +85,7 @@ class PlanPages:
         url = url_for("plan", venue_id=venue_id)
         return jsonify(revision=0, url=url, warnings=await _warnings(plan))
 
+    @Takes(query={"revision": NUMBER}, raw_body=True)
     async def change_plan(self, venue_id: int) -> ResponseReturnValue:
         plan, revision = await _read_plan(), request.args.get("revision", 0, type=int)
         if isinstance(plan, tuple):

@@ -9,6 +9,7 @@ from quart.typing import ResponseReturnValue
 
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.prices import REDUCTIONS_MAX, InvalidPrices, Tier
 from plugins.frontrow.orders.models import HOLDERS_MAX
@@ -32,6 +33,7 @@ class PricePages:
         guard.add_action("/performances/<int:event_id>/prices/reductions", self.save_reduction)
         guard.add_action("/performances/<int:event_id>/prices/invoices", self.correct_rates)
 
+    @Takes(query={"saved": TEXT, "corrected": NUMBER})
     async def prices(self, event_id: int) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
         if (corrected := request.args.get("corrected", type=int)) is not None:
@@ -49,6 +51,7 @@ class PricePages:
                 break
         return redirect(url_for("prices", event_id=event_id, corrected=corrected), 303)
 
+    @Takes(texts("remove", "currency", "name-*", "price-*", "tax-*"))
     async def save_prices(self, event_id: int) -> ResponseReturnValue:
         found, prices = await self._performance(event_id), self._office().prices
         form = Form(await request.form)
@@ -61,7 +64,11 @@ class PricePages:
         if "currency" in form.values:
             currency = form.currency("currency")
         known = await prices.tiers(event_id)
-        tiers = [_read(form, currency, tier) for tier in known if f"name-{tier.code}" in form.values]
+        codes = [*form.suffixes("name-"), *form.suffixes("price-"), *form.suffixes("tax-")]
+        if text := _unknown_category(codes, known):
+            return await self._page(event_id, form=form, refused=text), 422
+        named = [tier for tier in known if tier.code in codes or f"name-{tier.code}" in form.values]
+        tiers = [_read(form, currency, tier) for tier in named]
         if form.errors:
             return await self._page(event_id, form=form), 422
         if currency != (found.currency or "EUR") and await prices.has_orders(event_id):
@@ -69,6 +76,7 @@ class PricePages:
         await prices.save(event_id, currency, tiers, account().name)
         return self._saved(event_id)
 
+    @Takes(texts("name", "price", "tax"))
     async def add_price(self, event_id: int) -> ResponseReturnValue:
         found = await self._performance(event_id)
         form = Form(await request.form)
@@ -81,6 +89,7 @@ class PricePages:
                 form.refuse("name", say("There are too many categories already."))
         return await self._page(event_id, new=form), 422
 
+    @Takes({"desk_only": FLAG, **texts("reduction", "was", "remove", "per_order_max", "reduced-*")})
     async def save_reduction(self, event_id: int) -> ResponseReturnValue:
         """Add a reduction, change the one that the field `was` names, or remove the one in `remove`."""
         found, prices = await self._performance(event_id), self._office().prices
@@ -106,6 +115,7 @@ class PricePages:
                 form.refuse("reduction", say("A performance has at most {most} reductions.", most=REDUCTIONS_MAX))
         return await self._page(event_id, reduction=form), 422
 
+    @Takes(texts("place", "tier", "rows"))
     async def assign_price(self, event_id: int) -> ResponseReturnValue:
         await self._performance(event_id)
         form, prices = Form(await request.form), self._office().prices
@@ -120,6 +130,8 @@ class PricePages:
                 form.refuse("rows", say("There is no row {row} in this section.", row=unknown[0]))
         elif kind != "area" or place not in await prices.areas(event_id):
             form.refuse("place", say("Choose one of these."))
+        elif rows:
+            form.refuse("rows", say("A standing area has no rows. Leave this empty."))
         if form.errors:
             return await self._page(event_id, assign=form), 422
         if kind == "area":
@@ -153,6 +165,15 @@ class PricePages:
         )
 
 
+def _unknown_category(codes: list[str], tiers: list[Tier]) -> str:
+    """A refusal if a form names a category that the performance lacks, or else an empty text."""
+    known = {tier.code for tier in tiers}
+    for code in codes:
+        if code not in known:
+            return say("Nothing was saved. This performance has no category “{code}”.", code=code)
+    return ""
+
+
 def _read(form: Form, currency: str, known: Tier | None = None) -> Tier:
     """A new or a known category out of a form. A tax rate that was never entered may stay empty."""
     code, suffix = (known.code, f"-{known.code}") if known else ("", "")
@@ -171,6 +192,8 @@ def _read_reduction(form: Form, currency: str, tiers: list[Tier]) -> tuple[str, 
     name = " ".join(typed.split())
     if any(unicodedata.category(letter) == "Cc" for letter in name):
         form.refuse("reduction", say("This text has a character that cannot be kept."))
+    if text := _unknown_category(form.suffixes("reduced-"), tiers):
+        form.refuse("reduction", text)
     prices = {}
     for tier in tiers:
         if form.values.get(field := f"reduced-{tier.code}", "").strip():

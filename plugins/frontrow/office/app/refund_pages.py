@@ -6,9 +6,10 @@ from uuid import UUID
 from quart import abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import HttpProblem, PluginContext
+from host.api import HttpProblem, PluginContext, read_flag
 from plugins.frontrow.office.app.forms import id_of, page_number
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, Takes
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.open_refunds import open_refunds, overpayments
@@ -31,6 +32,7 @@ class RefundPages:
         guard.add_action("/refunds/<uuid:refund_id>/retry", self.retry_refund, "box-office")
         guard.add_action("/refunds/<uuid:refund_id>/handed-back", self.hand_back_refund, "box-office")
 
+    @Takes(query={"performance": NUMBER, "page": NUMBER})
     async def refunds(self) -> ResponseReturnValue:
         event_id = request.args.get("performance", type=id_of)
         page = page_number()
@@ -38,12 +40,15 @@ class RefundPages:
         found, has_more = await open_refunds(self._ctx.postgres, event_id, page)
         return await render_template("refunds.html", refunds=found, has_more=has_more, page=page, event_id=event_id)
 
+    @Takes({"list": FLAG})
     async def retry_refund(self, refund_id: UUID) -> ResponseReturnValue:
         return await self._act(self._office().orders.checkout.refunds.retry, refund_id)
 
+    @Takes({"list": FLAG})
     async def stop_refund(self, refund_id: UUID) -> ResponseReturnValue:
         return await self._act(self._office().orders.checkout.refunds.stop, refund_id)
 
+    @Takes({"list": FLAG})
     async def hand_back_refund(self, refund_id: UUID) -> ResponseReturnValue:
         return await self._act(self._office().orders.checkout.refunds.hand_back, refund_id)
 
@@ -57,7 +62,7 @@ class RefundPages:
             raise HttpProblem(409, text) from None
         if order_id is None:
             abort(404)
-        is_from_list = "list" in await request.form
+        is_from_list = read_flag(await request.form, "list")
         return redirect(url_for("refunds") if is_from_list else url_for("order", order_id=order_id), 303)
 
     async def _of_order(self, order: FoundOrder) -> Purchase:

@@ -8,11 +8,12 @@ from uuid import UUID
 from quart import abort, redirect, request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import HttpProblem, PluginContext
+from host.api import HttpProblem, PluginContext, read_flag
 from plugins.frontrow.core.desk import PAID_LATER
 from plugins.frontrow.office.app.desk_refusals import refusal_of
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say, when
 from plugins.frontrow.office.reservations import Reservations
@@ -35,18 +36,22 @@ class ReservationPages:
         guard.add_action("/orders/<uuid:order_id>/reservation/payment", self.pay_reservation, "box-office")
         guard.add_action("/orders/<uuid:order_id>/reservation/invoice", self.invoice_reservation, "box-office")
 
+    @Takes({"on_account": FLAG, **texts("until", "note")})
     async def change_reservation(self, order_id: UUID) -> ResponseReturnValue:
         order, form = await self._page.found(order_id), Form(await request.form)
         until, note = await read_reservation(form, self._office(), order.event_id)
-        change, on_account = (order.id, until, note, account().name), "on_account" in form.values
+        change = (order.id, until, note, account().name)
+        on_account = read_flag(form.values, "on_account")
         return await self._act(order_id, form, lambda: self._reservations.change(*change, on_account=on_account))
 
+    @Takes({"method": TEXT, "amount": NUMBER})
     async def pay_reservation(self, order_id: UUID) -> ResponseReturnValue:
         form = Form(await request.form)
         paid = str(order_id), form.choice("method", PAID_LATER), id_of(form.text("amount")), account().name
         notice = "saved" if form.values.get("method") == "transfer" else "sold"
         return await self._act(order_id, form, lambda: self._office().desk.pay_reservation(*paid), notice)
 
+    @Takes(texts("bill_to", "terms"))
     async def invoice_reservation(self, order_id: UUID) -> ResponseReturnValue:
         form = Form(await request.form)
         address, terms = (form.text(name, chars_max=TEXT_CHARS_MAX, is_required=True) for name in ("bill_to", "terms"))
@@ -78,6 +83,6 @@ async def read_reservation(form: Form, office: Office, event_id: int) -> tuple[d
     until, now = form.local_time("until", zone), datetime.now(zone)
     if until is None or until <= now:
         form.refuse("until", say("Choose a time in the future."))
-    elif start is not None and until > start and "on_account" not in form.values:
+    elif start is not None and until > start and not read_flag(form.values, "on_account"):
         form.refuse("until", say("The latest deadline is the start of the performance: {date}.", date=when(start)))
     return until or now, form.text("note", chars_max=TEXT_CHARS_MAX)

@@ -15,6 +15,7 @@ from plugins.frontrow.core.tokens import GROUP_MAX
 from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import NUMBER, NUMBERS, Takes, one_of, texts
 from plugins.frontrow.office.app.reservation_pages import read_reservation
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.desk import DeskSale, SaleUndecided
@@ -26,6 +27,13 @@ from plugins.frontrow.texts import LANGUAGE_NAMES, LANGUAGES
 
 MAP_AGE_MAX_S: Final = 0.5
 ALL_SECTIONS: Final = "*"
+
+_SALE: Final = {
+    "seat": NUMBERS,
+    "seen_price": NUMBER,
+    "keep": one_of("back", "release"),
+    **texts("area-*", "reduction-*", "for_all", "method", "until", "note", "name", "email", "language", "voucher"),
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,9 +62,11 @@ class SellPages:
         self._office = guard.office
         guard.add("/performances/<int:event_id>/sell", self.sell, "box-office", post=self.take_sale)
 
+    @Takes(query=texts("section"))
     async def sell(self, event_id: int) -> ResponseReturnValue:
         return await self._page(event_id, Form({}))
 
+    @Takes(_SALE)
     async def take_sale(self, event_id: int) -> ResponseReturnValue:
         values = await request.form
         form = Form(values)
@@ -150,17 +160,33 @@ def rows_of(live: LiveSeats, section: str) -> list[tuple[str, list[ShownSeat]]]:
 def read_places(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
     """The places that a form asks for. They are only valid if the form has no errors afterwards."""
     wanted = {area.id: names for area in event.areas if (names := _standing_places(form, area))}
-    area, names = next(iter(wanted.items()), (0, [form.values.get(f"reduction-{seat}", "") for seat in seats]))
+    area, names = next(iter(wanted.items()), (0, [_reduction_of(form, event, seat) for seat in seats]))
     areas = {id_of(field.split("-")[1]) for field, count in form.values.items() if field.startswith("area-") and count}
     if any(seat not in event.position_of for seat in seats) or not all(map(event.area, areas)):
         form.refuse("places", say("This performance has no such place. Choose again."))
     elif not names and not form.errors:
         form.refuse("places", say("Choose at least one place."))
+    elif strays := [suffix for suffix in form.suffixes("reduction-") if id_of(suffix) not in seats]:
+        form.refuse("places", say("The field “{name}” belongs to no chosen seat.", name=f"reduction-{strays[0]}"))
     elif len(wanted) + bool(seats) > 1:
         form.refuse("places", say("Sell seats and each standing area one after the other."))
     elif len(names) > GROUP_MAX:
         form.refuse("places", say("One sale has at most {most} places.", most=GROUP_MAX))
     return DeskSale(event.event_id, "cash", seats, area, len(names) if area else 0, reductions=tuple(names))
+
+
+def _reduction_of(form: Form, event: SeatMap, seat: int) -> str:
+    """The seat's own choice. Without one, `for_all` counts where the seat's category offers it, as on the page."""
+    own = form.values.get(f"reduction-{seat}")
+    if own is not None:
+        return own
+    for_all = form.values.get("for_all", "")
+    tiers = [tier for tier, offered in event.reductions.items() if for_all in offered]
+    if not tiers or seat not in event.position_of:
+        # The sale refuses an unknown reduction or seat.
+        return for_all
+    place = event.places[event.position_of[seat]]
+    return for_all if place.tier in tiers else ""
 
 
 def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
@@ -171,7 +197,7 @@ def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
         email=form.email("email"),
         language=form.choice("language", LANGUAGES),
         voucher=form.text("voucher"),
-        seen_price=id_of(form.values["seen_price"]) if form.is_checked("seen_price") else None,
+        seen_price=id_of(form.values["seen_price"]) if form.values.get("seen_price") else None,
     )
 
 

@@ -8,6 +8,7 @@ from quart.typing import ResponseReturnValue
 from plugins.frontrow.accounts.accounts import NAME_CHARS_MAX, ROLES, AccountExists, LastOrganiser
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard
+from plugins.frontrow.office.app.inputs import FLAG, Takes, texts
 from plugins.frontrow.office.app.sign_in_pages import read_password
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.sale.performances import Organiser
@@ -22,10 +23,12 @@ class SettingsPages:
         guard.add_action("/accounts", self.add_account)
         guard.add_action("/accounts/<int:account_id>", self.change_account)
 
+    @Takes(query=texts("saved"))
     async def settings(self) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
         return await self._page(Form({}), saved=saved)
 
+    @Takes(texts("name", "address", "email", "tax_number"))
     async def save_settings(self) -> ResponseReturnValue:
         form = Form(await request.form)
         organiser = Organiser(
@@ -38,6 +41,7 @@ class SettingsPages:
         await self._office().sale.performances.set_organiser(organiser)
         return redirect(url_for("settings", saved=1), 303)
 
+    @Takes(texts("account_name", "role", "account_password"))
     async def add_account(self) -> ResponseReturnValue:
         form = Form(await request.form)
         name = form.text("account_name", chars_max=NAME_CHARS_MAX, is_required=True)
@@ -51,6 +55,7 @@ class SettingsPages:
                 form.refuse("account_name", say("Somebody has this name already."))
         return await self._page(Form({}), new_account=form), 422
 
+    @Takes({"remove": FLAG, **texts("role", "password")})
     async def change_account(self, account_id: int) -> ResponseReturnValue:
         accounts, form = self._office().accounts, Form(await request.form)
         try:

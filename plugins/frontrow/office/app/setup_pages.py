@@ -7,6 +7,7 @@ from host.api import PluginContext
 from plugins.frontrow.office.app.advice import advice_for
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import Takes, texts
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.setup import listed_samples, read_setup
 
@@ -23,6 +24,7 @@ class SetupPages:
         guard.add_action("/setup/mail", self.try_mail)
         guard.add_action("/setup/samples", self.archive_samples)
 
+    @Takes(query=texts("passed"))
     async def setup(self) -> ResponseReturnValue:
         return await self._page(Form({}), passed=request.args.get("passed", ""))
 
@@ -33,6 +35,7 @@ class SetupPages:
             return await self._page(form), 422
         return redirect(url_for("setup", passed="payments"), 303)
 
+    @Takes(texts("address"))
     async def try_mail(self) -> ResponseReturnValue:
         form = Form(await request.form)
         address = form.email("address")

@@ -10,6 +10,7 @@ from host.api import PluginContext
 from plugins.frontrow.core.colours import read_colour
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard
+from plugins.frontrow.office.app.inputs import FILE, FLAG, Takes, texts
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.pictures import InvalidPicture, to_logo
 from plugins.frontrow.sale.shop import DOCUMENTS, Logo, read_settings, read_shop, save_logo, save_settings
@@ -28,9 +29,11 @@ class ShopPages:
         self._ctx = ctx
         guard.add("/shop", self.shop, post=self.save_shop)
 
+    @Takes(query=texts("saved"))
     async def shop(self) -> ResponseReturnValue:
         return await self._page(Form({}), saved=say("Saved.") if "saved" in request.args else "")
 
+    @Takes({"logo": FILE, "no_logo": FLAG, **texts("name", "colour", *DOCUMENTS)})
     async def save_shop(self) -> ResponseReturnValue:
         form = Form(await request.form)
         settings = {name: form.text(name, chars_max=DOCUMENT_CHARS_MAX) for name in DOCUMENTS}

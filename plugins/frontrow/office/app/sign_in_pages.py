@@ -11,6 +11,7 @@ from plugins.frontrow.accounts.accounts import NAME_CHARS_MAX, Accounts
 from plugins.frontrow.accounts.passwords import LENGTH_MAX, LENGTH_MIN
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account, remember
+from plugins.frontrow.office.app.inputs import Takes, texts
 from plugins.frontrow.office.app.texts import say
 
 DOOR: Final = "/frontrow/door"
@@ -32,6 +33,7 @@ class SignInPages:
     def _accounts(self) -> Accounts:
         return self._office().accounts
 
+    @Takes(query=texts("next"))
     async def sign_in(self) -> ResponseReturnValue:
         if g.account is not None:
             return redirect(_destination(request.args.get("next", "")))
@@ -39,6 +41,7 @@ class SignInPages:
             return redirect(url_for("first_account"))
         return await render_template("sign_in.html", form=Form({}))
 
+    @Takes(texts("name", "password"))
     async def take_sign_in(self) -> ResponseReturnValue:
         form = Form(await request.form)
         name, password = form.text("name", chars_max=NAME_CHARS_MAX), form.values.get("password", "")[:LENGTH_MAX]
@@ -61,6 +64,7 @@ class SignInPages:
             return redirect(url_for("sign_in"))
         return await render_template("first_account.html", form=Form({}), needs_token=self._needs_token(""))
 
+    @Takes(texts("name", "password", "token"))
     async def take_first_account(self) -> ResponseReturnValue:
         form = Form(await request.form)
         name, password = form.text("name", chars_max=NAME_CHARS_MAX, is_required=True), read_password(form)

@@ -11,6 +11,7 @@ from quart.typing import ResponseReturnValue
 from host.api import HttpProblem, PluginContext
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say, when
 from plugins.frontrow.office.guests import Guest, guests
@@ -21,6 +22,7 @@ from plugins.frontrow.tickets.check_in import Admission, Incident, admissions_of
 
 HOLDER_CHARS_MAX: Final = 120
 """As at checkout."""
+_WAY_BACK: Final = texts("from", "words", "by")
 
 
 class TicketPages:
@@ -47,6 +49,7 @@ class TicketPages:
         await self._changes.undo_earlier(event_id, account().name)
         return redirect(url_for("performance", event_id=event_id, saved=1), 303)
 
+    @Takes({"ticket": TEXT, "seen": NUMBER}, query={"seen": NUMBER, **_WAY_BACK})
     async def check_in(self, order_id: UUID) -> ResponseReturnValue:
         order = await self._page.found(order_id)
         guest = await self._chosen(order)
@@ -64,6 +67,7 @@ class TicketPages:
             return await self._page.refuse(order_id, text)
         return self._done(order)
 
+    @Takes({"ticket": TEXT, "seen": NUMBER}, query={"seen": NUMBER, **_WAY_BACK})
     async def undo_check_in(self, order_id: UUID) -> ResponseReturnValue:
         order = await self._page.found(order_id)
         guest = await self._chosen(order)
@@ -73,6 +77,7 @@ class TicketPages:
             return await self._page.refuse(order_id, say("The check-in has changed meanwhile. Look at it again."))
         return self._done(order)
 
+    @Takes(texts("ticket", "holder"), query=_WAY_BACK)
     async def rename_ticket(self, order_id: UUID) -> ResponseReturnValue:
         order = await self._page.found(order_id)
         guest = await self._chosen(order)

@@ -8,6 +8,7 @@ from quart.typing import ResponseReturnValue
 from host.api import PluginContext
 from plugins.frontrow.office.app.forms import Form, page_number
 from plugins.frontrow.office.app.guard import Guard, account
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, Takes, texts
 from plugins.frontrow.office.app.texts import say, when
 from plugins.frontrow.office.vouchers import (
     PAGE,
@@ -36,9 +37,11 @@ class VoucherPages:
         guard.add("/vouchers", self.vouchers, post=self.add_vouchers)
         guard.add_action("/vouchers/<int:voucher_id>", self.switch_voucher)
 
+    @Takes(query={"page": NUMBER})
     async def vouchers(self) -> ResponseReturnValue:
         return await self._page(Form({}))
 
+    @Takes(texts("value", "unit", "scope", "code", "count", "uses_max", "last_day", "note"))
     async def add_vouchers(self) -> ResponseReturnValue:
         form = Form(await request.form)
         terms = _terms(form, *await self._choices())
@@ -56,6 +59,7 @@ class VoucherPages:
                 form.refuse("code", say("Another voucher has this code."))
         return await self._page(form), 422
 
+    @Takes({"active": FLAG})
     async def switch_voucher(self, voucher_id: int) -> ResponseReturnValue:
         is_active = Form(await request.form).is_checked("active")
         await set_active(self._postgres, voucher_id, account().name, is_active=is_active)

@@ -61,6 +61,7 @@ class StripeWebhooks:
         "POST",
         REPORTS,
         "What Stripe reports, signed; each event counts once",
+        own_inputs=True,
         responses={
             200: "Noted, now or before, or not about an order",
             400: "Not an event",

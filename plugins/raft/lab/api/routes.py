@@ -17,6 +17,7 @@ from host.api import (
     Response,
     json_response,
     operations_of,
+    read_flag,
 )
 from plugins.raft.lab import actions
 from plugins.raft.lab.api import jobs
@@ -105,6 +106,7 @@ _BAD_RECORDING: Final = "Not a recording of this version of the lab"
 _DOWN: Final = "Nobody leads a majority now (Retry-After), or the outcome is unknown (type “unknown”)"
 _STEPS_PARAMETERS: Final = (
     {"name": "from", "in": "query", "schema": {"type": "integer", "minimum": 0}},
+    {"name": "first", "in": "query", "schema": {"type": "integer", "minimum": 0}, "description": "The same as `from`"},
     {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": STEPS_MAX}},
 )
 
@@ -330,7 +332,8 @@ class LabRoutes:
         "POST",
         REPLAYS,
         "Replay the file of a recording; with `keep=1`, make it one of the lab's recordings",
-        parameters=({"name": "keep", "in": "query", "schema": {"type": "integer"}},),
+        parameters=({"name": "keep", "in": "query", "schema": {"type": "boolean"}},),
+        raw_body=True,
         responses={
             200: "The replay",
             201: "The recording, with `keep=1`",
@@ -342,7 +345,7 @@ class LabRoutes:
     async def replay_file(self, request: Request) -> Response:
         self.shares.take(request.scope)
         file = await self.recording_service.upload(request)
-        if request.query.get("keep", "") not in ("", "0"):
+        if request.query.get("keep") and read_flag(request.query, "keep"):
             return await self.recording_service.keep(request.scope, jobs.make, parsed, file)
         return await self.recording_service.show(request.scope, jobs.replay, file, None)
 
