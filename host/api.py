@@ -71,6 +71,10 @@ from host.base.person import sign_in_outage as sign_in_outage
 from host.base.polling import OutageLog as OutageLog
 from host.base.polling import SideJob as SideJob
 from host.base.polling import run_polling as run_polling
+from host.base.remarks import Remark as Remark
+from host.base.remarks import Surroundings as Surroundings
+from host.base.remarks import nearest_name as nearest_name
+from host.base.remarks import without_effect as without_effect
 from host.base.results import print_result as print_result
 from host.base.secret import Secret as Secret
 from host.base.text_files import decode_text as decode_text

@@ -36,6 +36,7 @@ from host.http.server.engine import Engine, SocketFile, engine_named, is_loopbac
 from host.loader.config_reload import changed_by, read_again
 from host.loader.discovery import HOST_DISTRIBUTION
 from host.loader.inventory import Inventory, take_valid_inventory
+from host.review.step import enforce_review
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.runtime.host_metrics import HostCollector
@@ -146,6 +147,9 @@ class Application:
     async def _run(self, task_status: trio.TaskStatus["Application"]) -> None:
         began_s = trio.current_time()
         inventory = take_valid_inventory(self.settings, safe_mode=self.options.safe_mode)
+        # The manager of several workers has reviewed the configuration for all of them.
+        if self.options.link is None:
+            await enforce_review(self.settings, inventory)
         if self.options.owns_process:
             freeze_imports()
         limits = self.settings.server.limits.to_limits()
@@ -400,6 +404,8 @@ class Application:
             for name in self.supervisor.units.keys() - changed_by(self.settings, new):
                 refuse_private_folders(self.supervisor.units[name].routes, new)
             if self.options.link is None:
+                running = {name: unit.routes for name, unit in self.supervisor.units.items()}
+                await enforce_review(new, inventory, running)
                 await self._servers.start(services, new, inventory)
 
         is_final = self.options.link is not None and self.options.link.state.takes_back

@@ -20,6 +20,7 @@ from host.base.asgi_types import Receive as Receive
 from host.base.asgi_types import Scope as Scope
 from host.base.asgi_types import Send as Send
 from host.base.asgi_types import WebSocketPolicy as WebSocketPolicy
+from host.base.remarks import Remark, Surroundings
 from host.context import Service as Service
 
 if TYPE_CHECKING:
@@ -81,6 +82,9 @@ class PluginInfo:
 
     `hookspecs` is the module or class with the hooks that it declares for other plugins. `extends` names the plugins
     whose hooks it implements. `redis_rights` are the keys, channels and commands that it uses in Redis.
+
+    `review` gets the validated model and its surroundings, and names the settings that have no effect, refer to nothing
+    or cannot be applied. `check-config`, the start, a reload and `doctor` all call it, and `notes_of` too.
     """
 
     summary: str
@@ -101,6 +105,7 @@ class PluginInfo:
     hookspecs: ModuleType | type | None = None
     extends: tuple[str, ...] = ()
     redis_rights: tuple[RedisRights, ...] = ()
+    review: Callable[[Any, Surroundings], Iterable[Remark]] | None = None
 
     def __post_init__(self) -> None:
         rights: object = self.redis_rights

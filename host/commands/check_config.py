@@ -1,20 +1,20 @@
 """`quartet check-config`: lists the mistakes in the configuration, or prints its effective values."""
 
 from argparse import ArgumentParser, Namespace
-from typing import Any
 
-from host.base.crashes import crash_in
+import trio
+
 from host.base.errors import ConfigError, HostError
 from host.commands import Exit
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.terminal import Terminal
-from host.config.errors import invisible_in_values, value_at
+from host.config.errors import value_at
 from host.config.loading import effective
 from host.config.settings import ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
 from host.http.server.engine import resolve
-from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory, take_inventory
+from host.review.step import review
 
 EXAMPLE = "quartet check-config\nquartet check-config --show-effective --set server.port=80"
 
@@ -42,11 +42,14 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     broken = [str(error) for error in inventory.errors.values()]
     if problems or inventory.missing:
         return _report(arguments, terminal, problems, broken)
+    found = trio.run(review, settings, inventory)
+    if found.refusals:
+        return _report(arguments, terminal, found.refusals, broken)
     notes = [f"{error} (the host runs without it: it is not required)" for error in broken]
-    notes += invisible_in_values(settings.raw)
-    for plugin in inventory.ordered:
-        notes += _notes_of(plugin, inventory.configured[plugin.name][1])
+    notes += [*found.notes, *found.crashes]
     if arguments.show_effective:
+        for note in notes:
+            terminal.note(f"note: {note}")
         _show(arguments, terminal, settings, inventory)
     elif arguments.json:
         terminal.json({"ok": True, "path": settings.path, "problems": [], "broken_plugins": broken, "notes": notes})
@@ -56,17 +59,6 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         names = ", ".join(plugin.name for plugin in inventory.ordered) or "none"
         terminal.line(f"{terminal.style('ok', 'green')}: {settings.path} (plugins enabled: {names})")
     return Exit.OK
-
-
-def _notes_of(plugin: LoadedPlugin, config: Any) -> list[str]:
-    """The plugin's remarks about its section, or one that says why it gave none."""
-    try:
-        notes = plugin.info.notes_of(config) if plugin.info.notes_of is not None else ()
-        return [f"plugins.{plugin.name}: {note}" for note in notes]
-    except BaseException as error:
-        if crash_in(error)[0] is None:
-            raise
-        return [str(plugin.error("notes_of", error))]
 
 
 def _listener_problems(server: ServerSettings) -> list[str]:

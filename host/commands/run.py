@@ -37,6 +37,7 @@ def add_arguments(parser: ArgumentParser) -> None:
 def run(arguments: Namespace, terminal: Terminal) -> int:
     from host.application import Application, Options
     from host.reloader.child import VARIABLE, Parent
+    from host.review.step import enforce_review
     from host.system.listeners import warn_of_few_descriptors
     from host.workers.link import Assignment, WorkerLink
     from host.workers.manager import Manager
@@ -74,7 +75,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         warn_of_few_descriptors(settings)
     try:
         if assignment is None and settings.server.worker_count > 1:
-            return trio.run(Manager(settings, options).run)
+            return trio.run(Manager(settings, options, enforce_review).run)
         return trio.run(Application(settings, options).run)
     except HostError as error:
         if settings.log.format != "json":

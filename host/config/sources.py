@@ -41,12 +41,10 @@ class RawConfig:
     def source(self, keys: Sequence[str | int]) -> str:
         """Where the value at `keys`, or else the nearest table around it or value in it, was given; else empty."""
         path = tuple(str(key) for key in keys)
-        inside = next((source for known, source in self.sources.items() if known[: len(path)] == path), "")
-        while path:
-            if path in self.sources:
-                return self.sources[path]
-            path = path[:-1]
-        return inside
+        for length in range(len(path), 0, -1):
+            if path[:length] in self.sources:
+                return self.sources[path[:length]]
+        return next((source for known, source in self.sources.items() if known[: len(path)] == path), "")
 
     def put(self, keys: Keys, value: Any, source: str) -> None:
         """Set or overwrite one value, creating its parent tables as needed."""

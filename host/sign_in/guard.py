@@ -21,13 +21,11 @@ from host.http.dispatcher import Dispatcher
 from host.http.guards.administrator import FROM_HOST, WRONG_TOKEN
 from host.http.guards.security import is_same_origin
 from host.http.mounts import Entry
+from host.sign_in.paths import CHECKS, PrivatePaths
 from host.sign_in.proxy import person_from_proxy
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.sign_in")
 
-_CHECKS: Final = ("/livez", "/readyz", "/healthz")
-# A stream below /-/live is checked under its own path.
-_PUBLIC: Final = (*_CHECKS, "/assets", "/-/live", "/-/person")
 _PLUGIN_TIMEOUT_S: Final = 5.0
 _LEFT_S: Final = "quartet.sign_in_left_s"
 
@@ -42,8 +40,7 @@ class SignIn:
         self._authorize = authorize
         self._plugins = plugins
         self._friends = {origin.rstrip("/").lower().encode() for origin in settings.server.cors_origins}
-        self._is_private = {path.rstrip("/") + "/": False for path in (*_PUBLIC, *own.public_paths)}
-        self._is_private |= {path.rstrip("/") + "/": True for path in own.private_paths}
+        self._paths = PrivatePaths(own.private_paths, own.public_paths)
         self.test_people: dict[bytes, Person] = {}
         if own.issuer:
             from host.sign_in.issuer import Issuer
@@ -73,7 +70,7 @@ class SignIn:
             return math.inf if entry.own_sign_in else min(self._settings.websocket_max_age, left_s)
         # Frameworks merge slashes, resolve dots, and ignore a line break at the end.
         spellings = scope["path"], posixpath.normpath("/" + scope["path"].strip("/\n"))
-        if FROM_HOST in scope or not any(map(self._needs_person, spellings)):
+        if FROM_HOST in scope or not any(map(self._paths.needs_person, spellings)):
             return math.inf
         if entry.own_sign_in:
             scope[STRANGER] = True
@@ -87,10 +84,6 @@ class SignIn:
             url = self._settings.login_url.replace("{next}", quote(here.rstrip(b"?"), safe=""))
             raise HttpProblem(status, reason, headers={"WWW-Authenticate": "Bearer"}, login_url=url) from None
         return math.inf
-
-    def _needs_person(self, path: str) -> bool:
-        nearest = max(filter(f"{path}/".startswith, self._is_private), key=len, default="")
-        return self._is_private.get(nearest, False)
 
     async def _find(self, request: Request) -> Person | None:
         scope, settings = request.scope, self._settings
@@ -111,7 +104,7 @@ class SignIn:
         elif person is None and request.headers.get(settings.token_header.lower()):
             scope[REFUSAL] = 401, f"{settings.token_header} holds no JWT: have the proxy send the ID token"
         # A plugin that hangs must not delay a balancer's checks.
-        for plugin in () if scope["path"] in _CHECKS else self._plugins.names:
+        for plugin in () if scope["path"] in CHECKS else self._plugins.names:
             person = person or await self._ask(plugin, request)
         # An open page holds the keys of its person, while the cookie may be that of the browser's next one.
         opener = b"page_person=" in scope["query_string"] and request.query.get("page_person")

@@ -20,7 +20,7 @@ from host.base.errors import HostError
 from host.base.single_file import forget_edited
 from host.config.settings import Settings
 from host.http.server.engine import SocketFile, socket_files, urls
-from host.loader.config_reload import changed_by, read_again
+from host.loader.config_reload import Prepare, changed_by, read_again
 from host.loader.inventory import Inventory, take_valid_inventory
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
@@ -35,11 +35,15 @@ from host.workers.pool import WorkerPool
 
 
 class Manager:
-    """Runs a host of several processes, from its start to its exit code. Not run twice."""
+    """Runs a host of several processes, from its start to its exit code. Not run twice.
 
-    def __init__(self, settings: Settings, options: Options) -> None:
+    `review` sees each configuration before the workers do, and raises `HostError` to refuse it.
+    """
+
+    def __init__(self, settings: Settings, options: Options, review: Prepare | None = None) -> None:
         self.settings = settings
         self._options = options
+        self._review = review
         self._announce = options.announce
         self._servers = EmbeddedServers(options.announce)
         self._systemd = Systemd(os.environ)
@@ -82,6 +86,8 @@ class Manager:
     async def _run(self) -> None:
         began_s = trio.current_time()
         inventory = take_valid_inventory(self.settings, safe_mode=self._options.safe_mode)
+        if self._review is not None:
+            await self._review(self.settings, inventory)
         if self._options.owns_process:
             freeze_imports()
         self._keep_config(self.settings)
@@ -158,6 +164,8 @@ class Manager:
                 raise HostError("it changes the host's own part, which needs a restart")
             if not replaces:
                 changed_by(self.settings, new)
+            if self._review is not None:
+                await self._review(new, inventory)
             await self._servers.start(services, new, inventory)
 
         forget_edited()

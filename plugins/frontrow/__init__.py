@@ -44,6 +44,7 @@ from plugins.frontrow.orders.stripe import webhooks as stripe_webhooks
 from plugins.frontrow.outbox import webhook_routes
 from plugins.frontrow.outbox.service import check_kafka
 from plugins.frontrow.pages import BUYERS_PATHS, SalePages
+from plugins.frontrow.review import review_settings
 from plugins.frontrow.sale import booking_routes, event_routes, shop_routes, waiting_room_routes
 from plugins.frontrow.service import Plugin, open_front_row
 from plugins.frontrow.settings import Settings
@@ -79,6 +80,7 @@ def quartet_info() -> PluginInfo:
             ),
         ),
         config=Settings,
+        review=review_settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=(
             "0027_refunds.sql",

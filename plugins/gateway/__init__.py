@@ -3,7 +3,6 @@
 README.md lists the folders, the promises and their tests.
 """
 
-import os
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -37,23 +36,19 @@ from plugins.gateway.api.sdk_paths import with_sdk_paths
 from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
-from plugins.gateway.demo.sandbox import SIMULATED
 from plugins.gateway.extension import Hooks, Models
 from plugins.gateway.figures import routes as figures
 from plugins.gateway.keys.people import with_people
 from plugins.gateway.litellm.requests import health_mounts
-from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
-from plugins.gateway.providers.proxies import proxy_of
-from plugins.gateway.providers.targets import Targets
 from plugins.gateway.request_log.routes import RequestLogRoutes
+from plugins.gateway.review import review_settings
+from plugins.gateway.review.accounts import KEY_CHARS_MIN as KEY_CHARS_MIN
 from plugins.gateway.service import Gateway
 from plugins.gateway.shared_redis import CHECK_INTERVAL_S
 from plugins.gateway.telemetry.counters import metrics
 
 WEB: Final = Path(__file__).parents[2] / "web" / "gateway"
-KEY_CHARS_MIN: Final = 20
-"""Minimum key length: enough random characters to resist guessing."""
 BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
 _OBSERVERS_STOP_S: Final = 15.0
@@ -73,30 +68,6 @@ def _services(config: Settings) -> frozenset[Service]:
     return frozenset(wanted)
 
 
-def _notes(config: Settings) -> Iterable[str]:
-    short = [name for name, key in config.virtual_keys.items() if len(key.key.reveal()) < KEY_CHARS_MIN]
-    if short:
-        yield f"keys that can be guessed, having fewer than {KEY_CHARS_MIN} characters: {', '.join(short)}"
-    proxy = proxy_of(os.environ)
-    if proxy is not None and proxy.fault:
-        yield proxy.fault
-    paying = {name for name, team in config.teams.items() if team.budget_usd is not None}
-    budgets = [name for name, key in config.virtual_keys.items() if key.budget_usd is not None or key.team in paying]
-    if config.models or any(provider.models for provider in config.providers.values()):
-        targets = Targets(config, ())
-        simulated = () if config.simulated.enabled == "off" else dict(SIMULATED)
-        for name, group in config.models.items():
-            for target in filter(None, (*(each.model for each in group.targets), group.shadow)):
-                if target.partition("/")[0] not in simulated and (reason := targets.absence(target)):
-                    yield f"the group {name} lacks its target {target}: {reason}"
-        unpriced = [offer.name for offer in targets.offers({}) if not targets.is_priced(offer)]
-        unpriced += sorted(targets.unpriced().difference(unpriced))
-        if unpriced:
-            effect = f"keys with a budget ({', '.join(budgets)}) are refused" if budgets else "the bill leaves out"
-            limit = "This check sees only the installed price list."
-            yield f"{effect} models without a price: {', '.join(unpriced)}. {REMEDY} {limit}"
-
-
 @hookimpl
 def quartet_info() -> PluginInfo:
     """The gateway's description and dependencies. It uses Postgres and Redis as configured."""
@@ -104,7 +75,7 @@ def quartet_info() -> PluginInfo:
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
         requires_api="1.7",
         services_of=_services,
-        notes_of=_notes,
+        review=review_settings,
         redis_rights=(
             RedisRights(
                 "~quartet:gateway:*",

@@ -70,6 +70,7 @@ from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.responses.store import ResponseStore
 from plugins.gateway.shared_redis import SharedRedis
+from plugins.gateway.stored_summary import KEYS_MARK, SummaryWriter
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.telemetry.observers import Observers
 from plugins.gateway.workers import Workers
@@ -111,7 +112,8 @@ class Gateway:
         self.redis = redis = SharedRedis(ctx.redis) if settings.use_redis else None
         self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
         self._open_book = self._book(postgres)
-        stored_mark = ctx.shared_dir / "has-stored-keys"
+        stored_mark = ctx.shared_dir / KEYS_MARK
+        self._summary = SummaryWriter(ctx, self.admission, lambda: self.settings)
         self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._open_book, stored_mark)
         # Several workers set `use_postgres` too. A gateway that would refuse its stored keys must not look ready.
         relies_on_postgres = "use_postgres" in settings.model_fields_set or stored_mark.exists()
@@ -256,6 +258,7 @@ class Gateway:
                 await trio.to_thread.run_sync(load_prices, limiter=self.ctx.threads)
             self._renew_prices(INSTALLED)
             await nursery.start(self.keys.run, self.starts_without_postgres)
+            nursery.start_soon(self._summary.run)
             await nursery.start(self.price_updates.run, self.starts_without_postgres)
             nursery.start_soon(self.prices.recall)
             nursery.start_soon(self._responses.store.run)
@@ -315,6 +318,8 @@ class Gateway:
     def _bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None) -> None:
         if tenant != VISITORS:
             self.keys.bill(tenant, model, usage, cost_nano_usd, team)
+            if cost_nano_usd:
+                self._summary.note_bill()
 
     def _charged(self, request_id: str, tenant: str, team: str, target: str, usage: Usage, cost_nano_usd: int) -> None:
         if tenant != VISITORS and self.observers.calls.extensions.names:

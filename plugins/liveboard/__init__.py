@@ -34,7 +34,7 @@ from plugins.liveboard.api.pdf_routes import PdfRoutes
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.for_plugins.boards import BoardService
 from plugins.liveboard.service import Liveboard
-from plugins.liveboard.settings import Settings
+from plugins.liveboard.settings import Settings, review_settings
 
 BODY_BYTES_MAX: Final = 16 * 1024
 PROOF_TIMEOUT_S: Final = 120.0
@@ -79,6 +79,7 @@ def quartet_info() -> PluginInfo:
             ),
         ),
         config=Settings,
+        review=review_settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0003_owners.sql", "0004_shares.sql", "0005_pseudonyms.sql"),
         workers="every",

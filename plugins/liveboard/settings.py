@@ -1,13 +1,24 @@
 """The `[plugins.liveboard]` section of the configuration."""
 
 import re
+from collections.abc import Iterator
 from typing import Annotated, Final, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from host.api import Duration, Size
+from host.api import Duration, Remark, Size, Surroundings, without_effect
 
 _ORIGIN: Final = re.compile(r"https?://(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)*(:\d{1,5})?", re.ASCII)
+_SHARES: Final = {
+    "kept_rooms_max": "rooms_max",
+    "visitor_rooms_max": "rooms_max",
+    "visitor_bytes_max": "storage_bytes_max",
+}
+_PARTS: Final = {
+    "image_bytes_max": "images_bytes_max",
+    "images_bytes_max": "storage_bytes_max",
+    "board_bytes_max": "storage_bytes_max",
+}
 
 
 def _origin(text: str) -> str:
@@ -134,3 +145,20 @@ class Settings(BaseModel):
     def shares_demo(self) -> bool:
         """Whether the visitors of /liveboard meet on a demo board."""
         return self.demo and self.demo_boards == "shared"
+
+
+def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark]:
+    """The settings of a demo that is off, and the limits that a lower one overrules."""
+    if not settings.demo:
+        yield from without_effect(settings, "demo_boards demo_ttl crash_interval", "with demo = false")
+    elif settings.demo_ttl > settings.room_ttl:
+        yield from without_effect(settings, "demo_ttl", "beyond room_ttl")
+    for share, whole in _SHARES.items():
+        if getattr(settings, share) > max(1, getattr(settings, whole) // 2):
+            yield from without_effect(settings, share, f"above half of {whole}")
+    for part, whole in _PARTS.items():
+        if getattr(settings, part) > getattr(settings, whole):
+            yield from without_effect(settings, part, f"above {whole}")
+    if settings.frame_bytes_max > around.websocket_message_bytes_max:
+        text = "it is above server.limits.websocket_message_bytes_max, so a large message closes its socket"
+        yield Remark(("frame_bytes_max",), f"{text} — raise that limit")

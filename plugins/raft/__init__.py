@@ -30,7 +30,7 @@ from plugins.raft.lab.api import routes, rule_routes
 from plugins.raft.lab.recording.archive import FILE_BYTES_MAX
 from plugins.raft.process.command import NODE
 from plugins.raft.service import RaftLab
-from plugins.raft.settings import Settings
+from plugins.raft.settings import Settings, review_settings
 
 WEB: Final = Path(__file__).parents[2] / "web" / "raft-lab"
 BODY_BYTES_MAX: Final = 16 * 1024
@@ -43,6 +43,7 @@ def quartet_info() -> PluginInfo:
         summary="Consensus under failure: Raft that one can break and replay bit for bit.",
         requires_api="1.7",
         config=Settings,
+        review=review_settings,
     )
 
 
@@ -96,8 +97,9 @@ def quartet_tasks(ctx: PluginContext, state: RaftLab) -> Iterable[Task]:
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: RaftLab) -> Iterable[HealthCheck]:
-    """The promises hold, and the disk has room."""
+    """The promises hold, a node runs, and the disk has room."""
     yield HealthCheck("promises", state.check_promises)
+    yield HealthCheck("nodes", state.check_nodes)
     yield HealthCheck("disk", state.check_disk)
 
 

@@ -23,6 +23,8 @@ from plugins.raft.lab.view.events import LabEvent
 from plugins.raft.settings import Settings
 
 KEEP_INTERVAL_S: Final = 1.0
+_RESET_S: Final = 1.0
+"""A reset stops all nodes for a moment, so the health check looks again after this time."""
 WATCHED_PATIENCE: Final = 10
 """A broken lab stays unhealed this many times longer while a page is watching it."""
 
@@ -88,6 +90,18 @@ class RaftLab:
             found: dict[str, str | None] = {**self.cluster.watch.found}
             found = found or {"Linearizability": self.cluster.history.found}
             raise RuntimeError("; ".join(f"{name} is broken: {detail}" for name, detail in found.items()))
+
+    async def check_nodes(self) -> None:
+        """At least one node runs."""
+        if not self._has_running_node():
+            await trio.sleep(_RESET_S)
+        if not self._has_running_node():
+            reasons = sorted({node.reason for node in self.cluster.nodes.values() if node.reason})
+            why = f" ({reasons[0]})" if reasons else ""
+            raise HostError(f"all nodes of the lab are down{why}: heal the lab at /raft-lab")
+
+    def _has_running_node(self) -> bool:
+        return any(node.is_up for node in self.cluster.nodes.values())
 
     async def check_disk(self) -> None:
         """The real disk has room. A visitor's simulated fault does not count."""

@@ -1,8 +1,10 @@
 """The plugin's section of the configuration, `[plugins.raft]`."""
 
+from collections.abc import Iterator
+
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Duration
+from host.api import Duration, Remark, Surroundings
 from quartet_raft.core.settings import Settings as CoreSettings
 
 
@@ -52,3 +54,16 @@ class Settings(BaseModel):
             snapshot_trailing_entries=32,
             snapshot_chunk_bytes=16 * 1024,
         )
+
+
+def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark]:
+    """The times that contradict each other."""
+    core = settings.core_settings()
+    if core.heartbeat_us >= core.election_timeout_us:
+        yield Remark(("heartbeat",), "no node can start — make it shorter than election_timeout", refuses=True)
+    if settings.nodes == 1:
+        return
+    round_trip_s = 2 * settings.link_delay + settings.link_jitter
+    if round_trip_s >= settings.election_timeout:
+        key = "link_delay" if 2 * settings.link_delay >= settings.link_jitter else "link_jitter"
+        yield Remark((key,), "a vote takes longer than election_timeout, so the lab keeps no leader — raise that too")

@@ -1,6 +1,7 @@
 """Checks of the enabled plugins: whether they load, whether they get ready, and what the running ones report."""
 
 from collections.abc import Iterator
+from typing import Final
 
 import httpx
 import trio
@@ -12,6 +13,9 @@ from host.commands.doctor.front_door import TIMEOUT_S
 from host.commands.running_host import open_host_client
 from host.config.settings import Settings
 from host.loader.inventory import Inventory
+from host.review.step import review
+
+_UNWELL: Final = ("degraded", "backoff", "failed")
 
 
 def check_start(settings: Settings, *, safe_mode: bool) -> Iterator[Finding]:
@@ -31,7 +35,7 @@ def check_start(settings: Settings, *, safe_mode: bool) -> Iterator[Finding]:
 
 
 def check_health(settings: Settings) -> Iterator[Finding]:
-    """The failing health checks of the host that runs with these settings."""
+    """The failing health checks and plugins of the host that runs with these settings."""
 
     async def ask() -> httpx.Response:
         with trio.fail_after(TIMEOUT_S):
@@ -40,19 +44,19 @@ def check_health(settings: Settings) -> Iterator[Finding]:
 
     try:
         plugins = trio.run(ask).json()["host"]["plugins"]
-        troubles = [f"{each['name']}: {each['reason']}" for each in plugins if each["state"] == "degraded"]
+        troubles = [f"{each['name']}: {each['reason']}" for each in plugins if each["state"] in _UNWELL]
     except (httpx.HTTPError, OSError, trio.TooSlowError, ValueError, LookupError, TypeError):
         troubles = ["the running host did not report the state of its plugins"]
     for trouble in troubles:
         yield Finding("health", "warning", trouble)
 
 
-def check_notes(inventory: Inventory) -> Iterator[Finding]:
-    """What the plugins remark about their configuration. A running host knows more, and is asked instead."""
-    for plugin in inventory.ordered:
-        if plugin.info.notes_of is not None:
-            for note in plugin.info.notes_of(inventory.configured[plugin.name][1]):
-                yield Finding("plugin", "warning", f"{plugin.name}: {note}")
+def check_notes(inventory: Inventory, settings: Settings | None = None) -> Iterator[Finding]:
+    """What the review of the configuration finds. Without `settings`, the host's sections have their defaults."""
+    found = trio.run(review, settings or Settings(), inventory)
+    yield from (Finding("configuration", "failure", line) for line in found.refusals)
+    yield from (Finding("configuration", "warning", line) for line in found.notes)
+    yield from (Finding("plugin", "failure", line) for line in found.crashes)
 
 
 def check_plugins(inventory: Inventory) -> Iterator[Finding]:

@@ -28,14 +28,12 @@ class Examination:
         self._problems: list[str] = []
         self._inventory = Inventory({})
         self._failed: set[str] = set()
-        self._is_running = False
 
     def findings(self) -> Iterator[Finding]:
         """Run the checks, and yield each finding as it comes."""
         for finding in findings_of(self._checks()):
             if finding.state == "failure":
                 self._failed.add(finding.subject)
-            self._is_running |= finding == access.RUNNING
             yield finding
 
     def _checks(self) -> Iterator[Check]:
@@ -48,8 +46,6 @@ class Examination:
         # A section with a mistake has its defaults, and another program may listen at the default address.
         if not any(re.match(r"server\b", line) for line in self._problems):
             yield from self._access_checks(settings)
-        if not self._is_running and "configuration" not in self._failed:
-            yield Check("plugin", partial(enabled_plugins.check_notes, self._inventory))
         yield from self._storage_checks(settings)
         wanted = settings.server.limits.connections_max
         yield Check(
@@ -74,6 +70,7 @@ class Examination:
             yield Check("data folder", partial(machine.check_data_dir, folder))
             names = [plugin.name for plugin in self._inventory.ordered]
             yield Check("data folder", partial(machine.check_data_entries, folder, names))
+            yield Check("disk", partial(machine.check_disks, folder, names))
             if settings.postgres.url.is_embedded:
                 yield Check("Postgres data", partial(servers.check_embedded_data, folder))
         yield Check("Postgres", partial(servers.postgres_findings, settings, self._inventory))
@@ -89,6 +86,8 @@ class Examination:
     def _load_plugins(self, settings: Settings) -> Iterator[Finding]:
         self._inventory = take_inventory(settings, safe_mode=self._arguments.safe_mode)
         yield from (Finding("configuration", "failure", line) for line in self._inventory.problems)
+        if "configuration" not in self._failed:
+            yield from enabled_plugins.check_notes(self._inventory, settings)
         if "configuration" not in self._failed:
             yield Finding("configuration", "ok", str(settings.path))
         yield from enabled_plugins.check_plugins(self._inventory)

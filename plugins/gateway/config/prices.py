@@ -17,8 +17,10 @@ Usd = Annotated[float, Field(ge=0, allow_inf_nan=False)]
 class TokenPrices(Part):
     """US dollars for a million tokens."""
 
-    input: Usd = Field(default=0.0, description="The price of input tokens.")
-    output: Usd = Field(default=0.0, description="The price of output tokens.")
+    input: Usd | None = Field(default=None, description="The price of input tokens; by default the listed one.")
+    output: Usd | None = Field(
+        default=None, description="The price of output tokens; by default the listed one, or 0 with `input = 0`."
+    )
     cached: Usd | None = Field(
         default=None, description="The price of input tokens that the provider reads from its cache."
     )
@@ -28,6 +30,13 @@ class TokenPrices(Part):
     cache_write_1h: Usd | None = Field(
         default=None, description="The price of input tokens that the provider writes to its cache for an hour."
     )
+
+    @property
+    def left_to_list(self) -> tuple[str, ...]:
+        """Which of "input" and "output" have the listed price. `{ input = 0 }` declares a free model."""
+        if self.input == 0:
+            return ()
+        return tuple(side for side in ("input", "output") if getattr(self, side) is None)
 
 
 class PriceRule(TokenPrices):

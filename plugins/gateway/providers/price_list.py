@@ -23,7 +23,7 @@ MODELS_KEPT_MAX: Final = 4096
 """Clients choose the names that are looked up."""
 _NAMES: Final = {"gemini": "google", "bedrock": "aws", "xai": "x-ai"}
 """Where the package has another name for a provider."""
-_SIMULATED: Final = ("echo", "story", "embed", "rank")
+SIMULATED_MODELS: Final = ("echo", "story", "embed", "rank")
 """No list has the simulated models, so a demo never waits for the package."""
 REMEDY: Final = "Run `quartet gateway prices update`, or set the price in plugins.gateway.prices."
 
@@ -43,6 +43,15 @@ class PriceList:
         by_name = [each.id for each in sellers if each.id == name]
         return next((each for each in (*by_address[:1], known_as, *by_name) if self.find(each, model)), known_as)
 
+    def model_ids(self, known_as: str, name: str, base_url: str) -> list[str]:
+        """The models that the lists have for a provider, which they know as in `seller`."""
+        sellers = [each for listed in self._lists() for each in listed]
+        ids = {_NAMES.get(known_as, known_as), name}
+        ids.update(each.id for each in sellers if each.api_pattern and re.match(each.api_pattern, base_url))
+        makers = [maker for each in sellers if each.id in ids for maker in each.fallback_model_providers or ()]
+        ids.update(makers)
+        return [model.id for each in sellers if each.id in ids for model in each.models]
+
     def tariff(self, provider: str, model: str) -> ListedTariff | None:
         """A model's tariff, by its provider's known name. None if the lists lack its price."""
         found = self.find(provider, model)
@@ -55,7 +64,7 @@ class PriceList:
 
     def window(self, provider: str, model: str) -> int | None:
         """A model's context window in tokens (prompt plus response), or None if unknown."""
-        found = None if model in _SIMULATED else self.find(provider, model)
+        found = None if model in SIMULATED_MODELS else self.find(provider, model)
         window = None if found is None else found.context_window
         return window or (INSTALLED.window(provider, model) if self._loaded else None)
 

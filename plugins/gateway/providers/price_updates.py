@@ -198,7 +198,7 @@ class PriceUpdates:
         self._use(PriceList(own, outdated=fetched) if self.is_outdated else PriceList(own, fetched))
 
     def _path(self, kind: str) -> Path:
-        return self._ctx.shared_dir / f"{kind}-prices.json"
+        return _file_of(self._ctx.shared_dir, kind)
 
     async def _read(self, source: str, content: bytes) -> list["Provider"]:
         try:
@@ -208,6 +208,20 @@ class PriceUpdates:
 
     async def _keep(self, kind: str, loaded: Loaded) -> None:
         await trio.to_thread.run_sync(_replace, self._path(kind), _FILE.dump_json(loaded), limiter=self._ctx.threads)
+
+
+def stored_price_list(folder: Path) -> PriceList:
+    """The installed list, and those of which the plugin's folder has a usable copy."""
+    lists = []
+    for kind in ("own", "fetched"):
+        with suppress(OSError, ValueError):
+            loaded = _FILE.validate_json(_file_of(folder, kind).read_bytes())
+            lists.append(read_price_list(loaded.content))
+    return PriceList(*lists)
+
+
+def _file_of(folder: Path, kind: str) -> Path:
+    return folder / f"{kind}-prices.json"
 
 
 async def _download(url: str) -> bytes:

@@ -40,7 +40,7 @@ from plugins.gateway.core.usage import Price
 from plugins.gateway.providers.names import Names, canonical, not_found, published_as
 from plugins.gateway.providers.price_list import INSTALLED, PriceList
 from plugins.gateway.providers.provider import Provider, provider_of
-from plugins.gateway.providers.tariffs import OwnTariff, Tariff
+from plugins.gateway.providers.tariffs import ListedTariff, OwnTariff, Tariff
 from plugins.gateway.simulated.server import SimulatedProvider
 
 TARGETS_MAX: Final = 2000
@@ -426,6 +426,14 @@ class Targets:
         if provider not in self.providers:
             return Price(is_known=False)
         return self._tariff(self.providers[provider], model).rates(0, (), time.time())
+
+    def listed_tariff(self, name: str) -> ListedTariff | None:
+        """What the price lists say about `provider/model`, whose provider must exist."""
+        provider, _, model = name.partition("/")
+        tariff = self._tariff(self.providers[provider], model)
+        if isinstance(tariff, OwnTariff):
+            return tariff.listed
+        return tariff if isinstance(tariff, ListedTariff) else None
 
     def _overrides(self, layers: Mapping[str, Sequence[OverrideSettings]]) -> dict[str, Overrides]:
         """By target name: the overrides of the target's provider, and the given layers over them."""

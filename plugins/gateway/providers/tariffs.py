@@ -31,7 +31,7 @@ UNITS: Final = {
     "requests_kcount": "requests",
 }
 """The listed prices that a model may have instead of prices for tokens."""
-_SPECIAL_TIERS: Final = frozenset({"priority", "flex", "fast", "ultrafast", "scale", "reserved"})
+SPECIAL_TIERS: Final = frozenset({"priority", "flex", "fast", "ultrafast", "scale", "reserved"})
 """Providers do not sell these at the standard price."""
 _CLAUDE: Final = Price(1.0, 1.0, 0.1, written=1.25, written_1h=2.0)
 """The usual ratios of Claude's cache prices to its input price."""
@@ -149,7 +149,7 @@ class ListedTariff(Tariff):
 
 @dataclass(frozen=True, kw_only=True)
 class OwnTariff(Tariff):
-    """A model that the setting `prices` names. What the setting leaves out keeps the ratios of the `listed` prices."""
+    """A model that the setting `prices` names. What the setting leaves out follows the `listed` prices."""
 
     given: PriceSettings
     listed: ListedTariff | None = None
@@ -173,23 +173,32 @@ class OwnTariff(Tariff):
             )
             served = self.listed.rates(prompt_tokens, tier, at)
         factor = served.input / named.input if named.input else 1.0
+        left_out = () if self.listed is None else own.left_to_list
+        input_price = named.input if "input" in left_out else own.input or 0.0
+        output_price = named.output if "output" in left_out else own.output or 0.0
 
         def of_cache(given: float | None, listed: float | None) -> float | None:
             if given is None and listed is not None and named.input:
-                given = own.input * listed / named.input
+                given = input_price * listed / named.input
             return None if given is None else given * factor
 
         return Price(
-            own.input * factor,
-            own.output * (served.output / named.output if named.output else 1.0),
+            input_price * factor,
+            output_price * (served.output / named.output if named.output else 1.0),
             of_cache(own.cached, named.cached),
             written=of_cache(own.cache_write, named.written),
             written_1h=of_cache(own.cache_write_1h, named.written_1h),
+            unit=served.unit if "input" in left_out else "",
         )
 
     def cost(self, usage: Usage, tier: Tier, at: float) -> int:
         cost = super().cost(usage, tier, at)
-        if cost and self.listed is not None and (fees := _fees(usage)):
+        if self.listed is None:
+            return cost
+        own = self._rule(usage.input_tokens, tier, at) or self.given
+        if own.left_to_list:
+            return max(0, cost + _listed_surcharge(self.listed, own.left_to_list, usage, tier, at))
+        if cost and (fees := _fees(usage)):
             cost += self.listed.cost(Usage(kinds=fees), tier, at)
         return cost
 
@@ -208,6 +217,19 @@ class OwnTariff(Tariff):
             return None
         moment, names = datetime.fromtimestamp(at, UTC), [value for _, value in tier]
         return next((rule for rule in reversed(self.given.when) if rule.applies(prompt_tokens, names, moment)), None)
+
+
+def _listed_surcharge(listed: ListedTariff, sides: tuple[str, ...], usage: Usage, tier: Tier, at: float) -> int:
+    """What the list adds to the price of text: fees, and the media, units and reasoning of these sides."""
+    kinds = []
+    for kind, count in usage.kinds:
+        side = "output" if kind.startswith("output_") else "input"
+        if kind in FEES or side in sides:
+            kinds.append((kind, count))
+    reasoning_tokens = usage.reasoning_tokens if "output" in sides else 0
+    counted = usage._replace(kinds=tuple(kinds), reasoning_tokens=reasoning_tokens)
+    as_text = listed.rates(usage.input_tokens, tier, at).nano_usd(counted)
+    return listed.cost(counted, tier, at) - as_text
 
 
 def cost_by_library(prices: "ModelPrice", usage: Usage) -> int | None:
@@ -256,4 +278,4 @@ def _fees(usage: Usage) -> tuple[tuple[str, int], ...]:
 
 
 def _special(tier: Tier) -> list[tuple[str, str]]:
-    return [(name, value) for name, value in tier if value in _SPECIAL_TIERS]
+    return [(name, value) for name, value in tier if value in SPECIAL_TIERS]

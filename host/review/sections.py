@@ -1,0 +1,151 @@
+"""Reviews the host's own sections, and the host's keys in the sections of plugins."""
+
+import os
+import re
+from collections.abc import Iterator
+from typing import Final
+
+from host.base.remarks import Remark, without_effect
+from host.config.settings import ServerSettings, Settings
+from host.http.guards.forwarded import UNIX
+from host.loader.inventory import Inventory
+from host.path_prefix.app import FORWARDED
+from host.runtime.external_servers import users_of
+from host.services.embedded import cluster
+
+_DEFAULT_PORT: Final = re.compile(r"http://.*:80|https://.*:443")
+
+
+def review_sections(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
+    """The remarks about all of the host's settings but the sign-in's paths."""
+    yield from _listener(settings.server)
+    yield from _proxies(settings.server)
+    yield from _origins(settings.server)
+    yield from _limits(settings.server)
+    yield from _sign_in(settings, inventory)
+    yield from _storage(settings, inventory)
+    yield from _enabled_plugins(inventory)
+    yield from _disabled_plugins(settings, inventory)
+    if settings.log.level in ("warning", "error"):
+        yield from without_effect(settings.log, "access", 'unless log.level is "info" or "debug"', below=("log",))
+
+
+def knows_groups(settings: Settings, inventory: Inventory) -> bool:
+    """Whether anything can tell the host a person's groups."""
+    sign_in = settings.sign_in
+    return bool(sign_in.issuer or sign_in.groups_header) or _has_sign_in_plugin(inventory)
+
+
+def _has_sign_in_plugin(inventory: Inventory) -> bool:
+    return any("quartet_person" in plugin.hooks for plugin in inventory.ordered)
+
+
+def _listener(server: ServerSettings) -> Iterator[Remark]:
+    below = ("server",)
+    if not server.host.startswith("unix:"):
+        yield from without_effect(server, "socket_mode", 'unless server.host is "unix:/path"', below=below)
+    elif server.port:
+        yield from without_effect(server, "port", "on a unix socket", below=below)
+    if server.tls is None:
+        reason = "without server.certfile and server.keyfile"
+        yield from without_effect(server, "keyfile_password", reason, below=below)
+        yield from without_effect(server.limits, "tls_handshake_s", reason, below=(*below, "limits"))
+
+
+def _proxies(server: ServerSettings) -> Iterator[Remark]:
+    below = ("server",)
+    if server.trusted_proxies:
+        if server.host.startswith("unix:") and UNIX not in server.trusted_proxies:
+            yield Remark((*below, "trusted_proxies"), 'a proxy on a unix socket has no address — add "unix"')
+        return
+    reason = "without server.trusted_proxies"
+    yield from without_effect(server, "forwarded_header", reason, below=below)
+    if server.path_prefix == FORWARDED:
+        yield from without_effect(server, "path_prefix", reason, below=below)
+    if server.tls is None and server.hsts_max_age is not None:
+        yield from without_effect(server, "hsts_max_age", f"{reason} or server.certfile", below=below)
+
+
+def _origins(server: ServerSettings) -> Iterator[Remark]:
+    key = ("server", "cors_origins")
+    for origin in server.cors_origins:
+        if origin != "*" and "*" in origin:
+            yield Remark(key, f'"{origin}" matches no site, because an origin has no wildcard — list each site')
+        elif _DEFAULT_PORT.fullmatch(origin):
+            yield Remark(key, f'"{origin}" matches no site, because browsers leave this port out — remove the port')
+
+
+def _limits(server: ServerSettings) -> Iterator[Remark]:
+    limits = server.limits
+    below = ("server", "limits")
+    if limits.websocket_ping_s is None:
+        yield from without_effect(limits, "websocket_pong_s", 'while websocket_ping_s is "off"', below=below)
+    if (limits.connections_per_peer_max or 0) > limits.connections_max:
+        yield from without_effect(limits, "connections_per_peer_max", "above connections_max", below=below)
+    if limits.target_bytes_max > limits.header_bytes_max:
+        yield from without_effect(limits, "target_bytes_max", "above header_bytes_max", below=below)
+    if server.engine == "hypercorn":
+        yield from without_effect(limits, "websocket_queue_bytes_max websocket_close_s", "on hypercorn", below=below)
+
+    rates = server.rate_limit
+    below = ("server", "rate_limit")
+    if rates.requests_per_s is None:
+        reason = 'while requests_per_s is "off"'
+        yield from without_effect(rates, "burst_requests clients_max", reason, below=below)
+        if rates.open_requests_max is None:
+            yield from without_effect(rates, "exempt_loopback", reason, below=below)
+
+
+def _sign_in(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
+    sign_in = settings.sign_in
+    below = ("sign_in",)
+    if not sign_in.issuer:
+        yield from without_effect(sign_in, "id_claim groups_claim", "without sign_in.issuer", below=below)
+    if not sign_in.private_paths:
+        yield from without_effect(sign_in, "login_url", "without sign_in.private_paths", below=below)
+    if not knows_groups(settings, inventory):
+        reason = "without sign_in.issuer or sign_in.groups_header"
+        yield from without_effect(sign_in, "admin_groups", reason, below=below)
+    if sign_in.issuer or sign_in.id_header or _has_sign_in_plugin(inventory):
+        return
+    reason = "without sign_in.issuer or sign_in.id_header"
+    yield from without_effect(sign_in, "websocket_max_age", reason, below=below)
+    if sign_in.private_paths:
+        yield Remark((*below, "private_paths"), f"nobody can sign in {reason}, so only admin.token opens these paths")
+
+
+def _storage(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
+    postgres = settings.postgres
+    below = ("postgres",)
+    embedded_data = settings.data.dir / "postgres" / cluster.DATA
+    if not users_of("postgres", inventory):
+        yield from without_effect(postgres, "*", "while no enabled plugin uses Postgres", below=below)
+    elif postgres.url.is_embedded:
+        yield from without_effect(postgres, "session_url", 'while postgres.url is "embedded"', below=below)
+    elif os.path.isdir(embedded_data):
+        remedy = "copy it with `quartet dump` and `quartet restore` if you need it, then move that folder away"
+        yield Remark((*below, "url"), f"the embedded database in {embedded_data} is out of use — {remedy}")
+    if not users_of("redis", inventory):
+        yield from without_effect(settings.redis, "*", "while no enabled plugin uses Redis", below=("redis",))
+
+
+def _enabled_plugins(inventory: Inventory) -> Iterator[Remark]:
+    for plugin in inventory.ordered:
+        own, config = inventory.configured[plugin.name]
+        below = ("plugins", plugin.name)
+        if own.on_failure != "restart":
+            reason = 'unless on_failure is "restart"'
+            yield from without_effect(own, "restart_intensity restart_window", reason, below=below)
+        if "postgres" not in plugin.services(config):
+            yield from without_effect(own, "postgres_connections_max", "while the plugin uses no Postgres", below=below)
+        for owner in sorted(inventory.disabled.keys() & plugin.info.extends):
+            yield Remark(below, f"it extends {owner}, which is not enabled")
+
+
+def _disabled_plugins(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
+    for name in sorted(inventory.disabled.keys() & settings.plugins.keys()):
+        section = settings.plugins[name]
+        if "enabled" not in section:
+            yield Remark(("plugins", name), "an installed plugin runs only with enabled = true — add that line")
+        elif section.get("required") is True:
+            yield Remark(("plugins", name, "required"), "it has no effect with enabled = false")

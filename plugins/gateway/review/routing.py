@@ -1,0 +1,122 @@
+"""Reviews providers, groups and overrides."""
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from typing import Final
+
+from host.api import Remark, Secret, Surroundings, without_effect
+from plugins.gateway.config.providers import GroupSettings, OverrideSettings, ProviderSettings
+from plugins.gateway.config.settings import Settings
+from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.providers.proxies import proxy_of
+from plugins.gateway.review.known_models import KnownModels, suggestion
+
+_HEADER_NAME: Final = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")
+"""A token of RFC 9110."""
+_STRATEGIES_WITH_WEIGHTS: Final = ("weighted", "canary", "least_busy")
+
+
+def review_routing(settings: Settings, models: KnownModels, around: Surroundings) -> Iterator[Remark]:
+    """The remarks about where requests go, and what is changed in them."""
+    proxy = proxy_of(os.environ)
+    if proxy is not None and proxy.fault:
+        yield Remark((), proxy.fault)
+    for name, provider in settings.providers.items():
+        if provider.enabled:
+            yield from _provider(name, provider, models, around)
+            yield from _provider_overrides(name, provider, models)
+    for name, group in settings.models.items():
+        yield from _group(name, group, models)
+        yield from _members(name, group, models)
+    for pattern in settings.direct_models:
+        if pattern != "*" and not models.may_match_target(pattern):
+            yield Remark(("direct_models",), f'"{pattern}" matches no known provider/model{models.suggestion(pattern)}')
+
+
+def review_headers(headers: Mapping[str, Secret], key: tuple[str, ...]) -> Iterator[Remark]:
+    """A remark for each header that no request can carry."""
+    for name, value in headers.items():
+        if not _HEADER_NAME.fullmatch(name):
+            # A whole line that was pasted as the name may hold a secret.
+            yield Remark(key, "a header's name cannot be sent — write it without spaces and colon")
+        elif re.search(r"[\r\n\0]", value.reveal()):
+            yield Remark((*key, name), "the value cannot be sent — remove its line break")
+
+
+def _provider(name: str, given: ProviderSettings, models: KnownModels, around: Surroundings) -> Iterator[Remark]:
+    below = ("providers", name)
+    provider = models.targets.providers[name]
+    if provider.is_simulated:
+        yield Remark(below, "it has no effect, because a simulated provider has this name — choose another name")
+        return
+    if provider.dialect != "azure":
+        yield from without_effect(given, "api_version", 'unless kind is "azure"', below=below)
+    if provider.dialect != "bedrock":
+        yield from without_effect(given.aws, "*", 'unless kind is "bedrock"', below=(*below, "aws"))
+    elif provider.key is not None:
+        signing = "access_key_id secret_access_key session_token"
+        yield from without_effect(given.aws, signing, "beside an API key", below=(*below, "aws"))
+    elif given.aws.access_key_id is None:
+        yield from without_effect(given.aws, "session_token", "without aws.access_key_id", below=(*below, "aws"))
+    suppliers = around.extensions.get("quartet_gateway_credentials", [])
+    if given.credentials and given.credentials not in suppliers:
+        text = f'no enabled plugin "{given.credentials}" supplies credentials, so requests to {name} fail'
+        yield Remark((*below, "credentials"), text + suggestion(given.credentials, suppliers))
+    needs_key = name in KNOWN and KNOWN[name].key_variable and not given.base_url.reveal()
+    if needs_key and not (provider.key or provider.signer or provider.supplier or provider.headers):
+        yield Remark(below, f'it has no key — set api_key = {{ env = "{KNOWN[name].key_variable}" }}')
+    yield from review_headers(given.headers, (*below, "headers"))
+
+
+def _provider_overrides(name: str, provider: ProviderSettings, models: KnownModels) -> Iterator[Remark]:
+    for pattern, overrides in provider.overrides.items():
+        key = ("providers", name, "overrides", pattern)
+        yield from _overrides(overrides, key)
+        prefix = f"{name}/"
+        if pattern.startswith(prefix) and not any(model.startswith(prefix) for model in models.of(name)):
+            yield Remark(key, f'it matches no model — leave the provider out: "{pattern.removeprefix(prefix)}"')
+        elif not models.may_offer(name, pattern):
+            text = f"it matches no model of {name} that the configuration or a price list names"
+            yield Remark(key, text + suggestion(pattern, models.of(name)))
+
+
+def _overrides(overrides: OverrideSettings, key: tuple[str | int, ...]) -> Iterator[Remark]:
+    compiled = overrides.compiled()
+    for parameter in compiled.defaults:
+        # Two tables are merged.
+        if parameter in compiled.forced and not isinstance(compiled.forced[parameter], dict):
+            yield Remark((*key, "default"), f"{parameter} has no effect here, because `set` has it too")
+    for parameter in sorted(compiled.removed):
+        if parameter in compiled.forced and not isinstance(compiled.forced[parameter], dict):
+            yield Remark((*key, "remove"), f"{parameter} has no effect here, because `set` has it too")
+
+
+def _group(name: str, group: GroupSettings, models: KnownModels) -> Iterator[Remark]:
+    below = ("models", name)
+    yield from _overrides(group.overrides, (*below, "overrides"))
+    if len(group.targets) == 1:
+        yield from without_effect(group, "hedge", "with only one target", below=below)
+    if group.shadow and (reason := models.targets.absence(group.shadow)):
+        yield Remark((*below, "shadow"), f"the group {name} lacks its target {group.shadow}: {reason}")
+
+
+def _members(name: str, group: GroupSettings, models: KnownModels) -> Iterator[Remark]:
+    last_entries = {target.model: target for target in group.targets}
+    for index, target in enumerate(group.targets):
+        below = ("models", name, "targets", index)
+        yield from _overrides(target.overrides, (*below, "overrides"))
+        if reason := models.targets.absence(target.model):
+            yield Remark((*below, "model"), f"the group {name} lacks its target {target.model}: {reason}")
+        is_marked_as_fallback = target.weight == 0 and index > 0
+        if group.strategy not in _STRATEGIES_WITH_WEIGHTS and not is_marked_as_fallback:
+            reason = f'with the strategy "{group.strategy}" — set strategy = "weighted"'
+            yield from without_effect(target, "weight", reason, below=below)
+        if target.allowed_as and not models.may_be_asked_for(target.allowed_as):
+            text = f'"{target.allowed_as}" is no known model or group{models.suggestion(target.allowed_as)}'
+            yield Remark((*below, "allowed_as"), text)
+        for setting in ("overrides", "timeout", "stream_timeout"):
+            if getattr(target, setting) != getattr(last_entries[target.model], setting):
+                yield Remark(
+                    (*below, setting), f"the group has {target.model} twice, and the last entry's value counts"
+                )
