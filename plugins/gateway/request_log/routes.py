@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
 
+from pydantic import ConfigDict, create_model
 from pydantic_core import from_json
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
@@ -20,6 +21,8 @@ _DATE: Final = "%Y-%m-%dT%H:%M"
 _FILTERS: Final = tuple(
     {"name": name, "in": "query", "schema": schema} for name, schema in Search.model_json_schema()["properties"].items()
 )
+_FORM_FIELDS: Final[dict[str, Any]] = dict.fromkeys(Search.model_fields, (str, ""))
+_SEARCH_FORM: Final = create_model("SearchForm", __config__=ConfigDict(extra="forbid"), **_FORM_FIELDS)
 
 
 class RequestLogRoutes:
@@ -67,7 +70,7 @@ class RequestLogRoutes:
 
     async def search_page(self, request: Request) -> Mapping[str, Any]:
         """The page of the search. Times are those of the form: UTC, to the minute."""
-        given = {name: value for name, value in request.query.items() if value}
+        given = request.query_as(_SEARCH_FORM).model_dump(exclude_defaults=True)
         shown: dict[str, Any] = {"is_admin": self._is_admin(request), "asked": given, "settings": self._log.settings}
         if shown["is_admin"]:
             search = _search_of(given)

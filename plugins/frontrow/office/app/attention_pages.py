@@ -68,15 +68,19 @@ class AttentionPages:
         await self._office().mails.retry(str(key) if key else None, with_lost=not read_flag(request.args, "waiting"))
         return redirect(url_for("home", retried=1), 303)
 
+    @Takes()
     async def dismiss_mails(self, key: UUID) -> ResponseReturnValue:
         return await self._mend("dismiss e-mails", str(key))
 
+    @Takes()
     async def dismiss_dispute(self, key: UUID) -> ResponseReturnValue:
         return await self._mend("dismiss dispute", str(key))
 
+    @Takes()
     async def retry_webhooks(self, key: int) -> ResponseReturnValue:
         return await self._mend("retry webhooks", key, retried=1)
 
+    @Takes()
     async def dismiss_webhooks(self, key: int) -> ResponseReturnValue:
         return await self._mend("dismiss webhooks", key)
 
@@ -89,6 +93,7 @@ class AttentionPages:
     async def forget_reader(self) -> ResponseReturnValue:
         return await self.mend_events("reader", "forget")
 
+    @Takes()
     async def recount(self) -> ResponseReturnValue:
         await self._office().auditor.check("office")
         return redirect(url_for("home"), 303)

@@ -1,7 +1,7 @@
 """Declares the parameters and fields of the office's views, and refuses a form that has others.
 
 The host's `DeclaredInputs` makes the checks. `Form` still checks what a person types, so that the page can mark the
-field. A view without `Takes` takes nothing.
+field. Each form's view needs a `Takes`. One without it stays unchecked, for the views that other programs have added.
 """
 
 from collections.abc import Callable, Mapping
@@ -55,7 +55,7 @@ class Takes:
         return view
 
 
-def operations_of_views(app: QuartTrio) -> dict[str, Operation]:
+def _operations_of(app: QuartTrio) -> dict[str, Operation]:
     """The inputs of each view, by its endpoint."""
     declared: dict[str, Takes] = {name: getattr(view, "takes", Takes()) for name, view in app.view_functions.items()}
     rules = [rule for rule in app.url_map.iter_rules() if rule.endpoint != "static"]
@@ -66,6 +66,8 @@ def operations_of_views(app: QuartTrio) -> dict[str, Operation]:
         query = {**takes.query, **page_queries.get(rule.rule, {}), "lang": one_of(*LANGUAGES)}
         parameters = tuple({"name": name, "in": "query", "schema": schema} for name, schema in query.items())
         method = "POST" if "POST" in (rule.methods or ()) else "GET"
+        if method == "POST" and not hasattr(app.view_functions[rule.endpoint], "takes"):
+            continue
         form = {**takes.form, **texts(TOKEN_FIELD, ID_FIELD)}
         operations[rule.endpoint] = Operation(
             method, rule.rule, "", parameters=parameters, form=form, raw_body=takes.raw_body
@@ -77,7 +79,7 @@ class InputCheck:
     """Checks the requests to all views that the app has so far. Gives templates `known_query`."""
 
     def __init__(self, app: QuartTrio) -> None:
-        self._operations = operations_of_views(app)
+        self._operations = _operations_of(app)
         self._inputs = {endpoint: DeclaredInputs(each) for endpoint, each in self._operations.items()}
         app.before_request(self._check)
         app.after_request(_name_ignored)
@@ -125,7 +127,8 @@ def _sentence_of(problem: HttpProblem, operation: Operation) -> str:
 
 def _known_query() -> str:
     """The page's query for the address of its form, which would refuse the parameters that the page has ignored."""
-    pairs = [(name, value) for name, value in request.args.items(multi=True) if name not in g.ignored_parameters]
+    ignored = g.get("ignored_parameters", [])
+    pairs = [(name, value) for name, value in request.args.items(multi=True) if name not in ignored]
     return f"?{urlencode(pairs)}" if pairs else ""
 
 

@@ -52,6 +52,7 @@ class MoneyPages:
         await self._payouts.add(Payout(0, paid_on, currency, amount, fee, reference), account().name)
         return redirect(url_for("money"), 303)
 
+    @Takes()
     async def remove_payout(self, payout_id: int) -> ResponseReturnValue:
         await self._payouts.remove(payout_id, account().name)
         return redirect(url_for("money"), 303)
@@ -72,6 +73,7 @@ class MoneyPages:
     async def event_money(self, event_id: int) -> ResponseReturnValue:
         return await self._event_page(event_id)
 
+    @Takes()
     async def compare_money(self, event_id: int) -> ResponseReturnValue:
         """Compare every order of the performance with the payment provider's books."""
         checkout = self._office().orders.checkout

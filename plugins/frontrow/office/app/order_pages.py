@@ -66,6 +66,7 @@ class OrderPages:
         await self._page.note(found, "change buyer")
         return self._page.saved(order_id)
 
+    @Takes()
     async def send_ticket(self, order_id: UUID) -> ResponseReturnValue:
         """Send the tickets by e-mail once more."""
         found = await self._page.found(order_id)

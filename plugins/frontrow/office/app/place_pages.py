@@ -116,6 +116,8 @@ def _unread_fields(form: Form) -> list[str]:
     else:
         names = [f"new-{suffix}" for suffix in suffixes]
         names.append("new_seats")
+        if form.values.get("seat") or form.values.get("nth"):
+            names.append("places")
     return [name for name in names if form.values.get(name, "").strip()]
 
 

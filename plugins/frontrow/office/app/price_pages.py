@@ -40,6 +40,7 @@ class PricePages:
             saved = say("Corrected invoices: {count}. Buyers find them on their order’s page.", count=corrected)
         return await self._page(event_id, saved=saved)
 
+    @Takes()
     async def correct_rates(self, event_id: int) -> ResponseReturnValue:
         """Correct the invoices whose tax rates differ from those of their categories."""
         await self._performance(event_id)

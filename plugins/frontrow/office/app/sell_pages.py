@@ -95,6 +95,9 @@ class SellPages:
     async def _keep(self, form: Form, event: SeatMap, seats: tuple[int, ...]) -> str:
         """Keep seats back or release them. Returns as `_sell` does."""
         office, wanted = self._office(), [seat for seat in seats if seat in event.position_of]
+        if len(wanted) < len(seats):
+            form.refuse("places", say("This performance has no such place. Choose again."))
+            return ""
         await office.operators.set_blocked(event.event_id, wanted, form.values["keep"] == "back", account().name)
         if sold := (await office.sale.hold_service.status(SeatSelection(event.event_id, "", tuple(wanted)))).sold:
             text = say("Already sold or reserved: {seats}. Only the other ticked seats have changed.")

@@ -28,6 +28,7 @@ class SetupPages:
     async def setup(self) -> ResponseReturnValue:
         return await self._page(Form({}), passed=request.args.get("passed", ""))
 
+    @Takes()
     async def try_payments(self) -> ResponseReturnValue:
         if problem := await self._office().orders.payment_status.test(with_page=True):
             form = Form({})
@@ -47,6 +48,7 @@ class SetupPages:
             return await self._page(form), 422
         return redirect(url_for("setup", passed="mail"), 303)
 
+    @Takes()
     async def archive_samples(self) -> ResponseReturnValue:
         for event_id in await listed_samples(self._ctx.postgres):
             await self._office().programme.archive(event_id, account().name, is_archived=True)

@@ -79,6 +79,7 @@ class SignInPages:
         cookie = await self._accounts.sign_in(request.scope, name, password)  # type: ignore[arg-type]
         return _signed_in(cookie or "", url_for("settings"))
 
+    @Takes()
     async def sign_out(self) -> ResponseReturnValue:
         await self._accounts.sign_out(request.scope)  # type: ignore[arg-type]
         self._ctx.log.info("signed out", account=account().name)

@@ -44,6 +44,7 @@ class TicketPages:
         guard.add_action("/orders/<uuid:order_id>/rename", self.rename_ticket, "box-office")
         guard.add_action("/performances/<int:event_id>/undo-earlier-check-ins", self.undo_earlier_check_ins)
 
+    @Takes()
     async def undo_earlier_check_ins(self, event_id: int) -> ResponseReturnValue:
         await self._performance(event_id)
         await self._changes.undo_earlier(event_id, account().name)

@@ -100,7 +100,7 @@ async def test_desk_sells_kept_back_seats_while_the_sale_is_closed_and_without_a
 async def test_seats_are_kept_back_and_released(organiser, shop):
     path = f"/performances/{shop.event_id}/sell"
     await organiser.see(path)
-    await organiser.send(path, keep="back", seat=[str(shop.seats[0]), "1", "no seat"])
+    await organiser.send(path, keep="back", seat=str(shop.seats[0]))
     assert (await hold(shop.client, shop.event_id, shop.seats[0])).json()["type"] == "blocked"
     await organiser.send(path, keep="release", seat=str(shop.seats[0]))
     assert (await hold(shop.client, shop.event_id, shop.seats[0])).status_code == 201

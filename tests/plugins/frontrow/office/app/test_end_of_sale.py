@@ -80,7 +80,7 @@ async def test_untouched_times_vouchers_and_the_calendar_follow_the_start(organi
 
     await organiser.see(path)
     await organiser.send(path, **details(**times))
-    page_before, (uid, sequence, _) = organiser.hidden, await calendar()
+    page_before, (uid, sequence, _) = organiser.hidden_of(path), await calendar()
     for code, day in (("EARLY", "2031-01-01"), ("LATE", "2031-01-15")):
         await organiser.send("/vouchers", code=code, value="10", unit="%", scope=f"event-{shop.event_id}", last_day=day)
     moved = details(starts_at="2031-03-29T23:30", **times)

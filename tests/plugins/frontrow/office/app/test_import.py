@@ -110,7 +110,7 @@ async def test_a_newer_file_names_the_tickets_that_are_valid_only_here(organiser
     assert "Main B 6 Cy Floor #1 Di" in organiser.text
     assert f"/orders/{cy}" in organiser.page.text
     await organiser.see(f"/orders/{cy}")
-    await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
+    await organiser.send(f"/orders/{cy}/refund", seen=organiser.hidden["seen"])
     assert "this file lacks: 1" in await imported(organiser, shop.event_id, newer)
     assert [await scan(organiser, shop.event_id, code) for code in ("old-3", "new-3")] == ["refunded", "admitted"]
 
@@ -192,7 +192,7 @@ async def test_exchange_refund_and_erasure_outlast_a_second_import(organiser, sh
     new = await front_row.tickets.tickets.of_booking(sunday, organiser.page.url.path.rsplit("/", 1)[1], "en")
     assert [(each.holder, each.price) for each in new.tickets] == [("Zoë", "already paid")]
     await organiser.see(f"/orders/{cy}")
-    await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
+    await organiser.send(f"/orders/{cy}/refund", seen=organiser.hidden["seen"])
     assert "Personal data erased · Ada" in await organiser.send(f"/orders/{zoe}/erase", sure="yes")
     assert "Imported tickets: 0" in await imported(organiser, shop.event_id)
     assert await preview(organiser, shop.event_id, SOLD) == {2: "given_back", 4: "given_back"}
@@ -220,7 +220,7 @@ async def test_a_wrong_import_is_undone_without_mail_and_its_codes_can_return(or
     await imported(organiser, shop.event_id)
     di = await order_of(organiser, "old-4")
     await organiser.see(f"/orders/{di}")
-    await organiser.send(f"/orders/{di}/refund", **organiser.hidden)
+    await organiser.send(f"/orders/{di}/refund", seen=organiser.hidden["seen"])
     assert "not completely undone" not in await undo_newest(organiser, shop.event_id)
     await sent(front_row)
     assert await shop.value("SELECT count(*) FROM frontrow.mails WHERE state <> 'given_up'") == 0
@@ -242,7 +242,7 @@ async def test_the_right_night_leaves_out_what_was_exchanged_refunded_or_erased_
     await organiser.see(f"/orders/{zoe}/exchange?{query}")
     await organiser.send(f"/orders/{zoe}/exchange?{query}", **organiser.hidden)
     await organiser.see(f"/orders/{cy}")
-    await organiser.send(f"/orders/{cy}/refund", **organiser.hidden)
+    await organiser.send(f"/orders/{cy}/refund", seen=organiser.hidden["seen"])
     await organiser.send(f"/orders/{di}/erase", sure="yes")
     assert await preview(organiser, sunday, SOLD) == dict.fromkeys((2, 4, 5), "doubtful")
     await undo_newest(organiser, shop.event_id)

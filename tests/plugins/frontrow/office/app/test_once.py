@@ -91,7 +91,7 @@ async def test_form_with_an_unknown_outcome_is_not_carried_out_again(organiser, 
 async def test_uploads_and_documents_act_once_and_old_rows_go(organiser, shop):
     path = f"/performances/{shop.event_id}"
     await organiser.see(path)
-    hidden, picture = organiser.hidden, photograph()
+    hidden, picture = organiser.hidden_of(path), photograph()
     for content in (picture, picture, picture + b"\0"):
         assert (await post(organiser, path, hidden | details(), files={"picture": ("a.jpg", content)})).is_redirect
     assert await shop.value("SELECT count(*) FROM frontrow.pictures") == 2
@@ -100,7 +100,8 @@ async def test_uploads_and_documents_act_once_and_old_rows_go(organiser, shop):
     assert saves[0].json() == saves[1].json() != saves[2].json()
     assert [each.status_code for each in saves] == [200] * 3
     await shop.front_row.ctx.postgres.execute("UPDATE frontrow.sent_forms SET sent_at = now() - interval '1 year'")
-    account = hidden | {"account_name": "Bo", "role": "door", "account_password": PASSWORD}
+    tokens = {name: hidden[name] for name in ("form_token", "form_id")}
+    account = tokens | {"account_name": "Bo", "role": "door", "account_password": PASSWORD}
     for _ in range(2):
         assert (await post(organiser, "/accounts", account)).status_code == 303
     (row,) = await shop.value("SELECT array_agg(sent_forms::text) FROM frontrow.sent_forms")

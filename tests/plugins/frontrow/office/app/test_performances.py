@@ -210,7 +210,7 @@ async def test_publishing_places_at_price_0_asks_first(organiser):
 async def test_performance_on_an_unknown_seat_plan_is_refused_and_keeps_what_was_typed(organiser):
     await make(organiser)
     await organiser.see("/performances/new")
-    await organiser.send("/performances/new", **details(name="Winter gala", venue=987654))
+    await organiser.send("/performances/new", name="Winter gala", venue=987654, time_zone="Europe/Paris")
     assert organiser.page.status_code == 422
     assert "Choose one of these." in organiser.page.text
     assert "Winter gala" in organiser.page.text

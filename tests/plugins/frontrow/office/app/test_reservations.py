@@ -48,7 +48,7 @@ async def test_reservation_is_paid_by_invoice_or_ends_at_its_deadline(organiser,
     await organiser.send(f"{path}/reservation/payment", method="transfer", amount=36_000)
     assert "already paid" in await organiser.send(f"{path}/reservation/payment", method="cash", amount=36_000)
     for action in ("refund", "places"):
-        assert "order has changed" in await organiser.send(f"{path}/{action}", seat=shop.seats[0], seen=before_payment)
+        assert "order has changed" in await organiser.send(f"{path}/{action}", seen=before_payment)
     assert "10 of 17 sold On sale" in await organiser.see("/")
     assert (await shop.value(TICKETS), await shop.value(DOCUMENTS, paid)) == (10, ["invoice 39000", "credit_note 3000"])
 

@@ -9,6 +9,7 @@ OFFICE = "/frontrow/office"
 PASSWORD = "correct horse battery"
 TOKEN = "the-admin-token-of-the-tests"
 ADMIN = {"authorization": f"Bearer {TOKEN}"}
+_HIDDEN = re.compile(r'<input type="hidden" name="([^"]+)" value="([^"]*)"')
 
 
 class Visitor:
@@ -33,7 +34,12 @@ class Visitor:
     @property
     def hidden(self):
         """The hidden fields of the page where we are."""
-        return dict(re.findall(r'<input type="hidden" name="([^"]+)" value="([^"]*)"', self.page.text))
+        return dict(_HIDDEN.findall(self.page.text))
+
+    def hidden_of(self, path):
+        """The hidden fields of the page's form that is sent to `path`."""
+        form = re.search(rf'<form method="post" action="{OFFICE}{path}".*?</form>', self.page.text, re.DOTALL)
+        return dict(_HIDDEN.findall(form[0]))
 
     async def sign_in(self, name, password=PASSWORD):
         await self.see("/sign-in")
