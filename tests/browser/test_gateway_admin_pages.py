@@ -105,7 +105,7 @@ def test_an_edit_changes_only_the_fields_that_were_touched(open_page: Open, host
 def test_a_team_keeps_its_other_limits(open_page: Open, host_url: str) -> None:
     limits = {"tokens_per_minute": 700, "tools": ["peer_*"], "budget_usd": 0}
     httpx.put(f"{host_url}/api/gateway/teams/kept", json=limits, timeout=30)
-    page = open_page("/gateway/keys").page
+    page = open_page("/gateway/keys", allowed=("status of 412",)).page
     page.get_by_text("Create a team").click()
     page.locator("form[data-save=new-team]").get_by_label("Name").fill("kept")
     page.keyboard.press("Enter")

@@ -274,6 +274,7 @@ PUT /api/frontrow/events/{event_id}/queue
 PUT /api/frontrow/events/{event_id}/sale
 PUT /api/gateway/prices
 PUT /api/gateway/teams/{name}
+PATCH /api/gateway/teams/{name}
 PUT /api/raft/kv/{key}
 """
 

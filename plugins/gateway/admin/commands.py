@@ -23,7 +23,7 @@ _LIMITS: Final = (
     "budget_period",
 )
 _OF_A_KEY: Final = ("team", "expires", *_LIMITS)
-_REMOVABLE: Final = {name.replace("_", "-"): name for name in _OF_A_KEY if name != "budget_period"}
+_OF_A_TEAM: Final = (*_LIMITS, "member_groups", "lead_groups")
 
 _Request = tuple[str, str, dict[str, Any] | bytes | None]
 """Method, path and body of a request."""
@@ -85,20 +85,17 @@ def _keys(parser: ArgumentParser) -> None:
         "create a key; it is shown only this once",
         lambda given: ("POST", "/keys", _given(given, "name", *_OF_A_KEY)),
     )
-    edit = order("edit", "change some limits of a key; its text and its spend stay", _edit)
+    edit = order(
+        "edit",
+        "change some limits of a key; its text and its spend stay",
+        lambda given: _edit("keys", _OF_A_KEY, given),
+    )
     for one in (create, edit):
         one.add_argument("name")
         one.add_argument("--team", help="the team that it belongs to")
         one.add_argument("--expires", metavar="DATE", help="its last day, 2027-01-31")
         _limits(one)
-    edit.add_argument(
-        "--remove",
-        action="append",
-        default=[],
-        choices=_REMOVABLE,
-        metavar="LIMIT",
-        help=f"remove one of {', '.join(_REMOVABLE)}; repeat for several",
-    )
+    _removals(edit, _OF_A_KEY)
     revoke = order("revoke", "refuse a key from now on", lambda given: ("DELETE", _path("keys", given), None))
     revoke.add_argument("name")
     _settle("keys", order)
@@ -114,9 +111,27 @@ def _settle(kind: str, order: Callable[[str, str, Callable[[Namespace], _Request
     settle.add_argument("--usd", type=float, help="what the requests really cost; by default the gateway's estimate")
 
 
-def _edit(given: Namespace) -> _Request:
-    removed = dict.fromkeys(_REMOVABLE[name] for name in given.remove)
-    return "PATCH", _path("keys", given), removed | _given(given, *_OF_A_KEY)
+def _removals(parser: ArgumentParser, fields: tuple[str, ...]) -> None:
+    removable = [field.replace("_", "-") for field in fields if field != "budget_period"]
+    parser.add_argument(
+        "--remove",
+        action="append",
+        default=[],
+        choices=removable,
+        metavar="LIMIT",
+        help=f"remove one of {', '.join(removable)}; repeat for several",
+    )
+
+
+def _edit(kind: str, fields: tuple[str, ...], given: Namespace) -> _Request:
+    change = _given(given, *fields)
+    for name in given.remove:
+        field = name.replace("-", "_")
+        if change.get(field) is None:
+            change[field] = None
+        else:
+            sys.stderr.write(f"--remove {name} is ignored, because the command also gives a new value.\n")
+    return "PATCH", _path(kind, given), change
 
 
 def _teams(parser: ArgumentParser) -> None:
@@ -125,13 +140,21 @@ def _teams(parser: ArgumentParser) -> None:
     order("list", "show the teams and what they have spent", lambda given: ("GET", "/teams", None))
     change = order(
         "set",
-        "create a team, or replace its limits",
-        lambda given: ("PUT", _path("teams", given), _given(given, *_LIMITS, "member_groups", "lead_groups")),
+        "create a team, or replace all its limits if you name one",
+        lambda given: ("PUT", _path("teams", given), _given(given, *_OF_A_TEAM)),
     )
-    change.add_argument("name")
-    _limits(change)
-    for role in ("member", "lead"):
-        change.add_argument(f"--{role}-groups", nargs="*", metavar="GROUP", help=f"the sign-in groups of its {role}s")
+    edit = order(
+        "edit",
+        "change some limits or groups of a team; the others stay",
+        lambda given: _edit("teams", _OF_A_TEAM, given),
+    )
+    for one in (change, edit):
+        one.add_argument("name")
+        _limits(one)
+        for role in ("member", "lead"):
+            text = f"all sign-in groups of its {role}s, between spaces"
+            one.add_argument(f"--{role}-groups", action="extend", nargs="*", metavar="GROUP", help=text)
+    _removals(edit, _OF_A_TEAM)
     delete = order("delete", "delete a team that has no keys", lambda given: ("DELETE", _path("teams", given), None))
     delete.add_argument("name")
     _settle("teams", order)

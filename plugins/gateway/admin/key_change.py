@@ -1,23 +1,52 @@
-"""A change of a key's limits, as a JSON merge patch (RFC 7396)."""
+"""A change of a key or a team, as a JSON merge patch (RFC 7396) that can also say what its sender has seen."""
 
-from typing import Any, Final
+from collections.abc import Mapping
+from typing import Any, Final, TypeVar
 
-from pydantic import BaseModel, ConfigDict, create_model
+from pydantic import BaseModel, ConfigDict, Field, create_model
 
+from host.base.edits import merge_edit
+from plugins.gateway.config.settings import LimitedSettings, TeamSettings
+from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.manager import KeyLimits
 
-_MEMBERS: Final[dict[str, Any]] = {
-    name: (field.rebuild_annotation() | None, None) for name, field in KeyLimits.model_fields.items()
-}
-KeyChange: Final = create_model(
-    "KeyChange",
-    __config__=ConfigDict(extra="forbid", frozen=True),
-    __doc__="The limits to change. A member that is not sent stays as it is, and null removes a limit.",
-    **_MEMBERS,
-)
+_Limits = TypeVar("_Limits", bound=LimitedSettings)
+_SHOWN: Final = "The values that the sender has seen. If a changed member has another value by now, the answer is 409."
 
 
-def changed(limits: KeyLimits, change: BaseModel) -> KeyLimits:
-    """The limits after a `KeyChange`."""
-    members = limits.model_dump() | change.model_dump(exclude_unset=True)
-    return KeyLimits.model_validate({name: value for name, value in members.items() if value is not None})
+def _change_model(kind: str, limits: type[LimitedSettings]) -> type[BaseModel]:
+    members: dict[str, Any] = {
+        name: (field.rebuild_annotation() | None, None) for name, field in limits.model_fields.items()
+    }
+    values = create_model(f"{kind}Values", __config__=ConfigDict(extra="forbid", frozen=True), **members)
+    return create_model(
+        f"{kind}Change",
+        __base__=values,
+        __doc__="The limits to change. A member that is not sent stays as it is, and null removes a limit.",
+        shown=(values | None, Field(default=None, description=_SHOWN)),
+    )
+
+
+KeyChange: Final = _change_model("Key", KeyLimits)
+TeamChange: Final = _change_model("Team", TeamSettings)
+
+
+def changed(limits: _Limits, change: BaseModel) -> _Limits:
+    """The limits after a `KeyChange` or a `TeamChange`. Raises `EditConflict`."""
+    model = type(limits)
+    mine = change.model_dump(exclude_unset=True)
+    shown = mine.pop("shown", None) or {}
+    merged = merge_edit(
+        shown=_comparable(model, shown),
+        mine=_comparable(model, mine),
+        stored=_comparable(model, limits.model_dump()),
+    )
+    return model.model_validate(merged)
+
+
+def _comparable(model: type[LimitedSettings], members: Mapping[str, Any]) -> dict[str, Any]:
+    """The members with the default in place of null, and with the budget rounded as the lists show it."""
+    values = {name: model.model_fields[name].default if value is None else value for name, value in members.items()}
+    if values.get("budget_usd") is not None:
+        values["budget_usd"] = round(values["budget_usd"] * NANO) / NANO
+    return values

@@ -13,14 +13,15 @@ from host.api import (
     Router,
     json_response,
 )
+from plugins.gateway.admin.change_warnings import comma_warnings, removed_limits, replacement_warnings
 from plugins.gateway.admin.dashboard import Dashboard
-from plugins.gateway.admin.key_change import KeyChange, changed
+from plugins.gateway.admin.key_change import KeyChange, TeamChange, changed
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import Settings, TeamSettings
-from plugins.gateway.keys.manager import KeyManager, NewKey
+from plugins.gateway.keys.manager import KeyLimits, KeyManager, NewKey
 from plugins.gateway.keys.people import make_own_key
 from plugins.gateway.keys.teams import NAME
 from plugins.gateway.simulated.faults import Fault
@@ -32,12 +33,18 @@ NOT_STORED: Final = (
     "Storage is switched off, so a restart deletes this {}. Set plugins.gateway.use_postgres = true to keep it."
 )
 NO_PROVIDER: Final = "No such simulated provider"
+_NOT_CHANGED: Final = "It is in the configuration. Or type “edit-conflict”: a changed member is no longer as `shown`"
 
 
 def require_demo(settings: Settings) -> None:
     """Raise `HttpProblem` 404 if the gateway runs for real work only."""
     if not settings.demo:
         raise HttpProblem(404, "the demo is off: plugins.gateway.demo is false")
+
+
+def _warning(*sentences: str) -> dict[str, Any]:
+    """The member `warning` of an answer, which the commands and the page show."""
+    return {"warning": " ".join(sentences)} if sentences else {}
 
 
 class AdminRoutes:
@@ -193,7 +200,7 @@ class AdminRoutes:
                 name, text = await make_own_key(self._keys, viewer.person, wanted)
             else:
                 raise HttpProblem(403, f"team: name one of your teams ({', '.join(viewer.own_teams) or 'none'})")
-        document = {"name": name, "key": text} | self._warning("key")
+        document = {"name": name, "key": text} | _warning(*comma_warnings(wanted), *self._storage_warnings("key"))
         return json_response(document, 201, {"Cache-Control": "no-store"})
 
     @Operation(
@@ -201,22 +208,31 @@ class AdminRoutes:
         f"{BASE}/keys/{{name}}",
         "Change some limits of a key; its text and its spend stay",
         request=KeyChange,
-        responses={200: "The key as it is listed", 404: "No such key", 409: "It is in the configuration"},
+        responses={200: "The key as it is listed", 404: "No such key", 409: _NOT_CHANGED},
         admin_or="the leads of the key's team",
     )
     async def change_key(self, request: Request) -> Response:
         """Change some limits of a key."""
         viewer = Viewer(self._ctx, self._keys, request)
-        name, change = request.params["name"], await request.json(KeyChange)
-        # Another host may have changed the members that this request leaves as they are.
+        name = request.params["name"]
+        change = await request.json(KeyChange)
+
+        def revise(before: KeyLimits) -> KeyLimits:
+            refusal = HttpProblem(403, "only the team's lead can edit this key, and only an administrator can move it")
+            if not viewer.manages(before.team):
+                raise refusal
+            wanted = changed(before, change)
+            if wanted.team != before.team and not viewer.is_admin:
+                raise refusal
+            return wanted
+
+        # Another host may have made the key, or its next team, a moment ago.
         await self._keys.refresh()
         async with self._keys.changing():
-            team, wanted = viewer.key(name)["team"], changed(self._keys.limits_of_key(name), change)
-            if not (viewer.is_admin or (viewer.manages(team) and wanted.team == team)):
-                raise HttpProblem(403, "only the team's lead can edit this key, and only an administrator can move it")
-            await self._keys.change(name, wanted)
+            viewer.key(name)
+            await self._keys.edit(name, revise)
             listed = viewer.key(name)
-        return json_response(listed, headers={"Cache-Control": "no-store"})
+        return json_response(listed | _warning(*comma_warnings(change)), headers={"Cache-Control": "no-store"})
 
     @Operation(
         "DELETE", f"{BASE}/keys/{{name}}", "Revoke a key", responses={204: "Revoked", 404: "Unknown"}, admin_or=MEMBERS
@@ -241,9 +257,9 @@ class AdminRoutes:
     @Operation(
         "PUT",
         f"{BASE}/teams/{{name}}",
-        "Create a team, or replace its limits",
+        "Create a team, or replace all its limits if the body names one. With `If-None-Match: *`, only create it",
         request=TeamSettings,
-        responses={200: "The teams", 409: "It is in the configuration"},
+        responses={200: "The teams, and the `removed` limits", 409: "It is in the configuration", 412: "It exists"},
         admin=True,
     )
     async def put_team(self, request: Request) -> Response:
@@ -253,13 +269,38 @@ class AdminRoutes:
         if NAME.fullmatch(name) is None:
             raise HttpProblem(422, "a team's name must have 1 to 64 characters: letters, digits and ._-")
         limits = await request.json(TeamSettings)
+        before = TeamSettings()
         async with self._keys.changing():
-            await self._keys.teams.put(name, limits)
-        document = {"teams": self._keys.teams.listed()} | self._warning("team")
-        return json_response(document, headers={"Cache-Control": "no-store"})
+            if request.headers.get("if-none-match") == "*":
+                await self._keys.teams.create(name, limits)
+            else:
+                before = await self._keys.teams.put(name, limits) or before
+        document = {"teams": self._keys.teams.listed(), "removed": removed_limits(before, limits)}
+        warnings = [*replacement_warnings(before, limits), *comma_warnings(limits), *self._storage_warnings("team")]
+        return json_response(document | _warning(*warnings), headers={"Cache-Control": "no-store"})
 
-    def _warning(self, kind: str) -> dict[str, Any]:
-        return {} if self._keys.is_stored else {"warning": NOT_STORED.format(kind)}
+    @Operation(
+        "PATCH",
+        f"{BASE}/teams/{{name}}",
+        "Change some limits or groups of a team; its spend stays",
+        request=TeamChange,
+        responses={200: "The team as it is listed", 404: "No such team", 409: _NOT_CHANGED},
+        admin=True,
+    )
+    async def change_team(self, request: Request) -> Response:
+        """Change some limits or groups of a team."""
+        self._ctx.require_admin(request.scope)
+        name = request.params["name"]
+        change = await request.json(TeamChange)
+        # The answer lists the keys and the spend of all hosts.
+        await self._keys.refresh()
+        async with self._keys.changing():
+            await self._keys.teams.edit(name, lambda before: changed(before, change))
+            listed = next(team for team in self._keys.teams.listed() if team["name"] == name)
+        return json_response(listed | _warning(*comma_warnings(change)), headers={"Cache-Control": "no-store"})
+
+    def _storage_warnings(self, kind: str) -> list[str]:
+        return [] if self._keys.is_stored else [NOT_STORED.format(kind)]
 
     @Operation(
         "DELETE",

@@ -6,7 +6,7 @@ Keys are in memory and, with storage, in Postgres. A key has 256 random bits and
 import hashlib
 import secrets
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import date
@@ -29,7 +29,7 @@ from plugins.gateway.config.settings import KeySettings, LimitedSettings, Name
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
 from plugins.gateway.keys.limits import LocalLimits
-from plugins.gateway.keys.teams import LIMITS_SQL, NAME, TeamManager, limits_of, stored
+from plugins.gateway.keys.teams import LIMITS_SQL, NAME, TeamManager, check_storable, limits_of, stored
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
@@ -76,7 +76,7 @@ class KeyManager:
         book: Book | None = None,
         stored_mark: Path | None = None,
     ) -> None:
-        self.teams = TeamManager(admission, postgres)
+        self.teams = TeamManager(admission, postgres, self._flush)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
         self._book = book or (MemoryBook() if postgres is None else PostgresBook(postgres, secrets.token_hex(16)))
         self.budgets = limits.budgets = Budgets(self._book, self.ledger, admission.account_named)
@@ -149,10 +149,14 @@ class KeyManager:
         if self._postgres is not None:
             query = "INSERT INTO gateway.keys (name, digest, limits, weekly_limits) VALUES (%s, %s, %s, %s)"
             query += " ON CONFLICT DO NOTHING"
-            if not await self._postgres.execute(query, (wanted.name, digest, *stored(wanted))):
-                raise HttpProblem(409, f"there is a key named {wanted.name}")
+            async with self._postgres.transaction() as connection:
+                await self._lock_team(connection, wanted.team)
+                cursor = await connection.execute(query, (wanted.name, digest, *stored(wanted)))
+                if not cursor.rowcount:
+                    raise HttpProblem(409, f"there is a key named {wanted.name}")
             self._mark_stored(has_keys=True)
         self._admission.add(key)
+        self._loaded.pop(wanted.name, None)
         await self._flush(key)
         return text
 
@@ -180,17 +184,44 @@ class KeyManager:
             HttpProblem: 404 there is none, 409 it is in the configuration, 422 there is no such team or day.
             ServiceUnavailable: Postgres is away; nothing was changed.
         """
+        await self.edit(name, lambda _: wanted)
+
+    async def edit(self, name: str, revise: Callable[[KeyLimits], KeyLimits]) -> None:
+        """Store what `revise` makes of a key's stored limits. No other host can change them in between.
+
+        Raises like `change` and like `revise`.
+        """
         digest = self._named(name).digest
         if name in self._admission.configured:
             raise HttpProblem(409, f"the key {name} is in the configuration: change it there")
-        changed = NewKey(name=name, **wanted.model_dump(exclude={"name"}))
-        key = self._checked(changed, digest)
-        if self._postgres is not None:
-            query = "UPDATE gateway.keys SET limits = %s, weekly_limits = %s WHERE digest = %s"
-            if not await self._postgres.execute(query, (*stored(changed), digest)):
-                raise HttpProblem(404, f"there is no key named {name}")
+        if self._postgres is None:
+            wanted = _with_name(name, revise(self.limits_of_key(name)))
+            key = self._checked(wanted, digest)
+        else:
+            async with self._postgres.transaction() as connection:
+                query = f"SELECT ({LIMITS_SQL} - 'name')::text FROM gateway.keys WHERE digest = %s FOR UPDATE"
+                cursor = await connection.execute(query, (digest,))
+                row = await cursor.fetchone()
+                if row is None:
+                    raise HttpProblem(404, f"there is no key named {name}")
+                before = KeyLimits.model_validate_json(row[0])
+                wanted = _with_name(name, revise(before))
+                key = self._checked(wanted, digest)
+                if wanted.team != before.team:
+                    await self._lock_team(connection, wanted.team)
+                query = "UPDATE gateway.keys SET limits = %s, weekly_limits = %s WHERE digest = %s"
+                await connection.execute(query, (*stored(wanted), digest))
         self._admission.add(key)
+        # Another host may restore the loaded text, and the next load must not skip it.
+        self._loaded.pop(name, None)
         await self._flush(key)
+
+    async def _lock_team(self, connection: Any, team: str) -> None:
+        """Keep other hosts from deleting the team during this transaction. Raises `HttpProblem` 422 if one has."""
+        if team and team not in self._admission.configured_teams:
+            cursor = await connection.execute("SELECT FROM gateway.teams WHERE name = %s FOR KEY SHARE", (team,))
+            if not cursor.rowcount:
+                raise HttpProblem(422, f"team: there is no team named {team}")
 
     @asynccontextmanager
     async def temporary(self, budget_usd: float) -> AsyncIterator[Key]:
@@ -249,13 +280,15 @@ class KeyManager:
         """
         if name in self._admission.configured:
             raise HttpProblem(409, f"the key {name} is in the configuration: remove it there")
+        deleted = 0
         # Another host may have made it a moment ago. Postgres refuses some texts that are no names.
         if self._postgres is not None and NAME.fullmatch(name):
             # First: with the last key gone nothing else would say that there was one.
             if not any(self.owner_of(name)):
                 await self._postgres.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
-            await self._postgres.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
-        if not self._admission.remove(name):
+            deleted = await self._postgres.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
+        was_known = self._admission.remove(name)
+        if not (was_known or deleted):
             raise HttpProblem(404, f"there is no key named {name}")
 
     def listed(self) -> list[dict[str, Any]]:
@@ -372,6 +405,7 @@ class KeyManager:
         return key
 
     def _checked(self, wanted: NewKey, digest: bytes) -> Key:
+        check_storable(wanted)
         if wanted.team and wanted.team not in self._admission.teams:
             raise HttpProblem(422, f"team: there is no team named {wanted.team}")
         try:
@@ -382,6 +416,10 @@ class KeyManager:
 
 def _period_start(account: Key) -> float:
     return start_of(account.budget_period, period_of(account.budget_period))
+
+
+def _with_name(name: str, limits: KeyLimits) -> NewKey:
+    return NewKey(name=name, **limits.model_dump(exclude={"name"}))
 
 
 def _key(wanted: NewKey, digest: bytes) -> Key:

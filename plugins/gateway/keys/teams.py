@@ -4,6 +4,7 @@ In Postgres, where the gateway may use it, so that all of its hosts have the sam
 """
 
 import re
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from host.api import HttpProblem, Person
@@ -18,36 +19,111 @@ TEAMS_MAX: Final = 1000
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LIMITS_SQL: Final = """CASE limits WHEN weekly_limits THEN limits || '{"budget_period": "week"}' ELSE limits END"""
 """Reads what `stored` wrote."""
+_SETTINGS_SQL: Final = f"({LIMITS_SQL} || groups)::text"
+_LOCK: Final = f"SELECT {_SETTINGS_SQL} FROM gateway.teams WHERE name = %s FOR UPDATE"
+_INSERT: Final = """INSERT INTO gateway.teams (limits, weekly_limits, groups, name) VALUES (%s, %s, %s, %s)
+ON CONFLICT DO NOTHING"""
+_UPDATE: Final = "UPDATE gateway.teams SET limits = %s, weekly_limits = %s, groups = %s WHERE name = %s"
+_KEYS_NAMED_MAX: Final = 10
+
+_Revise = Callable[[TeamSettings | None], TeamSettings]
+"""Gives a team's next settings from its stored ones, which are None if there is no such team."""
 
 
 class TeamManager:
-    """Makes, changes, lists and deletes teams."""
+    """Makes, changes, lists and deletes teams. `read_spend` updates a changed team, whose period may be new."""
 
-    def __init__(self, admission: Admission, postgres: "Postgres | None") -> None:
+    def __init__(
+        self,
+        admission: Admission,
+        postgres: "Postgres | None",
+        read_spend: Callable[[Key], Awaitable[None]] | None = None,
+    ) -> None:
+        self._read_spend = read_spend
         self._admission = admission
         self._postgres = postgres
         self._loaded: dict[str, str] = {}
 
-    async def put(self, name: str, limits: TeamSettings) -> None:
-        """Create a team, or replace its limits. What it has used stays, and so do groups that are not given.
+    async def put(self, name: str, limits: TeamSettings) -> TeamSettings | None:
+        """Create a team, or replace all its limits if one is given. Its spend stays, and so do groups not given.
+
+        Returns the former settings, or None for a new team.
 
         Raises:
             HttpProblem: 409 it is in the configuration, 429 there are too many.
             ServiceUnavailable: Postgres is away; nothing was changed.
         """
+
+        def replace(before: TeamSettings | None) -> TeamSettings:
+            kept = before or TeamSettings()
+            if names_a_limit(limits):
+                kept = TeamSettings(member_groups=kept.member_groups, lead_groups=kept.lead_groups)
+            return kept.model_copy(update=limits.model_dump(exclude_unset=True))
+
+        return await self._write(name, replace)
+
+    async def create(self, name: str, limits: TeamSettings) -> None:
+        """Create a team. Raises like `put`, and `HttpProblem` 412 if the name is taken."""
+
+        def only_new(before: TeamSettings | None) -> TeamSettings:
+            if before is not None:
+                raise HttpProblem(412, f"there is a team named {name}: edit it, or choose another name")
+            return limits
+
+        await self._write(name, only_new)
+
+    async def edit(self, name: str, revise: Callable[[TeamSettings], TeamSettings]) -> None:
+        """Store what `revise` makes of a team's stored settings. No other host can change them in between.
+
+        Raises like `put` and like `revise`, and `HttpProblem` 404 if there is no such team.
+        """
+
+        def only_known(before: TeamSettings | None) -> TeamSettings:
+            if before is None:
+                raise _no_team(name)
+            return revise(before)
+
+        await self._write(name, only_known)
+
+    async def _write(self, name: str, revise: _Revise) -> TeamSettings | None:
+        """Change a team in the storage and in memory, and return its former settings."""
         self._check_own(name)
-        if name not in self._admission.teams and len(self._admission.teams) >= TEAMS_MAX:
+        if self._postgres is None:
+            before = self._in_memory(name)
+            after = self._revised(before, revise)
+        else:
+            async with self._postgres.transaction() as connection:
+                is_written = False
+                # A missing row has no lock. If another host inserts it first, the next round reads that row.
+                while not is_written:
+                    cursor = await connection.execute(_LOCK, (name,))
+                    row = await cursor.fetchone()
+                    before = None if row is None else TeamSettings.model_validate_json(row[0])
+                    after = self._revised(before, revise)
+                    groups = after.model_dump_json(include={*GROUPS})
+                    query = _INSERT if row is None else _UPDATE
+                    cursor = await connection.execute(query, (*stored(after), groups, name))
+                    is_written = cursor.rowcount > 0
+        self._admission.add_team(name, after)
+        # Another host may restore the loaded text, and the next load must not skip it.
+        self._loaded.pop(name, None)
+        if self._read_spend is not None:
+            await self._read_spend(self._admission.teams[name])
+        return before
+
+    def _revised(self, before: TeamSettings | None, revise: _Revise) -> TeamSettings:
+        after = revise(before)
+        check_storable(after)
+        if before is None and len(self._admission.teams) >= TEAMS_MAX:
             raise HttpProblem(429, f"there are {TEAMS_MAX} teams already")
-        if self._postgres is not None:
-            query = (
-                "INSERT INTO gateway.teams (name, limits, weekly_limits, groups) VALUES (%s, %s, %s, %s) "
-                "ON CONFLICT (name) DO UPDATE SET limits = excluded.limits, weekly_limits = excluded.weekly_limits, "
-                "groups = teams.groups || excluded.groups"
-            )
-            groups = limits.model_dump_json(include={*GROUPS}, exclude_unset=True)
-            await self._postgres.execute(query, (name, *stored(limits), groups))
-        before = self._admission.teams[name].groups if name in self._admission.teams else {}
-        self._admission.add_team(name, limits.model_copy(update={**before, **limits.model_dump(exclude_unset=True)}))
+        return after
+
+    def _in_memory(self, name: str) -> TeamSettings | None:
+        team = self._admission.teams.get(name)
+        if team is None:
+            return None
+        listed = {**limits_of(team), **team.groups}
+        return TeamSettings.model_validate({field: listed[field] for field in TeamSettings.model_fields})
 
     def of(self, person: Person, *roles: str) -> list[str]:
         """The teams in which the person has one of these `GROUPS`, by default any."""
@@ -61,13 +137,23 @@ class TeamManager:
             HttpProblem: 404 there is none, 409 it has keys, or is in the configuration.
         """
         self._check_own(name)
-        if name not in self._admission.teams:
-            raise HttpProblem(404, f"there is no team named {name}")
-        if keys := self._admission.keys_of(name):
-            raise HttpProblem(409, f"the team {name} has keys: revoke {', '.join(keys[:10])} first")
-        if self._postgres is not None:
-            await self._postgres.execute("DELETE FROM gateway.teams WHERE name = %s", (name,))
+        keys = self._admission.keys_of(name)
+        if self._postgres is None:
+            if name not in self._admission.teams:
+                raise _no_team(name)
+            _check_empty(name, keys)
+        else:
+            async with self._postgres.transaction() as connection:
+                # This waits for a host that is giving the team a key, so the next statement sees that key.
+                cursor = await connection.execute("DELETE FROM gateway.teams WHERE name = %s", (name,))
+                if not cursor.rowcount:
+                    raise _no_team(name)
+                cursor = await connection.execute("SELECT name FROM gateway.keys WHERE limits->>'team' = %s", (name,))
+                stored_keys = [key for (key,) in await cursor.fetchall()]
+                configured_keys = [key for key in keys if key in self._admission.configured]
+                _check_empty(name, configured_keys + stored_keys)
         self._admission.remove_team(name)
+        self._loaded.pop(name, None)
 
     def listed(self) -> list[dict[str, Any]]:
         """The teams with their limits, their keys and what they have spent in their present periods."""
@@ -85,7 +171,7 @@ class TeamManager:
     async def load(self) -> None:
         """Take over what other hosts have made, changed or deleted."""
         assert self._postgres is not None
-        query = f"SELECT name, ({LIMITS_SQL} || groups)::text FROM gateway.teams"
+        query = f"SELECT name, {_SETTINGS_SQL} FROM gateway.teams"
         rows = dict[str, str](await self._postgres.fetch_all(query))
         for name, limits in rows.items():
             if self._loaded.get(name) != limits and name not in self._admission.configured_teams:
@@ -98,6 +184,29 @@ class TeamManager:
     def _check_own(self, name: str) -> None:
         if name in self._admission.configured_teams:
             raise HttpProblem(409, f"the team {name} is in the configuration: change it there")
+        # Postgres refuses some texts that are no names.
+        if not NAME.fullmatch(name):
+            raise _no_team(name)
+
+
+def _no_team(name: str) -> HttpProblem:
+    return HttpProblem(404, f"there is no team named {name}")
+
+
+def _check_empty(name: str, keys: list[str]) -> None:
+    if keys:
+        raise HttpProblem(409, f"the team {name} has keys: revoke {', '.join(keys[:_KEYS_NAMED_MAX])} first")
+
+
+def names_a_limit(given: LimitedSettings) -> bool:
+    """Whether a limit was given, even as null. Groups are no limits, and neither is a period without its budget."""
+    return bool(given.model_fields_set - {*GROUPS, "budget_period"})
+
+
+def check_storable(limits: LimitedSettings) -> None:
+    """Raise `HttpProblem` 422 for a name that Postgres cannot keep."""
+    if any("\0" in name for name in (*limits.models, *limits.tools)):
+        raise HttpProblem(422, "the name of a model or a tool has the character NUL: remove it")
 
 
 def stored(limits: LimitedSettings) -> tuple[str, str | None]:

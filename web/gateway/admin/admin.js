@@ -51,10 +51,10 @@ export async function attempt(act, place = document) {
 }
 
 /**
- * The items of a field that separates them by commas.
+ * The names in a field that has one per line. A name may contain commas.
  * @param {string} text
  */
-export const listOf = (text) => text.split(",").map((each) => each.trim()).filter((each) => each !== "");
+export const listOf = (text) => text.split("\n").map((each) => each.trim()).filter((each) => each !== "");
 
 /** Makes what was put into the page work. */
 function begin() {

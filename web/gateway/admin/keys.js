@@ -2,61 +2,37 @@
 
 import "/assets/components/copy-text.js";
 import { one } from "/assets/dom.js";
-import { Problem, requestJson } from "/assets/fetch.js";
-import { attempt, follow, listOf, show } from "./admin.js";
+import { requestJson } from "/assets/fetch.js";
+import { attempt, follow, show } from "./admin.js";
+import { filledIn, saveEdit } from "./edit-form.js";
 
 const API = "/api/gateway";
-const LISTS = ["models", "tools"];
-
-/** @typedef {HTMLInputElement | HTMLSelectElement} Field */
-
-/**
- * @param {Field} field
- * @returns {unknown} null when it is empty
- */
-function valueIn({ name, type, value }) {
-  if (name.endsWith("_groups")) return listOf(value);
-  if (value.trim() === "") return null;
-  if (LISTS.includes(name)) return listOf(value);
-  return type === "number" ? Number(value) : value.trim();
-}
-
-/** @param {Field} field */
-function isChanged(field) {
-  return field instanceof HTMLSelectElement ? !field.selectedOptions[0]?.defaultSelected : field.value !== field.defaultValue;
-}
-
-/**
- * The limits in some fields of a form.
- * @param {HTMLFormElement} form
- * @param {(field: Field) => boolean} isSent
- */
-function limitsOf(form, isSent) {
-  const fields = /** @type {Field[]} */ ([...form.querySelectorAll("input:not([name=name]), select")]);
-  return Object.fromEntries(fields.filter(isSent).map((field) => [field.name, valueIn(field)]));
-}
 
 /**
  * @param {HTMLFormElement} form
  * @param {string} name
+ * @returns {Promise<{data: any} | null>} null if the form has a question for its user
  */
 function send(form, name) {
   const path = encodeURIComponent(name);
-  const filled = limitsOf(form, (field) => (field.name.endsWith("_groups") ? isChanged(field) : valueIn(field) !== null));
-  if (form.dataset.save === "new-key") return requestJson(`${API}/keys`, { method: "POST", body: { name, ...filled } });
-  if (form.dataset.save === "settle") return requestJson(`${API}/${form.dataset.kind}/${path}/settle`, { method: "POST", body: filled });
-  // Only changed fields go out, so that another administrator's changes stay.
-  if (form.dataset.save === "key") return requestJson(`${API}/keys/${path}`, { method: "PATCH", body: limitsOf(form, isChanged) });
-  if (listOf(form.dataset.taken ?? "").includes(name)) {
-    throw new Problem({ kind: "http", status: 409, detail: `there is a team named ${name}: edit it, or choose another name` });
+  switch (form.dataset.save) {
+    case "new-key":
+      return requestJson(`${API}/keys`, { method: "POST", body: { name, ...filledIn(form) } });
+    case "new-team":
+      return requestJson(`${API}/teams/${path}`, { method: "PUT", body: filledIn(form), headers: { "if-none-match": "*" } });
+    case "settle":
+      return requestJson(`${API}/${form.dataset.kind}/${path}/settle`, { method: "POST", body: filledIn(form) });
+    default:
+      return saveEdit(form, `${API}/${form.dataset.save}s/${path}`);
   }
-  return requestJson(`${API}/teams/${path}`, { method: "PUT", body: filled });
 }
 
 /** @param {HTMLFormElement} form */
 async function save(form) {
   const name = one("[name=name]", HTMLInputElement, form).value.trim();
-  const { data } = await send(form, name);
+  const answer = await send(form, name);
+  if (answer === null) return;
+  const { data } = answer;
   const made = one("[data-made]", HTMLElement);
   const isNewKey = form.dataset.save === "new-key";
   if (isNewKey) {
