@@ -189,6 +189,17 @@ def test_a_link_is_cut_one_way_and_slowed_the_other(open_page: Open) -> None:
     heal(page)
 
 
+def test_setting_a_delay_keeps_the_loss_that_somebody_else_has_set(open_page: Open, host_url: str) -> None:
+    page = live(open_page, "Network")
+    page.get_by_label("and back").uncheck()
+    page.get_by_label("Delay, ms").fill("40")
+    page.request.post(f"{host_url}/api/raft/actions", data={"action": "link", "from": 1, "to": 2, "loss": 100})
+    page.get_by_role("button", name="Set", exact=True).click()
+    expect(page.locator("#links")).to_contain_text("n1→n2 40 ms, loses 10 %")
+    expect(page.get_by_label("Loss, %")).to_have_value("10")
+    heal(page)
+
+
 def test_the_network_is_split_into_groups_of_ones_choice(open_page: Open) -> None:
     page = live(open_page, "Network")
     for name, group in (("n1", "A"), ("n2", "B"), ("n3", "B"), ("n4", "B"), ("n5", "B")):

@@ -11,6 +11,13 @@ const HEALED = "until healed";
 const ALL = "all";
 const GROUPS = ["A", "B", "C"];
 const PERMILLE = 10;
+/** The form's fields. A field's value times `scale` gives the `member` of a link, which is `usual` on a healthy one. */
+const FIELDS = /** @type {const} */ ([
+  { id: "link-delay", member: "delay_ms", scale: 1, usual: 1 },
+  { id: "link-jitter", member: "jitter_ms", scale: 1, usual: 1 },
+  { id: "link-loss", member: "loss", scale: PERMILLE, usual: 0 },
+  { id: "link-duplicate", member: "duplicate", scale: PERMILLE, usual: 0 },
+]);
 
 export class NetworkPanel {
   #from = one("#link-from", HTMLSelectElement);
@@ -21,6 +28,8 @@ export class NetworkPanel {
   /** @type {Model} */
   #model;
   #shown = "";
+  /** @type {Set<string>} the ids of the fields that the user has typed in since the last change */
+  #typed = new Set();
 
   /** @param {Model} model */
   constructor(model) {
@@ -37,6 +46,7 @@ export class NetworkPanel {
       if (button instanceof HTMLButtonElement) button.addEventListener("click", () => void this.#press(button));
     }
     for (const select of [this.#from, this.#to]) select.addEventListener("change", () => this.#fill());
+    for (const { id } of FIELDS) one(`#${id}`, HTMLInputElement).addEventListener("input", () => this.#typed.add(id));
     this.#split.addEventListener("submit", (event) => {
       event.preventDefault();
       void this.#partition();
@@ -46,6 +56,7 @@ export class NetworkPanel {
   show() {
     const ids = this.#model.ids;
     if (ids.join() !== this.#shown) this.#rebuild(ids);
+    this.#fill();
     write(one("#links", HTMLElement), networkWords(this.#model.links));
   }
 
@@ -69,18 +80,29 @@ export class NetworkPanel {
         ),
       ),
     );
-    this.#fill();
   }
 
-  /** Fills in how the chosen link fares now. */
+  /** Shows the chosen links' values in the fields that the user has left alone. A field is empty where they differ. */
   #fill() {
-    const link = this.#model.links.get(`${this.#from.value}>${this.#to.value}`) ?? {};
-    for (const [id, value] of /** @type {[string, number][]} */ ([
-      ["delay", link.delay_ms ?? 1],
-      ["jitter", link.jitter_ms ?? 1],
-      ["loss", (link.loss ?? 0) / PERMILLE],
-      ["duplicate", (link.duplicate ?? 0) / PERMILLE],
-    ])) one(`#link-${id}`, HTMLInputElement).value = String(value);
+    const links = this.#chosenLinks();
+    for (const { id, member, scale, usual } of FIELDS) {
+      if (this.#typed.has(id)) continue;
+      const values = new Set(links.map((link) => (link[member] ?? usual) / scale));
+      const text = values.size === 1 ? [...values].join() : "";
+      const field = one(`#${id}`, HTMLInputElement);
+      if (field.value !== text) field.value = text;
+    }
+  }
+
+  #chosenLinks() {
+    const nodesOf = (/** @type {HTMLSelectElement} */ { value }) => (value === ALL ? this.#model.ids : [Number(value)]);
+    const links = [];
+    for (const from of nodesOf(this.#from)) {
+      for (const to of nodesOf(this.#to)) {
+        if (from !== to) links.push(this.#model.links.get(`${from}>${to}`) ?? {});
+      }
+    }
+    return links;
   }
 
   /** @param {HTMLButtonElement} button */
@@ -98,10 +120,15 @@ export class NetworkPanel {
    * @param {number | undefined} to
    */
   async #change(from, to) {
-    const [delay_ms, jitter_ms, loss, duplicate] = ["delay", "jitter", "loss", "duplicate"].map((id) => Math.round(Number(one(`#link-${id}`, HTMLInputElement).value)));
-    const fares = { delay_ms, jitter_ms, loss: Number(loss) * PERMILLE, duplicate: Number(duplicate) * PERMILLE };
+    /** @type {Record<string, number>} */
+    const fares = {};
+    for (const { id, member, scale } of FIELDS) {
+      if (this.#typed.has(id)) fares[member] = Math.round(Number(one(`#${id}`, HTMLInputElement).value) * scale);
+    }
+    if (this.#typed.size === 0) return "Enter a new value first";
     const { text } = await act({ action: "link", from, to, ...fares });
     if (this.#both.checked && from !== to) await act({ action: "link", from: to, to: from, ...fares });
+    this.#typed.clear();
     return text;
   }
 
