@@ -8,6 +8,7 @@ from host.base.errors import HttpProblem
 from host.base.person import Person
 from host.config.settings import SignInSettings
 from host.descriptors import Scope
+from host.sign_in.groups_header import groups_in
 
 
 def person_from_proxy(scope: Scope, settings: SignInSettings, secret: bytes) -> Person | None:
@@ -27,8 +28,8 @@ def person_from_proxy(scope: Scope, settings: SignInSettings, secret: bytes) -> 
         # A proxy that adds to a header leaves the client's own value in it.
         if max(len(ids), len(names), len(groups)) > 1:
             raise ValueError("one of them is there twice")
-        listed = (group.strip() for group in b"".join(groups).decode().split(","))
-        return Person(ids[0].decode(), b"".join(names).decode(errors="replace"), tuple(filter(None, listed)))
+        listed = groups_in(settings.groups_header, b"".join(groups).decode())
+        return Person(ids[0].decode(), b"".join(names).decode(errors="replace"), listed)
     except ValueError as error:
         raise HttpProblem(401, f"the sign-in headers are refused: {error}") from None
 
