@@ -66,6 +66,8 @@ class Section(BaseModel):
 
 
 _LIMITS: Final = Limits()
+_BACKLOG_MAX: Final = 2**31 - 1
+"""listen(2) takes an int."""
 
 
 class LimitsSettings(Section):
@@ -113,7 +115,7 @@ class LimitsSettings(Section):
         default=_LIMITS.grace_s,
         description="How long a shutdown waits for answers, streams and sockets to end before it cuts them.",
     )
-    backlog_connections: Items = Field(
+    backlog_connections: Annotated[Items, Field(le=_BACKLOG_MAX)] = Field(
         default=_LIMITS.backlog_connections, description="Connections that the kernel holds until they are accepted."
     )
     receive_queue_messages: Items = Field(

@@ -3,6 +3,7 @@
 import os
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Final
 
 from host.base.remarks import Remark, without_effect
@@ -11,9 +12,10 @@ from host.http.guards.forwarded import UNIX
 from host.loader.inventory import Inventory
 from host.path_prefix.app import FORWARDED
 from host.runtime.external_servers import users_of
-from host.services.embedded import cluster
+from host.services.embedded.directories import has_run
 
 _DEFAULT_PORT: Final = re.compile(r"http://.*:80|https://.*:443")
+_NO_TIME: Final = 'with 0, every call fails at once — write a duration such as "5s"'
 
 
 def review_sections(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
@@ -23,9 +25,13 @@ def review_sections(settings: Settings, inventory: Inventory) -> Iterator[Remark
     yield from _origins(settings.server)
     yield from _limits(settings.server)
     yield from _sign_in(settings, inventory)
-    yield from _storage(settings, inventory)
+    yield from _data_folder(settings.data.dir)
+    yield from _postgres(settings, inventory)
+    yield from _redis(settings, inventory)
     yield from _enabled_plugins(inventory)
     yield from _disabled_plugins(settings, inventory)
+    if settings.admin.token is not None and not settings.admin.token.reveal().isprintable():
+        yield Remark(("admin", "token"), "no request can carry it — remove its line break or invisible character")
     if settings.log.level in ("warning", "error"):
         yield from without_effect(settings.log, "access", 'unless log.level is "info" or "debug"', below=("log",))
 
@@ -44,12 +50,23 @@ def _listener(server: ServerSettings) -> Iterator[Remark]:
     below = ("server",)
     if not server.host.startswith("unix:"):
         yield from without_effect(server, "socket_mode", 'unless server.host is "unix:/path"', below=below)
-    elif server.port:
-        yield from without_effect(server, "port", "on a unix socket", below=below)
+    else:
+        yield from _unix_socket(server)
     if server.tls is None:
         reason = "without server.certfile and server.keyfile"
         yield from without_effect(server, "keyfile_password", reason, below=below)
         yield from without_effect(server.limits, "tls_handshake_s", reason, below=(*below, "limits"))
+
+
+def _unix_socket(server: ServerSettings) -> Iterator[Remark]:
+    """None of these refuses: systemd may make the folder only for the start, or hand over a socket of its own."""
+    path = Path(server.host.removeprefix("unix:"))
+    if not os.path.isdir(path.parent):
+        yield Remark(("server", "host"), f"the host cannot start until the folder {path.parent} exists")
+    elif os.path.isfile(path) or os.path.isdir(path):
+        yield Remark(("server", "host"), f"the host cannot start, because {path} is no socket — choose another path")
+    if server.port:
+        yield from without_effect(server, "port", "on a unix socket", below=("server",))
 
 
 def _proxies(server: ServerSettings) -> Iterator[Remark]:
@@ -114,19 +131,34 @@ def _sign_in(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
         yield Remark((*below, "private_paths"), f"nobody can sign in {reason}, so only admin.token opens these paths")
 
 
-def _storage(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
+def _data_folder(path: Path) -> Iterator[Remark]:
+    for folder in (path, *path.parents):
+        if os.path.isfile(folder):
+            yield Remark(("data", "dir"), f"the folder {folder} cannot be made: a file is in its place", refuses=True)
+
+
+def _postgres(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
     postgres = settings.postgres
     below = ("postgres",)
-    embedded_data = settings.data.dir / "postgres" / cluster.DATA
     if not users_of("postgres", inventory):
         yield from without_effect(postgres, "*", "while no enabled plugin uses Postgres", below=below)
-    elif postgres.url.is_embedded:
+        return
+    for name in ("acquire_timeout", "response_timeout"):
+        if getattr(postgres, name) == 0:
+            yield Remark((*below, name), _NO_TIME, refuses=True)
+    if postgres.url.is_embedded:
         yield from without_effect(postgres, "session_url", 'while postgres.url is "embedded"', below=below)
-    elif os.path.isdir(embedded_data):
-        remedy = "copy it with `quartet dump` and `quartet restore` if you need it, then move that folder away"
-        yield Remark((*below, "url"), f"the embedded database in {embedded_data} is out of use — {remedy}")
+    elif os.access(settings.data.dir, os.X_OK) and has_run(settings.data.dir, "postgres"):
+        text = f"the embedded database of {settings.data.dir} is out of use"
+        remedy = "copy it with `quartet dump` and `quartet restore`, then move postgres and postgres.lock away"
+        yield Remark((*below, "url"), f"{text} — {remedy}")
+
+
+def _redis(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
     if not users_of("redis", inventory):
         yield from without_effect(settings.redis, "*", "while no enabled plugin uses Redis", below=("redis",))
+    elif settings.redis.timeout == 0:
+        yield Remark(("redis", "timeout"), _NO_TIME, refuses=True)
 
 
 def _enabled_plugins(inventory: Inventory) -> Iterator[Remark]:

@@ -53,7 +53,9 @@ class SiteMap:
             if self.has(f"{found}/{segment}"):
                 found += f"/{segment}"
                 continue
-            near = nearest_name(segment, self._segments_below(found))
+            known = self._segments_below(found)
+            longer = sorted(each for each in known if each.startswith(f"{segment}-"))
+            near = longer[0] if longer else nearest_name(segment, known)
             if near is None:
                 return None
             found += f"/{near}"

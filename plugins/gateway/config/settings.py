@@ -403,8 +403,9 @@ class Settings(Part):
     )
     use_redis: bool = Field(
         default=False,
-        description="Whether to share the cache and the rate limits of keys with other hosts through [redis]. Without "
-        "use_postgres, budgets too. With several workers, the default is true.",
+        description="Whether to share the cache and the rate limits of keys with other hosts through [redis]. Set "
+        "use_postgres beside it: alone, it turns Postgres off on a host with one worker, and keeps budgets in Redis. "
+        "With several workers, the default is true.",
     )
     limits: LimitsSettings = LimitsSettings()
     simulated: SimulatedSettings = SimulatedSettings()

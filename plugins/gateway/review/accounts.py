@@ -9,6 +9,7 @@ from host.api import Remark
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.settings import LimitedSettings, Settings
 from plugins.gateway.review.known_models import KnownModels, has_wildcard, suggestion
+from plugins.gateway.review.routing import review_header_value
 from plugins.gateway.stored_summary import Summary
 
 KEY_CHARS_MIN: Final = 20
@@ -25,6 +26,7 @@ def review_accounts(settings: Settings, models: KnownModels, stored: Summary) ->
     yield from _secrets(settings)
     for name, key in settings.virtual_keys.items():
         below = ("virtual_keys", name)
+        yield from review_header_value(key.key, (*below, "key"))
         yield from _expiry(key.expires, (*below, "expires"))
         yield from _allowed(key, below, settings, models)
         if key.team and key.team not in teams:

@@ -46,9 +46,11 @@ class KnownModels:
         known = self.of(provider)
         if not known or pattern in known:
             return True
-        if has_wildcard(pattern):
-            return bool(fnmatch.filter(known, pattern)) or self._is_variant(provider, pattern.rstrip("*"))
-        return self._is_variant(provider, pattern)
+        if not has_wildcard(pattern):
+            return self._is_variant(provider, pattern)
+        # A list has one entry for all dated versions of a model.
+        is_of_versions = any(pattern.startswith(f"{model}-20") for model in known)
+        return is_of_versions or bool(fnmatch.filter(known, pattern)) or self._is_variant(provider, pattern.rstrip("*"))
 
     def may_be_asked_for(self, pattern: str) -> bool:
         """Whether a pattern may match a group, a model or `provider/model`."""
@@ -72,7 +74,10 @@ class KnownModels:
         head, _, model = name.partition("/")
         if model and head in self.targets.providers and self.may_offer(head, model):
             return [*found, name]
-        return found + [f"{provider}/{name}" for provider in self._providers_of(name)]
+        providers = self._providers_of(name)
+        if name in self.targets.groups:
+            providers = [provider for provider in providers if self.of(provider)]
+        return found + [f"{provider}/{name}" for provider in providers]
 
     def suggestion(self, name: str) -> str:
         """The end of a remark about a name that matches nothing."""

@@ -27,8 +27,8 @@ def review_routing(settings: Settings, models: KnownModels, around: Surroundings
             yield from _provider(name, provider, models, around)
             yield from _provider_overrides(name, provider, models)
     for name, group in settings.models.items():
-        yield from _group(name, group, models)
         yield from _members(name, group, models)
+        yield from _group(name, group, models)
     for pattern in settings.direct_models:
         if pattern != "*" and not models.may_match_target(pattern):
             yield Remark(("direct_models",), f'"{pattern}" matches no known provider/model{models.suggestion(pattern)}')
@@ -40,8 +40,14 @@ def review_headers(headers: Mapping[str, Secret], key: tuple[str, ...]) -> Itera
         if not _HEADER_NAME.fullmatch(name):
             # A whole line that was pasted as the name may hold a secret.
             yield Remark(key, "a header's name cannot be sent — write it without spaces and colon")
-        elif re.search(r"[\r\n\0]", value.reveal()):
-            yield Remark((*key, name), "the value cannot be sent — remove its line break")
+        else:
+            yield from review_header_value(value, (*key, name))
+
+
+def review_header_value(value: Secret | None, key: tuple[str, ...]) -> Iterator[Remark]:
+    """A remark if no header can carry the secret."""
+    if value is not None and re.search(r"[\r\n\0]", value.reveal()):
+        yield Remark(key, "no request can carry it — remove its line break")
 
 
 def _provider(name: str, given: ProviderSettings, models: KnownModels, around: Surroundings) -> Iterator[Remark]:
@@ -66,6 +72,9 @@ def _provider(name: str, given: ProviderSettings, models: KnownModels, around: S
     needs_key = name in KNOWN and KNOWN[name].key_variable and not given.base_url.reveal()
     if needs_key and not (provider.key or provider.signer or provider.supplier or provider.headers):
         yield Remark(below, f'it has no key — set api_key = {{ env = "{KNOWN[name].key_variable}" }}')
+    yield from review_header_value(given.api_key, (*below, "api_key"))
+    for further_key in given.api_keys:
+        yield from review_header_value(further_key, (*below, "api_keys"))
     yield from review_headers(given.headers, (*below, "headers"))
 
 

@@ -7,12 +7,13 @@ import pytest
 import trio
 from pydantic_core import from_json
 
-from plugins import gateway
+from host.api import Surroundings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.deployments import request_for
 from plugins.gateway.core.dialects.table import CODECS
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.providers.targets import Targets
+from plugins.gateway.review import review_settings
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.scripted import HELLO, Asked, Scripted
 
@@ -27,7 +28,7 @@ def settings_of(**given: Any) -> Settings:
     return Settings.model_validate({"providers_from_environment": False, **given})
 
 
-def test_a_group_keeps_the_targets_that_it_has_and_check_config_names_the_others() -> None:
+def test_a_group_keeps_the_targets_that_it_has_and_check_config_names_the_others(tmp_path: Path) -> None:
     models = {
         "g": {"targets": ["openai/a", "ollama/b", "vllm/c", "simulated/echo"], "shadow": "typo/d"},
         "none": "vllm/c",
@@ -37,9 +38,8 @@ def test_a_group_keeps_the_targets_that_it_has_and_check_config_names_the_others
     assert [member.target.name for member in targets.resolve("g").members] == ["ollama/b"]
     with pytest.raises(ApiError, match="No provider of the model"):
         targets.resolve("none")
-    notes_of = gateway.quartet_info().notes_of
-    assert notes_of is not None
-    assert [note.split()[6] for note in notes_of(settings) if "lacks" in note] == [
+    remarks = review_settings(settings, Surroundings(tmp_path))
+    assert [remark.text.split()[6] for remark in remarks if "lacks" in remark.text] == [
         "openai/a:",
         "vllm/c:",
         "typo/d:",

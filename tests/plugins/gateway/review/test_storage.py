@@ -1,0 +1,110 @@
+"""No setting takes stored keys or spend out of use without a word."""
+
+from contextlib import asynccontextmanager
+
+import httpx
+import pytest
+from structlog.testing import capture_logs
+
+from host.testing_servers import fresh_database
+from tests.host.review.kit import check, failures, reload, site_with, started, write
+from tests.waiting import eventually
+
+SECRET = "a-key-that-nobody-can-guess"
+SMALL = {"key": {"file": "key"}, "budget_usd": 0.001, "budget_period": "total"}
+COSTLY = {"first_token": 0, "token_interval": 0, "price_per_million": 1000}
+
+
+@pytest.fixture
+def configure(tmp_path, postgres_url, redis_url):
+    (tmp_path / "key").write_text(SECRET)
+
+    def with_keys(**keys):
+        site = site_with(tmp_path, gateway={"simulated": COSTLY, "virtual_keys": {"small": SMALL}, **keys})
+        site["redis"] = {"url": redis_url} if keys.get("use_redis") else {}
+        return write(tmp_path, site | {"postgres": {"url": postgres_url}})
+
+    return with_keys
+
+
+@asynccontextmanager
+async def serving(path):
+    async with started(path) as application, httpx.AsyncClient(base_url=application.urls[0], timeout=60) as http:
+        yield application, http
+
+
+async def ask(http, key=SECRET):
+    body = {"model": "simulated/echo", "max_tokens": 1, "messages": [{"role": "user", "content": "hi"}]}
+    return (await http.post("/v1/chat/completions", json=body, headers={"x-api-key": key})).status_code
+
+
+async def test_use_redis_alone_is_refused_while_postgres_has_spend_and_the_advice_works(configure):
+    async with serving(configure()) as (application, http):
+        assert [await ask(http), await ask(http)] == [200, 429]
+        verdict = await check(configure(use_redis=True))
+    assert verdict.is_refused
+    assert "add use_postgres = true" in verdict.text
+    async with serving(configure(use_redis=True, use_postgres=True)) as (application, http):
+        configure(use_redis=True)
+        assert await reload(application) == verdict
+        assert await ask(http) == 429
+    chosen = await check(configure(use_postgres=False))
+    assert not chosen.is_refused
+    assert "in Postgres are out of use" in chosen.text
+
+
+async def test_the_keys_of_an_earlier_release_count_too(configure, tmp_path):
+    async with serving(configure()) as (_, http):
+        await http.post("/api/gateway/keys", json={"name": "app"})
+    (tmp_path / "data/gateway/stored.json").unlink()
+    assert (await check(configure(use_redis=True))).is_refused
+
+
+async def test_budgets_in_redis_stay_there_until_the_operator_chooses_postgres(configure):
+    async with serving(configure()):
+        pass
+    for status in (200, 429):
+        async with serving(configure(use_redis=True)) as (_, http):
+            assert await ask(http) == status
+    assert (await check(configure())).is_refused
+    assert (await check(configure(use_redis=True), ["server.workers=2"])).is_refused
+    assert "the spend so far is in Redis" in (await check(configure(use_postgres=True))).text
+    async with serving(configure(use_postgres=True)) as (_, http):
+        assert await ask(http) == 200
+    assert (await check(configure())).lines == []
+
+
+async def test_the_check_knows_the_stored_names(configure):
+    teams = {"written": {}}
+    async with serving(configure(teams=teams)) as (_, http):
+        (await http.put("/api/gateway/teams/stored", json={"budget_usd": 5})).raise_for_status()
+        (await http.post("/api/gateway/keys", json={"name": "app", "team": "written"})).raise_for_status()
+        assert await ask(http) == 200
+    assert (await check(configure(teams=teams, virtual_keys={"small": SMALL | {"team": "stored"}}))).lines == []
+    assert "its stored keys get 401, such as app" in (await check(configure())).text
+    assert "of the stored team" in (await check(configure(teams=teams | {"stored": {}}))).text
+    renamed = await check(configure(teams=teams, virtual_keys={"app": SMALL}))
+    assert "a stored key has this name" in renamed.text
+    assert 'the key "small" is gone' in renamed.text
+
+
+async def test_a_start_on_another_database_warns(configure, postgres_server_url):
+    async with serving(configure()) as (_, http):
+        assert await ask(http) == 200
+    with fresh_database(postgres_server_url) as url, capture_logs() as logged:
+        async with started(configure(), [f"postgres.url={url}"]):
+            await eventually(lambda: any("none of the keys and spend" in line["event"] for line in logged))
+
+
+async def test_a_damaged_summary_stops_nothing(configure, tmp_path):
+    (tmp_path / "data/gateway").mkdir(parents=True)
+    (tmp_path / "data/gateway/stored.json").write_bytes(b"\0\xff")
+    async with started(configure()) as application:
+        assert failures(application) == []
+
+
+async def test_a_reload_with_a_wrong_date_keeps_the_gateway_up(configure):
+    async with serving(configure()) as (application, http):
+        configure(virtual_keys={"small": SMALL | {"expires": "31.01.2027"}})
+        assert '"2027-01-31"' in (await reload(application)).text
+        assert await ask(http) == 200
