@@ -1,8 +1,8 @@
 """The gateway's former names."""
 
 import time
-from collections.abc import Iterable, Sequence
-from typing import Final
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any, Final
 
 from pydantic_core import to_json
 
@@ -13,6 +13,8 @@ from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.reading import Outgoing
 from plugins.gateway.core.usage import Price, Tier, Usage
 from plugins.gateway.keys.admission import Key
+from plugins.gateway.litellm.model_grants import GroupedModel, ModelGrants
+from plugins.gateway.litellm.source import Source, Table
 from plugins.gateway.providers.price_list import INSTALLED
 from plugins.gateway.providers.tariffs import Tariff, cost_by_library
 from plugins.gateway.realtime.reservations import SessionReservations
@@ -77,3 +79,26 @@ def published_cost(provider: str, model: str, usage: Usage, tier: Tier = ()) -> 
 def published_ceiling(provider: str, model: str, prompt_tokens: int, tier: Tier = ()) -> Price:
     """The prices of the dearest kinds of input and of output, after a prompt of this length."""
     return (INSTALLED.tariff(provider, model) or Tariff()).ceiling(prompt_tokens, tier, time.time())
+
+
+def grants(root: Table, stored: Iterable[tuple[str, dict[str, Any]]] = ()) -> Callable[[str], set[str]]:
+    """Gives the names that an entry in a key's `models` allows. `stored` has names with their `model_info`."""
+    models = [GroupedModel(name, info.get("access_groups") or []) for name, info in stored]
+    return ModelGrants(root, models).patterns
+
+
+def remarks(self: Source) -> Iterator[str]:
+    """The findings, and the settings that nobody took. A table that nobody opened counts as one setting."""
+    _note_untaken(self.root)
+    return iter(self.findings.lines(()))
+
+
+def _note_untaken(value: object) -> None:
+    if isinstance(value, list):
+        for item in value:
+            _note_untaken(item)
+    elif isinstance(value, Table) and value.used:
+        for key, member in value.items():
+            if key not in value.used:
+                value.note(key, "not carried over")
+            _note_untaken(member)

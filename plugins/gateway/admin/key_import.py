@@ -3,8 +3,9 @@
 import hashlib
 import json
 import re
+from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import psycopg
 from pydantic import ValidationError
@@ -17,115 +18,260 @@ from plugins.gateway.keys.admission import TEAM
 from plugins.gateway.keys.manager import KEYS_MAX, NewKey
 from plugins.gateway.keys.teams import LIMITS_SQL, TEAMS_MAX, stored
 from plugins.gateway.litellm.accounts import Account, Accounts
-from plugins.gateway.litellm.conversion import PROXY_TEAM
+from plugins.gateway.litellm.proxy_settings import PROXY_TEAM
 from plugins.gateway.litellm.source import unused
+
+_Limits = dict[str, Any]
+_NAME_CHARS_MAX: Final = 56
+"""Leaves room for the number that makes a name unique."""
+_BUDGET: Final = frozenset({"budget_usd", "budget_period"})
+_COUNTS_IN: Final = {"day": {"day", "week", "month"}, "week": {"week", "month"}, "month": {"month"}, "total": set()}
+"""By a budget's period, the renewing periods that its spend counts for."""
 
 # Files and responses belong to a name, so a revoked key's name is taken too.
 _TAKEN: Final = """
 SELECT name FROM gateway.keys UNION SELECT 'team:' || name FROM gateway.teams UNION SELECT tenant FROM gateway.imported
  UNION SELECT tenant FROM gateway.ledger UNION SELECT tenant FROM gateway.files UNION SELECT tenant FROM gateway.spent
 """
-_REMEMBER: Final = """INSERT INTO gateway.imported VALUES (%s, %s, %s, %s, %s, NULL, %s) ON CONFLICT (source)
-DO UPDATE SET limits = excluded.limits, nano_usd = excluded.nano_usd, resets = excluded.resets, revoked_limits = NULL,
-lifetime_nano_usd = excluded.lifetime_nano_usd"""
+_RECALL: Final = """
+SELECT source, tenant, limits, nano_usd, resets, lifetime_nano_usd, revoked_limits FROM gateway.imported
+"""
+_REMEMBER: Final = """
+INSERT INTO gateway.imported (source, tenant, limits, nano_usd, resets, lifetime_nano_usd)
+VALUES (%(source)s, %(tenant)s, %(limits_json)s, %(nano_usd)s, %(resets)s, %(lifetime_nano_usd)s)
+ON CONFLICT (source) DO UPDATE SET limits = excluded.limits, nano_usd = excluded.nano_usd, resets = excluded.resets,
+    lifetime_nano_usd = excluded.lifetime_nano_usd, revoked_limits = NULL
+"""
 _CHARGE: Final = """INSERT INTO gateway.spent VALUES (%s, %s, %s, %s)
 ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd"""
 _REVOKE: Final = f"""WITH gone AS (
 DELETE FROM gateway.keys WHERE encode(digest, 'hex') = ANY(%s) RETURNING digest, {LIMITS_SQL} AS had
 ) UPDATE gateway.imported SET revoked_limits = had FROM gone WHERE source = encode(digest, 'hex') RETURNING tenant"""
-_COUNTS_IN: Final = {"day": {"day", "week", "month"}, "week": {"week", "month"}, "month": {"month"}, "total": set()}
-_TOO_MANY: Final = "SELECT WHERE (SELECT count(*) FROM gateway.keys) > %s OR (SELECT count(*) FROM gateway.teams) > %s"
+_TOO_MANY: Final = (
+    "SELECT 1 WHERE (SELECT count(*) FROM gateway.keys) > %s OR (SELECT count(*) FROM gateway.teams) > %s"
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Kind:
+    """How keys or teams are stored. `prefix` makes a tenant from a name."""
+
+    prefix: str
+    select: str
+    insert: str
+    update: str
+
+
+_THIS_KEY: Final = "name = %(name)s AND digest = decode(%(source)s, 'hex')"
+_KEYS: Final = _Kind(
+    prefix="",
+    select=f"SELECT {LIMITS_SQL} FROM gateway.keys WHERE {_THIS_KEY} FOR UPDATE",
+    insert="""INSERT INTO gateway.keys (name, digest, limits, weekly_limits)
+        VALUES (%(name)s, decode(%(source)s, 'hex'), %(limits)s, %(weekly)s) ON CONFLICT DO NOTHING""",
+    update=f"UPDATE gateway.keys SET limits = %(limits)s, weekly_limits = %(weekly)s WHERE {_THIS_KEY}",
+)
+_TEAMS: Final = _Kind(
+    prefix=TEAM,
+    select=f"SELECT {LIMITS_SQL} FROM gateway.teams WHERE name = %(name)s FOR UPDATE",
+    insert="""INSERT INTO gateway.teams (name, limits, weekly_limits)
+        VALUES (%(name)s, %(limits)s, %(weekly)s) ON CONFLICT DO NOTHING""",
+    update="UPDATE gateway.teams SET limits = %(limits)s, weekly_limits = %(weekly)s WHERE name = %(name)s",
+)
+
+
+@dataclass(frozen=True, slots=True)
+class _Imported:
+    """An account as the last import saw it in LiteLLM. A new account has no limits yet.
+
+    `revoked_limits` are those that a key had here when an import revoked it.
+    """
+
+    source: str
+    tenant: str
+    limits_json: str = "{}"
+    nano_usd: int = 0
+    resets: str = ""
+    lifetime_nano_usd: int | None = None
+    revoked_limits: _Limits | None = None
+
+    @property
+    def limits(self) -> _Limits:
+        return dict(json.loads(self.limits_json))
+
+
+class _Charge(NamedTuple):
+    tenant: str
+    kind: str
+    period: int
+    nano_usd: int
 
 
 async def import_accounts(ctx: PluginContext, accounts: Accounts, *, applies: bool) -> list[str]:
     """One line per change, and per key that stays out. Stores all changes or none, and only if it `applies`."""
+    configured = {hashlib.sha256(key.key.reveal().encode()).hexdigest() for key in ctx.config.virtual_keys.values()}
+    keys: list[Account] = []
+    left_out: list[str] = []
+    for key in accounts.keys:
+        if key.refusal:
+            left_out.append(f"leave out {key.name!r}: {key.refusal}")
+        elif key.source in configured:
+            left_out.append(f"leave out {key.name!r}: virtual_keys has this key, with the limits that it sets there")
+        else:
+            keys.append(key)
     async with ctx.postgres.transaction() as connection:
-        await connection.execute("LOCK gateway.imported")
-        known = {row[0]: row[1:] for row in await (await connection.execute("TABLE gateway.imported")).fetchall()}
-        run = _Import(
-            connection, ctx.config, known, {row[0] for row in await (await connection.execute(_TAKEN)).fetchall()}
-        )
-        configured = {hashlib.sha256(key.key.reveal().encode()).hexdigest() for key in ctx.config.virtual_keys.values()}
-        keys = {key.source: key for key in accounts.keys if not key.refusal and key.source not in configured}
-        for account in (*accounts.teams.values(), *keys.values()):
-            await run.store(account, "" if account.source in keys else TEAM)
-        revoked = await (await connection.execute(_REVOKE, (list(known.keys() - keys),))).fetchall()
-        if (await connection.execute(_TOO_MANY, (KEYS_MAX, TEAMS_MAX))).rowcount:
-            raise HostError(f"the gateway holds at most {KEYS_MAX} keys and {TEAMS_MAX} teams — delete some first")
+        run = _Import(connection, ctx.config)
+        await run.begin()
+        for team in accounts.teams.values():
+            await run.store(team, _TEAMS)
+        for key in keys:
+            await run.store(key, _KEYS)
+        await run.revoke_all_but(keys)
+        await run.check_counts()
         if not applies:
             raise psycopg.Rollback
-        await connection.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
-        # Last, because running gateways wait for this lock.
-        await connection.execute("SELECT pg_advisory_xact_lock(hashtext('gateway.settle'))")
-        await connection.cursor().executemany(_CHARGE, run.charges)
-    left_out = (f"leave out {key.name!r}: {key.refusal}" for key in accounts.keys if key.refusal)
-    return [*run.lines, *(f"revoke {name}" for (name,) in revoked), *left_out, *accounts.notes]
+        await run.finish()
+    return [*run.lines, *left_out, *accounts.notes]
 
 
 class _Import:
-    def __init__(self, connection: Any, settings: Settings, known: dict[str, Any], taken: set[str]) -> None:
-        self.lines: list[str] = []
-        self.charges: list[tuple[str, str, int, int]] = []
-        self._connection, self._settings, self._known = connection, settings, known
-        self._taken = taken | {*settings.virtual_keys, *(TEAM + name for name in settings.teams)}
+    """The steps of one import, inside its transaction."""
 
-    async def store(self, account: Account, prefix: str) -> None:
-        name = re.sub(r"[^A-Za-z0-9._]+", "-", account.name).strip("._-")[:56] or "imported"
-        known = self._known.get(account.source) or (unused(prefix + name, self._taken, "-"), "", 0, "", None, None)
-        tenant, before, counted, resets, revoked, lifetime = known
-        limits = account.limits | ({"team": self._known[account.team][0].removeprefix(TEAM)} if account.team else {})
-        text, period = json.dumps(limits), limits["budget_period"]
+    def __init__(self, connection: Any, settings: Settings) -> None:
+        self.lines: list[str] = []
+        self._connection = connection
+        self._settings = settings
+        self._charges: list[_Charge] = []
+        self._imported: dict[str, _Imported] = {}
+        self._taken = {*settings.virtual_keys, *(TEAM + name for name in settings.teams)}
+
+    async def begin(self) -> None:
+        await self._connection.execute("LOCK gateway.imported")
+        for row in await self._fetch(_RECALL):
+            imported = _Imported(*row)
+            self._imported[imported.source] = imported
+        self._taken.update(tenant for (tenant,) in await self._fetch(_TAKEN))
+
+    async def store(self, account: Account, kind: _Kind) -> None:
+        last = self._imported.get(account.source)
+        if last is None:
+            last = _Imported(account.source, self._new_tenant(account, kind))
+        limits = dict(account.limits)
+        if account.team:
+            limits["team"] = self._imported[account.team].tenant.removeprefix(TEAM)
         if account.source == PROXY_TEAM:
-            if PROXY_TEAM not in self._settings.teams:
-                raise HostError(f"the team {PROXY_TEAM} is missing — use the configuration that import-litellm prints")
-            tenant, period = TEAM + PROXY_TEAM, self._settings.teams[PROXY_TEAM].budget_period
-        elif (revoked or text != before) and (line := await self._write(account, tenant, limits, before, revoked)):
-            self.lines.append(line)
-        # An edit of the duration also moves the time of renewal, but keeps the spend.
-        counted = 0 if resets != account.resets and "" < resets < datetime.now(UTC).isoformat() else counted
-        if lifetime is not None and account.lifetime_nano_usd:  # It shows the spend after a manual reset.
-            counted = min(counted, max(0, account.nano_usd - (account.lifetime_nano_usd - lifetime)))
-        earlier = json.loads(before)["budget_period"] if before and account.source != PROXY_TEAM else period
-        self._charge(tenant, _COUNTS_IN[period] - _COUNTS_IN[earlier], min(counted, account.nano_usd))
-        if (due := account.nano_usd - counted) > 0:
-            self._charge(tenant, {*_COUNTS_IN[period], "total"}, due)
-            self.lines.append(f"add ${due / NANO:f} to the spend of {tenant}")
+            # The configuration has this team's limits.
+            period = self._period_of_proxy()
+            self._add_spend(account, last, period, last_period=period)
+        else:
+            if last.revoked_limits or limits != last.limits:
+                await self._write_limits(account, kind, last, limits)
+            period = limits["budget_period"]
+            self._add_spend(account, last, period, last_period=last.limits.get("budget_period", period))
+        now = _Imported(
+            source=account.source,
+            tenant=last.tenant,
+            limits_json=json.dumps(limits),
+            nano_usd=account.nano_usd,
+            resets=account.resets,
+            lifetime_nano_usd=account.lifetime_nano_usd,
+        )
+        self._imported[account.source] = now
+        await self._connection.execute(_REMEMBER, asdict(now))
+
+    async def revoke_all_but(self, keys: list[Account]) -> None:
+        """Revoke the keys of earlier imports that are gone, or that stay out now."""
+        gone = self._imported.keys() - {key.source for key in keys}
+        for (name,) in await self._fetch(_REVOKE, [list(gone)]):
+            self.lines.append(f"revoke {name}")
+
+    async def check_counts(self) -> None:
+        if await self._fetch(_TOO_MANY, [KEYS_MAX, TEAMS_MAX]):
+            raise HostError(f"the gateway holds at most {KEYS_MAX} keys and {TEAMS_MAX} teams — delete some first")
+
+    async def finish(self) -> None:
+        await self._connection.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
+        # Last, because running gateways wait for this lock.
+        await self._connection.execute("SELECT pg_advisory_xact_lock(hashtext('gateway.settle'))")
+        await self._connection.cursor().executemany(_CHARGE, self._charges)
+
+    def _new_tenant(self, account: Account, kind: _Kind) -> str:
+        if account.source == PROXY_TEAM:
+            return TEAM + PROXY_TEAM
+        name = re.sub(r"[^A-Za-z0-9._]+", "-", account.name).strip("._-")
+        tenant = unused(kind.prefix + (name[:_NAME_CHARS_MAX] or "imported"), self._taken, "-")
         self._taken.add(tenant)
-        self._known[account.source] = tenant, text, account.nano_usd, account.resets, account.lifetime_nano_usd
-        await self._connection.execute(_REMEMBER, (account.source, *self._known[account.source]))
+        return tenant
+
+    def _period_of_proxy(self) -> str:
+        if PROXY_TEAM not in self._settings.teams:
+            raise HostError(f"the team {PROXY_TEAM} is missing — use the configuration that import-litellm prints")
+        return self._settings.teams[PROXY_TEAM].budget_period
+
+    async def _write_limits(self, account: Account, kind: _Kind, last: _Imported, limits: _Limits) -> None:
+        name = last.tenant.removeprefix(kind.prefix)
+        identity = {"name": name, "source": account.source}
+        current = None
+        if last.limits:
+            current = await self._current_limits(kind, identity)
+            ours = current or last.revoked_limits
+            if ours is None:
+                # An administrator has removed it since the last import.
+                return
+            limits = _merged(ours, last.limits, limits)
+        try:
+            checked = NewKey(name=name, **limits) if kind is _KEYS else TeamSettings(**limits)
+        except ValidationError as error:
+            limit = error.errors()[0]["loc"][0]
+            raise HostError(f"{limit} of {last.tenant} is out of range — change it in LiteLLM") from None
+        text, weekly_text = stored(checked)
+        statement = kind.update if current else kind.insert
+        written = await self._connection.execute(statement, {**identity, "limits": text, "weekly": weekly_text})
+        if written.rowcount:
+            verb = "change" if current else "create"
+            self.lines.append(f"{verb} {last.tenant} {json.dumps(limits)} {account.remark}".strip())
+
+    async def _current_limits(self, kind: _Kind, identity: dict[str, str]) -> _Limits | None:
+        rows = await self._fetch(kind.select, identity)
+        return next((limits for (limits,) in rows), None)
+
+    def _add_spend(self, account: Account, last: _Imported, period: str, *, last_period: str) -> None:
+        counted = _already_counted(account, last)
+        # After a change to a shorter period, the earlier spend counts for that period too.
+        self._charge(last.tenant, _COUNTS_IN[period] - _COUNTS_IN[last_period], counted)
+        due = account.nano_usd - counted
+        if due > 0:
+            self._charge(last.tenant, {*_COUNTS_IN[period], "total"}, due)
+            self.lines.append(f"add ${due / NANO:f} to the spend of {last.tenant}")
 
     def _charge(self, tenant: str, kinds: set[str], nano_usd: int) -> None:
-        # A trigger adds a day's spend to its week.
-        self.charges += [(tenant, it, period_of(it), nano_usd) for it in kinds if it != "week" or "day" not in kinds]
+        if "day" in kinds:
+            # A trigger adds a day's spend to its week.
+            kinds = kinds - {"week"}
+        self._charges += [_Charge(tenant, kind, period_of(kind), nano_usd) for kind in kinds]
 
-    async def _write(self, account: Account, tenant: str, limits: dict[str, Any], before: str, revoked: Any) -> str:
-        """The line to print. Empty if an administrator has removed the key or the team since the last import."""
-        name = tenant.removeprefix(TEAM)
-        table, names, values = ("keys", "name, digest", "%s, %s") if name == tenant else ("teams", "name", "%s")
-        identity = (name, bytes.fromhex(account.source)) if name == tenant else (name,)
-        query = f"SELECT {LIMITS_SQL} FROM gateway.{table} WHERE ({names}) = ({values}) FOR UPDATE"
-        row = await (await self._connection.execute(query, identity)).fetchone()
-        if before and not (row or revoked):
-            return ""
-        limits = _merged(row[0] if row else revoked, json.loads(before), limits) if before else limits
-        try:
-            columns = stored(NewKey(name=name, **limits) if name == tenant else TeamSettings(**limits))
-        except ValidationError as error:
-            raise HostError(
-                f"{error.errors()[0]['loc'][0]} of {tenant} is out of range — change it in LiteLLM"
-            ) from None
-        query = f"UPDATE gateway.{table} SET limits = %s, weekly_limits = %s WHERE ({names}) = ({values})"
-        if not (before and row):
-            query = f"INSERT INTO gateway.{table} (limits, weekly_limits, {names}) VALUES (%s, %s, {values})"
-            query += " ON CONFLICT DO NOTHING"
-        line = f"{'change' if row else 'create'} {tenant} {json.dumps(limits)} {account.remark}".strip()
-        return line if (await self._connection.execute(query, (*columns, *identity))).rowcount else ""
+    async def _fetch(self, query: str, parameters: Any = None) -> list[Any]:
+        cursor = await self._connection.execute(query, parameters)
+        return list(await cursor.fetchall())
 
 
-def _merged(ours: dict[str, Any], before: dict[str, Any], theirs: dict[str, Any]) -> dict[str, Any]:
+def _already_counted(account: Account, last: _Imported) -> int:
+    """How much of the account's current spend earlier imports have added."""
+    # An edit of the duration also moves the time of renewal, but keeps the spend.
+    was_renewal_due = bool(last.resets) and last.resets < datetime.now(UTC).isoformat()
+    if was_renewal_due and last.resets != account.resets:
+        return 0
+    counted = min(last.nano_usd, account.nano_usd)
+    if last.lifetime_nano_usd is not None and account.lifetime_nano_usd:
+        # After a manual reset, only the lifetime spend shows how much is new.
+        new = account.lifetime_nano_usd - last.lifetime_nano_usd
+        counted = min(counted, max(0, account.nano_usd - new))
+    return counted
+
+
+def _merged(ours: _Limits, before: _Limits, theirs: _Limits) -> _Limits:
     """Our limits, with those that LiteLLM has changed. A budget's amount and period change together."""
     changed = {name for name in before | theirs if before.get(name) != theirs.get(name)}
-    if changed & (budget := {"budget_usd", "budget_period"}):
-        changed |= budget
+    if changed & _BUDGET:
+        changed |= _BUDGET
     kept = {name: value for name, value in ours.items() if name not in (*changed, "name") and value not in ("", [])}
     return kept | {name: value for name, value in theirs.items() if name in changed}

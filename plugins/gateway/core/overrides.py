@@ -33,7 +33,9 @@ _PATHS: Final[Mapping[str, Mapping[str, tuple[Path, ...]]]] = {
 }
 """By endpoint, the places of each common parameter. A new value goes to the first. Messages have their
 effort in two members that depend on each other: see `Overrides._with_thinking`."""
-_COMMON: Final = frozenset(_PATHS["chat"])
+COMMON: Final = frozenset(_PATHS["chat"])
+MODEL_FIELDS: Final = "additionalModelRequestFields"
+"""Bedrock's Converse has a model's own parameters in this member. InvokeModel has them at the top."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,19 +94,28 @@ class Overrides:
 
     def of_provider(self, content: bytes) -> bytes:
         """The outgoing JSON without the removed parameters, and with the provider's own ones changed."""
-        if _COMMON.issuperset((*self.forced, *self.defaults, *self.removed)):
+        if COMMON.issuperset((*self.forced, *self.defaults, *self.removed)):
             return content
-        return orjson.dumps(self.with_own(orjson.loads(content)))
+        body = orjson.loads(content)
+        if "anthropic_version" in body:
+            invoked = Overrides(_for_invoke(self.forced), _for_invoke(self.defaults), self.removed)
+            return orjson.dumps(invoked.with_own(body))
+        return orjson.dumps(self.with_own(body))
 
     def with_own(self, body: Mapping[str, Any]) -> dict[str, Any]:
         """A copy of a request with the provider's own parameters set, defaulted or removed."""
-        kept = _except(body, self.removed - _COMMON)
-        return _merged(_merged(_except(self.defaults, _COMMON), kept), _except(self.forced, _COMMON))
+        kept = _except(body, self.removed - COMMON)
+        return merged(merged(_except(self.defaults, COMMON), kept), _except(self.forced, COMMON))
 
 
 def common_name(name: str) -> str:
     """`max_tokens` for each name of the output limit, else the name itself."""
     return "max_tokens" if name in OUTPUT_LIMITS else name
+
+
+def _for_invoke(parameters: Mapping[str, Any]) -> Mapping[str, Any]:
+    fields = parameters.get(MODEL_FIELDS)
+    return merged(fields, _except(parameters, [MODEL_FIELDS])) if isinstance(fields, dict) else parameters
 
 
 def _with_effort(body: dict[str, Any], effort: Any) -> dict[str, Any]:
@@ -133,21 +144,29 @@ def _without_thinking(body: dict[str, Any]) -> dict[str, Any]:
     return made
 
 
-def _merged(lower: Mapping[str, Any], upper: Mapping[str, Any]) -> dict[str, Any]:
+def merged(lower: Mapping[str, Any], upper: Mapping[str, Any]) -> dict[str, Any]:
     """Both objects, merged at every depth. `upper` wins unless its value is null."""
     made = dict(lower)
     for name, value in upper.items():
-        if isinstance(value, dict) and isinstance(made.get(name), dict):
-            made[name] = _merged(made[name], value)
+        if _can_merge(made.get(name), value):
+            made[name] = merged(made[name], value)
         elif value is not None or name not in made:
             made[name] = value
     return made
 
 
+def _can_merge(lower: Any, upper: Any) -> bool:
+    """Objects of different types have different members: Claude refuses a budget in a disabled `thinking`."""
+    if not isinstance(lower, dict) or not isinstance(upper, dict):
+        return False
+    types = [each["type"] for each in (lower, upper) if isinstance(each.get("type"), str)]
+    return len(set(types)) < 2
+
+
 def _with(body: dict[str, Any], path: Path, value: Any) -> dict[str, Any]:
     for name in reversed(path):
         value = {name: value}
-    return _merged(body, value)
+    return merged(body, value)
 
 
 def _without(body: dict[str, Any], path: Path) -> dict[str, Any]:

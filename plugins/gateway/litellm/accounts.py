@@ -1,45 +1,28 @@
-"""Makes keys and teams from LiteLLM's database. A key stays out if it would lose a limit."""
+"""Makes keys and teams from LiteLLM's database. `ownership` decides whose limits bind a key."""
 
 import re
-from collections.abc import Collection, Iterator
-from datetime import UTC, datetime, timedelta
+from collections.abc import Collection, Iterable
+from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-import psycopg
-
-from host.api import HostError
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.litellm.conversion import PROXY_TEAM, budget_period, grants
+from plugins.gateway.litellm.conversion import gateway_settings
+from plugins.gateway.litellm.database import Database, Row
+from plugins.gateway.litellm.durations import budget_period
+from plugins.gateway.litellm.fates import Fate
+from plugins.gateway.litellm.model_grants import GroupedModel, ModelGrants
+from plugins.gateway.litellm.ownership import Binding, binding_of, losses_of_every_key, proxy_of
+from plugins.gateway.litellm.proxy_settings import PROXY_TEAM
+from plugins.gateway.litellm.restrictions import RATES, Loss, is_blocked, losses_in
 from plugins.gateway.litellm.source import Source
+from plugins.gateway.litellm.stored_settings import judge_stored, only_in_database
 
-_Row = dict[str, Any]
-_TABLES: Final = {
-    "key": ("VerificationToken", "token"),
-    "team": ("TeamTable", "team_id"),
-    "user": ("UserTable", "user_id"),
-    "member": ("TeamMembership", "team_id || '/' || user_id"),
-    "organization": ("OrganizationTable", "organization_id"),
-    "project": ("ProjectTable", "project_id"),
-    "budget": ("BudgetTable", "budget_id"),
-    "customer": ("EndUserTable", "user_id"),
-    "model": ("ProxyModelTable", "model_id"),
-    "config": ("Config", "param_name"),
-    "tag": ("TagTable", "tag_name"),
-    "access_group": ("ModelAccessGroupBudgetTable", "ctid::text"),
-}
-_RATES: Final = {
-    "rpm_limit": "requests_per_minute",
-    "tpm_limit": "tokens_per_minute",
-    "max_parallel_requests": "parallel_requests_max",
-}
-_CARRIED: Final = frozenset({*_RATES, "max_budget", "models"})
-_RESTRICTS: Final = re.compile(
-    r".*(_limits?|max_budget)|(allowed|denied|enforced)_.*|max_parallel_requests|models|blocked|guardrails|policies"
-    r"|aliases|model_id|agent_id|access_group_ids|end_user_budget_id|object_permission_id|disable_fallbacks"
-)
-"""The names of such columns, and of such members of `metadata`."""
-_UNSET: Final[tuple[object, ...]] = (None, "", "{}", [], {}, ["llm_api_routes"], ["all-proxy-models"])
+_DASHBOARD_TEAM: Final = "litellm-dashboard"
+"""The sessions of LiteLLM's admin page are keys of this team."""
+_PROXY_USER: Final = "litellm-proxy-budget"
+"""LiteLLM counts the spend of the whole proxy for this user."""
+_DIGEST: Final = re.compile("[0-9a-f]{64}")
 
 
 class Account(NamedTuple):
@@ -57,115 +40,137 @@ class Account(NamedTuple):
 
 
 class Accounts:
-    """One snapshot of the database. `path` is LiteLLM's configuration, and `waived` are limits that may be lost."""
+    """One snapshot of the database. `path` is LiteLLM's configuration, and `waived` are entries that may be lost."""
 
     def __init__(self, url: str, path: Path, waived: Collection[str]) -> None:
-        root = Source(path).root
-        self._settings = root.table("general_settings") | root.table("litellm_settings")
-        self._now, self._tables = datetime.now(UTC).isoformat(), _read(url)
-        stored = [(row["model_name"], _object(row, "model_info")) for row in self._tables["model"].values()]
-        self._grants, self._waived = grants(root, stored), waived
-        self.notes = list(root.source.notes)
-        for part in ("general_settings", "litellm_settings", "router_settings"):
-            for key, value in _object(self._row("config", part), "param_value").items():
-                if value not in _UNSET and key not in root.table(part):
-                    note = f"{part}.{key} is only in LiteLLM's database; add it to {path.name} and import again"
-                    self.notes.append(note)
-        shared = ((kind, name) for kind in ("customer", "tag", "access_group") for name in self._tables[kind])
-        self._shared = {f"{kind}.{limit}" for kind, name in shared for limit in _limits_in(self._row(kind, name))}
-        self._proxy = {
-            f"proxy.{key}" for key in ("max_budget", "global_max_parallel_requests") if self._settings.get(key)
-        }
-        self.teams = {f"team:{name}": self._account("team", name) for name in self._tables["team"]}
-        if self._proxy:
-            self.teams[PROXY_TEAM] = self._account("user", "litellm-proxy-budget")._replace(source=PROXY_TEAM)
-        # The dashboard's sessions are keys too.
-        self.keys = [
-            self._key(name) for name, row in self._tables["key"].items() if row["team_id"] != "litellm-dashboard"
-        ]
+        self._waived = waived
+        self._now = datetime.now(UTC)
+        self._source = Source(path)
+        self._database = Database(url)
+        root = self._source.root
+        self._proxy = proxy_of(root)
+        self._grants = ModelGrants(root, map(_grouped, self._database.rows("model")))
+        self._shared_losses = losses_of_every_key(self._database)
 
-    def _row(self, kind: str, name: str | None, budget_id: str = "") -> _Row:
-        """A row, with its budget's values where it has none. Empty if there is no such row."""
-        row = self._tables[kind].get(name or "", {})
-        budget = self._tables["budget"].get(row.get("budget_id") or budget_id, {})
-        return {key: value for each in (budget, row) for key, value in each.items() if value not in _UNSET}
+        self.notes = list(self._source.notes)
+        for name in only_in_database(self._database, root):
+            self.notes.append(f"{name} is only in LiteLLM's database; add it to {path.name} and import again")
+        self.teams: dict[str, Account] = {}
+        for row in self._database.rows("team"):
+            team = self._add_team(row)
+            if not is_blocked(row):
+                self._report(losses_in(row), f"team {team.name}")
+        if self._proxy.limits:
+            spender = self._account(self._database.row("user", _PROXY_USER))
+            self.teams[PROXY_TEAM] = spender._replace(source=PROXY_TEAM)
+        self.keys = [self._key(row) for row in self._database.rows("key") if row.get("team_id") != _DASHBOARD_TEAM]
 
-    def _account(self, kind: str, name: str) -> Account:
-        row = self._row(kind, name)
-        limits: _Row = {ours: row[theirs] for theirs, ours in _RATES.items() if row.get(theirs, 0) > 0}
-        limits["budget_period"], remark = budget_period(row.get("budget_duration"))
-        if "max_budget" in row:
-            limits["budget_usd"] = max(0, float(row["max_budget"]))
-        models = [] if row.get("user_role") == "proxy_admin" else row.get("models", [])
-        if kind == "user" and "no-default-models" in models:
-            models = ["no-default-models"]
-        if models and "all-proxy-models" not in models and not (kind == "key" and "all-team-models" in models):
-            limits["models"] = sorted({each for name in models for each in self._grants(name)})
-        resets = row.get("budget_reset_at", "")
-        spent = 0 if "" < resets < self._now else round(row.get("spend", 0) * NANO)
-        lifetime = round(row["total_spend"] * NANO) if "total_spend" in row else None
-        alias = row.get(f"{kind}_alias") or row.get("user_email") or f"{kind}-{name[:8]}"
-        return Account(name if kind == "key" else f"{kind}:{name}", alias, limits, spent, resets, lifetime, remark)
+    def check(self) -> list[str]:
+        """One line for each thing in the file or the database that is not carried over.
 
-    def _key(self, token: str) -> Account:
-        key, made = self._row("key", token), self._account("key", token)
-        rows = {"key": key} | {kind: self._row(kind, key.get(f"{kind}_id")) for kind in ("team", "user", "project")}
-        rows["organization"] = self._row("organization", (rows["team"] | key).get("organization_id"))
-        if "user_id" in key:
-            default = _object(rows["team"], "metadata").get("team_member_budget_id", "")
-            rows["member"] = self._row("member", f"{key.get('team_id')}/{key['user_id']}", default)
-        team, kept = PROXY_TEAM if self._proxy else "", {f"key.{name}" for name in _CARRIED}
-        # A user's limits span the user's keys, as a team's do.
-        if owner := "team" if "team_id" in key else "user" if _CARRIED & rows["user"].keys() else "":
-            account = self._account(owner, key[f"{owner}_id"])
-            team, kept = account.source, kept | {"user.models", *(f"{owner}.{name}" for name in _CARRIED)}
-            kept |= set() if self._settings.get("apply_user_budget_to_team_keys") else {"user.max_budget"}
-            self.teams |= {team: account} if rows[owner] else {}
-        found = {f"{kind}.{name}" for kind, row in rows.items() for name in _limits_in(row)}
-        lost = found.union(self._shared, self._proxy if owner else ()).difference(kept, self._waived)
-        refusal = f"it would lose {', '.join(sorted(lost))}" if lost else ""
-        if "expires" in key:
-            made.limits["expires"] = str(datetime.fromisoformat(key["expires"]).date() - timedelta(days=1))
-            refusal = "it has expired, or expires today" if made.limits["expires"] < self._now[:10] else refusal
+        Raises:
+            HostError: a blocking entry is not waived.
+        """
+        gateway_settings(self._source)
+        judge_stored(self._database, self._source)
+        for row in (*self._database.rows("model"), *self._database.rows("config")):
+            self._report(losses_in(row), "LiteLLM's database")
+        self._source.findings.check(self._waived)
+        return self._source.findings.lines(self._waived)
+
+    def _key(self, row: Row) -> Account:
+        key = self._account(row)
+        binding = binding_of(row, self._database)
+        team = self._team_of(binding)
+        refusal = self._why_unusable(binding)
+        if not refusal:
+            lost = self._report([*binding.losses(self._proxy), *self._shared_losses], f"key {key.name}")
+            refusal = f"it would lose {', '.join(lost)}" if lost else ""
+        return key._replace(team=team, refusal=refusal)
+
+    def _team_of(self, binding: Binding) -> str:
+        if binding.owner is not None and binding.owner.exists:
+            return self._add_team(binding.owner).source
+        return PROXY_TEAM if self._proxy.limits else ""
+
+    def _add_team(self, row: Row) -> Account:
+        source = _source_of(row)
+        if source not in self.teams:
+            self.teams[source] = self._account(row)
+        return self.teams[source]
+
+    def _why_unusable(self, binding: Binding) -> str:
+        """Why a key stays out whatever `--without` names, or ""."""
+        key = binding.key
+        is_orphan = binding.owner is not None and not binding.owner.exists
+        if is_orphan or any(map(is_blocked, binding.rows)) or not _DIGEST.fullmatch(key.id):
+            return "LiteLLM blocks it"
         if key.get("allowed_routes") in (["management_routes"], ["info_routes"]):
-            refusal = "its type may call no model"
-        is_orphan = owner and not rows[owner]
-        if is_orphan or any(map(_is_blocked, rows.values())) or not re.fullmatch("[0-9a-f]{64}", token):
-            refusal = "LiteLLM blocks it"
-        return made._replace(team=team, refusal=refusal)
+            return "its type may call no model"
+        if key.get("expires") and _last_day(key) < self._now.date():
+            return "it has expired, or expires today"
+        return ""
+
+    def _report(self, losses: Iterable[Loss], place: str) -> list[str]:
+        """Add losses to the findings. Returns the names of those that block and are not waived."""
+        blocking = set()
+        for loss in losses:
+            if loss.rule.fate is Fate.HARMLESS:
+                self._source.findings.note(f"columns ignored; {loss.rule.reason}", loss.name)
+            else:
+                self._source.findings.block(loss.name, loss.rule.reason, place)
+                blocking.add(loss.name)
+        return sorted(blocking.difference(self._waived))
+
+    def _account(self, row: Row) -> Account:
+        period = budget_period(row.get("budget_duration"))
+        resets = row.get("budget_reset_at", "")
+        is_renewal_due = bool(resets) and resets < self._now.isoformat()
+        spent_usd = 0 if is_renewal_due else row.get("spend", 0)
+        lifetime_usd = row.get("total_spend")
+        return Account(
+            source=_source_of(row),
+            name=row.get(f"{row.kind}_alias") or row.get("user_email") or f"{row.kind}-{row.id[:8]}",
+            limits=self._limits(row, period.name),
+            nano_usd=round(spent_usd * NANO),
+            resets=resets,
+            lifetime_nano_usd=None if lifetime_usd is None else round(lifetime_usd * NANO),
+            remark=period.remark,
+        )
+
+    def _limits(self, row: Row, period: str) -> dict[str, Any]:
+        limits = {ours: row.get(theirs) for theirs, ours in RATES.items() if row.get(theirs, 0) > 0}
+        limits["budget_period"] = period
+        if row.get("max_budget") is not None:
+            limits["budget_usd"] = max(0, float(row.get("max_budget")))
+        if models := _allowed_models(row):
+            limits["models"] = sorted({pattern for name in models for pattern in self._grants.patterns(name)})
+        if row.kind == "key" and row.get("expires"):
+            limits["expires"] = str(_last_day(row))
+        return limits
 
 
-def _object(row: _Row, column: str) -> _Row:
-    return row[column] if isinstance(row.get(column), dict) else {}
+def _allowed_models(row: Row) -> list[str]:
+    """Empty if the row allows all models."""
+    models: list[str] = row.get("models", [])
+    if row.get("user_role") == "proxy_admin":
+        return []
+    if row.kind == "user" and "no-default-models" in models:
+        # No model has this name, so it allows none.
+        return ["no-default-models"]
+    if "all-proxy-models" in models or (row.kind == "key" and "all-team-models" in models):
+        return []
+    return models
 
 
-def _limits_in(row: _Row) -> Iterator[str]:
-    for name, value in (_object(row, "metadata") | row).items():
-        if _RESTRICTS.fullmatch(name) and value is not False and value not in _UNSET:
-            yield name
-    router = _object(row, "router_settings")
-    if router.get("fallbacks") is not None or router.get("model_group_alias"):  # An empty list turns fallbacks off.
-        yield "router_settings"
+def _source_of(row: Row) -> str:
+    return row.id if row.kind == "key" else f"{row.kind}:{row.id}"
 
 
-def _is_blocked(row: _Row) -> bool:
-    is_inactive = _object(row, "metadata").get("scim_active") is False
-    return row.get("blocked") or is_inactive or any(row.get(key, 1) < 1 for key in _RATES)
+def _last_day(key: Row) -> date:
+    """Our keys expire at midnight, so this is the last whole day."""
+    return datetime.fromisoformat(key.get("expires")).date() - timedelta(days=1)
 
 
-def _read(url: str) -> dict[str, dict[str, _Row]]:
-    """Rows come as JSON, because their columns differ between LiteLLM's versions. Older ones also lack some tables."""
-    tables: dict[str, dict[str, _Row]] = {kind: {} for kind in _TABLES}
-    try:
-        with psycopg.connect(url, connect_timeout=10, prepare_threshold=None) as connection:  # Poolers need None.
-            connection.read_only, connection.isolation_level = True, psycopg.IsolationLevel.REPEATABLE_READ
-            for kind, (name, column) in _TABLES.items():
-                table = f'"LiteLLM_{name}"'
-                if kind == "key" or connection.execute("SELECT WHERE to_regclass(%s) > 0", (table,)).rowcount:
-                    tables[kind].update(connection.execute(f"SELECT {column}, to_json(t) FROM {table} t ORDER BY 1"))
-    except psycopg.Error as error:
-        # The message about a malformed address quotes its password.
-        is_safe = error.sqlstate or (isinstance(error, psycopg.OperationalError) and url.count("@") < 2)
-        reason = str(error).partition("\n")[0] if is_safe else "expected an address that psql accepts"
-        raise HostError(f"cannot read LiteLLM's database: {reason}") from None
-    return tables
+def _grouped(model: Row) -> GroupedModel:
+    return GroupedModel(model.get("model_name", ""), model.members("model_info").get("access_groups") or [])

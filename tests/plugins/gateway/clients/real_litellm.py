@@ -1,5 +1,6 @@
 """Installs and runs LiteLLM's proxy, also with its database. It reaches nothing but this machine."""
 
+import json
 import os
 import re
 import shutil
@@ -29,6 +30,7 @@ _ENVIRONMENT = {
     **{f"LITELLM_LOCAL_{name}": "True" for name in _LOCAL},
     "LITELLM_MODE": "PRODUCTION",
     "LITELLM_TELEMETRY_DISABLED": "true",
+    "AWS_EC2_METADATA_DISABLED": "true",
     "CHECKPOINT_DISABLE": "1",
     # With these, Prisma downloads no engine.
     **dict.fromkeys(("PRISMA_QUERY_ENGINE_BINARY", "PRISMA_SCHEMA_ENGINE_BINARY"), str(_ENGINE)),
@@ -63,6 +65,13 @@ def migrate(database_url: str) -> None:
     with psycopg.connect(database_url, autocommit=True) as connection:
         for path in sorted(FOLDER.glob("lib/*/site-packages/litellm_proxy_extras/migrations/*/migration.sql")):
             connection.execute(path.read_bytes().replace(b" CONCURRENTLY", b""))
+
+
+def settings(folder: Path) -> dict[str, list[str]]:
+    """The names of its settings, by section."""
+    command = [FOLDER / "bin/python", "-P", Path(__file__).with_name("litellm_inventory.py")]
+    with isolated(folder) as environment:
+        return json.loads(subprocess.check_output(command, cwd=folder, env=environment | _ENVIRONMENT))
 
 
 @contextmanager

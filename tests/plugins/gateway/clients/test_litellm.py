@@ -16,16 +16,20 @@ from unittest import mock
 
 import httpx
 import openai
+import psycopg
 import pytest
 import yaml
 
 from host.testing import started_host
 from host.testing_servers import fresh_database
 from plugins.gateway.litellm.conversion import converted
+from plugins.gateway.litellm.database import TABLES
+from plugins.gateway.litellm.fates import UNKNOWN, Fate, rule_of
 from tests.plugins.gateway.clients import real_litellm
 from tests.plugins.gateway.clients.installed import NOT_INSTALLED
 from tests.plugins.gateway.clients.kit import isolated
 from tests.plugins.gateway.kit import events_of
+from tests.plugins.gateway.litellm.kit import BEDROCK_CLAUDE, THINKING, answer_to
 
 pytestmark = [pytest.mark.timeout(600), pytest.mark.skipif(not real_litellm.INSTALLED.exists(), reason=NOT_INSTALLED)]
 MASTER = "sk-master-of-the-comparison-0123456789"
@@ -68,14 +72,14 @@ class StandIn(BaseHTTPRequestHandler):
 
 def deployment(name, info=None, **more):
     given = {"model": f"openai/{name}", "api_base": "STAND_IN", "api_key": "os.environ/PROVIDER_KEY"}
-    prices = {} if name == "unpriced" else {"input_cost_per_token": 0, "output_cost_per_token": 1}
+    prices = {} if name in ("unpriced", "groq/*") else {"input_cost_per_token": 0, "output_cost_per_token": 1}
     return {"model_name": name, "litellm_params": given | prices | more, "model_info": info or {}}
 
 
 @contextmanager
-def both(folder, config, postgres_server_url, *, has_database=False):
+def both(folder, config, postgres_server_url, *, has_database=False, handler=StandIn):
     with ExitStack() as stack:
-        server = stack.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), StandIn))
+        server = stack.enter_context(ThreadingHTTPServer(("127.0.0.1", 0), handler))
         server.asked = []
         threading.Thread(target=server.serve_forever).start()
         stack.callback(server.shutdown)
@@ -87,16 +91,17 @@ def both(folder, config, postgres_server_url, *, has_database=False):
             real_litellm.migrate(theirs)
         url = stack.enter_context(real_litellm.running(file, VARIABLES, theirs if has_database else ""))
         site = f'[server]\nport = 0\n[data]\ndir = "{folder}/data"\n[postgres]\nurl = {{ env = "OURS" }}\n'
-        others = "".join(f"[plugins.{name}]\nenabled = false\n" for name in ("frontrow", "raft", "liveboard"))
-        own.write_text(converted(file) + site + others)
+        own.write_text(converted(file) + site)
         environment = stack.enter_context(isolated(folder)) | VARIABLES | {"OURS": ours, "DATABASE_URL": theirs}
         with mock.patch.dict(os.environ, environment, clear=True):
             sets = ("plugins.gateway.demo=false", "plugins.gateway.clocks.keepalive=0")
             host = stack.enter_context(started_host(own, sets=sets))
 
-        def import_keys(*words):
+        def import_keys(*words, status=0):
             command = [sys.executable, "-m", "quartet", "gateway", "import-litellm-keys", file, "--config", own, *words]
-            printed = subprocess.run(command, env=environment, stdout=subprocess.PIPE, text=True, check=True).stdout
+            done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+            assert done.returncode == status, done.stderr
+            printed = done.stdout + done.stderr
             # The list makes the host load its keys at once.
             return printed, httpx.get(f"{host.url}/api/gateway/keys").json()["keys"]
 
@@ -143,6 +148,7 @@ WITH_FALLBACK = ("slow", "hung", "hung-stream", "500", "429", "400", "401", "404
 TUNED = {
     "model_list": [
         *map(deployment, (*WITH_FALLBACK, "good", "spare", "steady", "stalls", "hung-alone", "500-chain")),
+        *map(deployment, ("400-twice", "400-alone")),
         deployment("slow-own", timeout=1),
         deployment("slow-stream", stream_timeout=1),
         deployment("preset", temperature=0.3, max_tokens=9),
@@ -157,10 +163,17 @@ TUNED = {
             *({name: ["spare"]} for name in (*WITH_FALLBACK, "slow-own", "slow-stream")),
             {"500-chain": ["500"]},
             {"backed-alias": ["alias"]},
+            {"400-twice": ["400-alone"]},
+            {"400-twice": ["good"]},
         ],
         "model_group_alias": {"alias": "good", "bare-alias": "400", "backed-alias": "400"},
     },
-    "litellm_settings": {"cache": True, "cache_params": {"type": "local"}, "model_alias_map": {"mapped": "400"}},
+    "litellm_settings": {
+        "cache": True,
+        "cache_params": {"type": "local"},
+        "model_alias_map": {"mapped": "400"},
+        "fallbacks": [{"400-alone": ["good"]}],
+    },
 }
 
 
@@ -174,7 +187,7 @@ def tuned(tmp_path_factory, postgres_server_url):
     ("requests", "told"),
     [
         *map(case, ("good", "alias", "preset", "groq/any", "ordered", "500", "429", "400", "401", "404", "500-chain")),
-        *map(case, ("bare-alias", "backed-alias", "mapped")),
+        *map(case, ("bare-alias", "backed-alias", "mapped", "400-twice", "400-alone")),
         *map(case, ("slow", "hung", "slow-own", "slow-stream")),
         *(case(name, stream=True) for name in ("steady", "stalls", "hung-stream", "slow-stream")),
         *(case(name, "404 for an unknown name") for name in ("gpt-4o", "server/other", "openai/other")),
@@ -226,6 +239,8 @@ OWNERS = [
     ("team", {"team_id": "members", "team_member_budget": 100}),
     ("user", {"user_id": "ann", "models": ["good"], "teams": ["cheap", "members"], "auto_create_key": False}),
     ("user", {"user_id": "bob", "models": ["no-default-models", "good"], "auto_create_key": False}),
+    ("user", {"user_id": "viewer", "user_role": "internal_user_viewer", "auto_create_key": False}),
+    ("user", {"user_id": "auditor", "user_role": "proxy_admin_viewer", "auto_create_key": False}),
     ("user", {"user_id": "eve", "max_budget": 1, "auto_create_key": False}),
 ]
 KEYS = {
@@ -239,6 +254,8 @@ KEYS = {
     "of-team": {"team_id": "cheap", "models": ["all-team-models"]},
     "of-user": {"user_id": "ann"},
     "of-both": {"user_id": "ann", "team_id": "cheap"},
+    "of-viewer": {"user_id": "viewer"},
+    "of-auditor": {"user_id": "auditor"},
     "of-closed-user": {"user_id": "bob"},
     "of-blocked-team": {"team_id": "blocked"},
     "blocked": {"blocked": True},
@@ -255,8 +272,6 @@ LIMITED_KEYS = {
     "rate": {"rpm_limit": 2},
     "tier": {"budget_id": "tier"},
     "reader": {"key_type": "read_only"},
-    "member": {"user_id": "ann", "team_id": "members"},
-    "per-model": {"model_rpm_limit": {"good": 100}},
 }
 
 
@@ -309,8 +324,6 @@ def plain(tmp_path_factory, postgres_server_url):
         *(case("good", times=3, key=key_of(name)) for name in ("rate", "tier")),
         case("good", "'no-rate': LiteLLM blocks it", key=key_of("no-rate")),
         case("good", "'reader': its type may call no model", key=key_of("reader")),
-        case("good", "'member': it would lose member.max_budget", key=key_of("member")),
-        case("good", "'per-model': it would lose key.model_rpm_limit", key=key_of("per-model")),
     ],
 )
 def test_with_defaults_and_limits(plain, request, requests, told):
@@ -347,3 +360,150 @@ def test_an_openai_client_keeps_its_key(plain):
     assert "revoke moving" in plain.import_keys("--apply")[0]
     with pytest.raises(openai.AuthenticationError):
         answer_at(plain.urls[1])
+
+
+@pytest.mark.parametrize(
+    ("lost", "body"),
+    [
+        ("member.max_budget", {"user_id": "ann", "team_id": "members"}),
+        ("key.model_rpm_limit", {"model_rpm_limit": {"good": 100}}),
+        ("key.permissions", {"permissions": {"pii": True}}),
+    ],
+)
+def test_a_restriction_stops_the_import_until_it_is_named(plain, lost, body):
+    key = manage(plain, "key/generate", key_alias=lost, **body)["key"]
+    try:
+        assert f"--without {lost}" in plain.import_keys("--apply", status=1)[0]
+        assert outcome(plain, plain.urls[1], "hello", "good", key)[0] == 401
+        plain.import_keys("--apply", "--without", lost)
+        assert outcome(plain, plain.urls[1], "hello", "good", key)[0] == 200
+    finally:
+        manage(plain, "key/block", key=key)
+
+
+def test_each_setting_has_a_fate(tmp_path):
+    settings = real_litellm.settings(tmp_path)
+    # LiteLLM declares none of these, so they show that the search of its source still works.
+    assert "allowed_ips" in settings["general_settings"]
+    assert "guardrails" in settings["file"]
+    assert all(settings.values())
+    pairs = [(section, name) for section, names in settings.items() for name in names]
+    assert [pair for pair in pairs if rule_of(*pair) is UNKNOWN] == []
+
+
+def test_each_column_has_a_fate(postgres_url):
+    real_litellm.migrate(postgres_url)
+    query = """SELECT substr(table_name, 9), column_name FROM information_schema.columns
+        WHERE starts_with(table_name, 'LiteLLM_')"""
+    with psycopg.connect(postgres_url) as connection:
+        columns = connection.execute(query).fetchall()
+    tables = {table for table, _ in columns}
+    assert [table for table in tables if rule_of("table", table) is UNKNOWN] == []
+    kinds = {table.name: kind for kind, table in TABLES.items()}
+    assert {table for table in tables if rule_of("table", table).fate is Fate.CARRIED} == kinds.keys()
+    pairs = [(kinds[table], column) for table, column in columns if table in kinds]
+    assert [pair for pair in pairs if rule_of(*pair) is UNKNOWN] == []
+
+
+class EveryProvider(StandIn):
+    """Simulates OpenAI, Anthropic, Gemini and Bedrock, and keeps the whole requests."""
+
+    def do_POST(self):
+        body = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        self.server.asked.append(body)
+        self.send_response(200)
+        self.send_header("content-type", "application/json")
+        self.end_headers()
+        self.wfile.write(json.dumps(answer_to(self.path, body.get("model"))).encode())
+
+
+SAMPLING = {"temperature": 0.3, "max_tokens": 900, "seed": 7, "stop": ["END"]}
+PRIVATE = {"provider": {"only": ["amazon-bedrock", "deepinfra/fp8"], "zdr": True}}
+PARAMETERS = [
+    ("openai/gpt-4o", SAMPLING | {"user": "ann", "store": False, "service_tier": "flex", "n": 2}),
+    ("openai/gpt-4o", {"response_format": {"type": "json_object"}, "frequency_penalty": 0.5, "top_p": 0.5}),
+    ("openai/gpt-5-mini", {"reasoning_effort": "low", "verbosity": "low", "max_completion_tokens": 900}),
+    ("openai/gpt-4o", {"additional_drop_params": ["seed"], "seed": 1, "safety_identifier": "ann"}),
+    ("azure/gpt-4o", SAMPLING | {"api_version": "2024-10-21"}),
+    ("hosted_vllm/qwen", SAMPLING | {"top_k": 3, "min_p": 0.1, "repetition_penalty": 1.1}),
+    ("hosted_vllm/qwen", {"chat_template_kwargs": {"enable_thinking": False}, "extra_body": {"temperature": 0.1}}),
+    ("mistral/mistral-large-latest", SAMPLING),
+    ("groq/llama-3.3-70b-versatile", SAMPLING),
+    ("deepseek/deepseek-chat", {"thinking": THINKING}),
+    ("deepseek/deepseek-chat", {"thinking": {"type": "disabled"}}),
+    ("openrouter/maker/model", {"thinking": THINKING, "extra_body": PRIVATE}),
+    ("openrouter/maker/model", PRIVATE),
+    ("anthropic/claude-sonnet-4-5", SAMPLING | {"top_k": 3, "user": "ann", "extra_body": {"inference_geo": "us"}}),
+    ("anthropic/claude-sonnet-4-5", {"thinking": THINKING}),
+    ("anthropic/claude-sonnet-4-6", {"thinking": {"type": "adaptive"}, "max_tokens": 900}),
+    ("gemini/gemini-2.5-flash", SAMPLING | {"top_k": 3, "presence_penalty": 0.5, "service_tier": "flex"}),
+    ("gemini/gemini-2.5-flash", {"thinking": THINKING, "response_format": {"type": "json_object"}}),
+    ("gemini/gemini-2.5-flash", {"thinking": {"type": "disabled", "budget_tokens": 0}}),
+    ("gemini/gemini-2.5-pro", {"safety_settings": [{"category": "HARM_CATEGORY_HARASSMENT", "threshold": "OFF"}]}),
+    ("gemini/gemini-2.5-pro", {"reasoning_effort": "high"}),
+    ("anthropic/claude-sonnet-4-5", {"reasoning_effort": "high"}),
+    ("anthropic/claude-sonnet-4-5", {"reasoning_effort": "minimal"}),
+    (BEDROCK_CLAUDE, {"reasoning_effort": "medium"}),
+    (BEDROCK_CLAUDE, {"thinking": THINKING}),
+    (BEDROCK_CLAUDE, {"top_k": 3, "max_tokens": 900, "extra_body": {"own": 1}}),
+    ("bedrock/amazon.nova-pro-v1:0", SAMPLING | {"guardrailConfig": {"guardrailIdentifier": "g1"}}),
+]
+COSTS = [
+    (model, {"api_base": "STAND_IN/cached"} | costs)
+    for model in ("openai/gpt-4o", "openai/unlisted")
+    for costs in (
+        {},
+        {"input_cost_per_token": 1e-3},
+        {"output_cost_per_token": 1e-2},
+        {"cache_read_input_token_cost": 1e-4},
+        {"input_cost_per_token": 1e-3, "output_cost_per_token": 1e-2},
+        {"input_cost_per_token": 1e-3, "output_cost_per_token": 1e-2, "cache_read_input_token_cost": 1e-4},
+    )
+]
+
+
+def name_of(model, given):
+    return f"m{(PARAMETERS + COSTS).index((model, given))}"
+
+
+@pytest.fixture(scope="module")
+def varied(tmp_path_factory, postgres_server_url):
+    entries = []
+    for model, given in PARAMETERS + COSTS:
+        access = {"model": model, "api_base": "STAND_IN", "api_key": "os.environ/PROVIDER_KEY"}
+        if model.startswith("bedrock"):
+            access["aws_region_name"] = "us-east-2"
+        entries.append({"model_name": name_of(model, given), "litellm_params": access | given})
+    config = {"model_list": entries, "litellm_settings": {"drop_params": True}}
+    with both(tmp_path_factory.mktemp("varied"), config, postgres_server_url, handler=EveryProvider) as pair:
+        yield pair
+
+
+def parameters_sent(pair, url, name, **members):
+    """The provider's request without the prompt, and with one spelling for names that have two."""
+    status, _, [body] = outcome(pair, url, "hello", name, **members)
+    assert status == 200
+    for member in ("messages", "contents", "stream", "usage", "additionalModelResponseFieldPaths"):
+        body.pop(member, None)
+    if "max_completion_tokens" in body:
+        body["max_tokens"] = body.pop("max_completion_tokens")
+    config = body.get("generationConfig", {})
+    return body | {"generationConfig": {name.replace("_", "").lower(): value for name, value in config.items()}}
+
+
+@pytest.mark.parametrize(("model", "given"), PARAMETERS)
+def test_a_provider_gets_the_same_parameters(varied, model, given):
+    clients = [{}] if "gpt-5" in model else [{}, {"temperature": 1}]
+    if model.startswith("openrouter"):
+        clients.append({"provider": {"only": ["other"], "zdr": False}})
+    for members in clients:
+        theirs, ours = (parameters_sent(varied, url, name_of(model, given), **members) for url in varied.urls)
+        assert ours == theirs, members
+
+
+@pytest.mark.parametrize(("model", "given"), COSTS)
+def test_a_request_costs_the_same(varied, model, given):
+    body = {"model": name_of(model, given), "messages": [{"role": "user", "content": "hello"}]}
+    theirs, ours = (varied.http.post(f"{url}/chat/completions", json=body).raise_for_status() for url in varied.urls)
+    expected_usd = float(theirs.headers.get("x-litellm-response-cost", 0))
+    assert float(ours.headers.get("x-quartet-cost-usd", 0)) == pytest.approx(expected_usd)

@@ -16,6 +16,7 @@ from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.scripted import HELLO, Scripted
 
 SAMPLE = Path(__file__).with_name("config.yaml")
+WAIVED = ("extra_body.user_token", "extra_body.label", "provider.sagemaker", "general_settings.entry-4d2c")
 ONE = "model_list:\n  - model_name: a\n    litellm_params:\n      model: gpt-4o\n"
 
 
@@ -27,11 +28,14 @@ def variables_of(printed: str, address: str) -> dict[str, str]:
 def test_the_output_passes_check_config_and_lists_what_is_lost_without_secrets(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    printed = converted(SAMPLE)
+    printed = converted(SAMPLE, WAIVED)
     assert "hush" not in printed
-    for words, line in (("redis_password", 38), ("user_token", 24), ("rpm", 17), ("of lost", 34), ("an entry", 45)):
+    for words, line in (("redis_password", 38), ("user_token", 24), ("rpm", 17), ("sagemaker", 34), ("entry-", 45)):
         assert re.search(rf"# .*{words}.*config.yaml:{line}\b", printed), words
     section = tomllib.loads(printed)["plugins"]["gateway"]
+    plugins = tomllib.loads(printed)["plugins"]
+    built_in = [path.parent.name for path in (SAMPLE.parents[4] / "plugins").glob("*/__init__.py")]
+    assert [name for name in built_in if plugins[name]["enabled"]] == ["gateway"]
     assert [each["weight"] for each in section["models"]["chat"]["targets"]] == [300, 100, 0, 0]
     assert [each.get("allowed_as") for each in section["models"]["chat"]["targets"][:3]] == [None, None, "spare"]
     assert section["prices"] == {"server/org/small": {"input": 2, "output": 4}}
@@ -47,7 +51,7 @@ async def test_an_app_keeps_its_path_its_key_and_its_model_names(tmp_path: Path,
     [listener] = await trio.open_tcp_listeners(0, host="127.0.0.1")
     nursery.start_soon(trio.serve_listeners, scripted.serve, [listener])
     address = f"127.0.0.1:{listener.socket.getsockname()[1]}"
-    printed = converted(SAMPLE).replace("127.0.0.1:9", address)
+    printed = converted(SAMPLE, WAIVED).replace("127.0.0.1:9", address)
     # A test's host has no environment.
     for name, value in variables_of(printed, f"http://{address}/own").items():
         (tmp_path / name).write_text(value)
@@ -68,15 +72,15 @@ async def test_an_app_keeps_its_path_its_key_and_its_model_names(tmp_path: Path,
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_a_file_from_windows_gives_the_same(tmp_path: Path, encoding: str) -> None:
     (tmp_path / SAMPLE.name).write_text(SAMPLE.read_text(), encoding, newline="\r\n")
-    assert converted(tmp_path / SAMPLE.name) == converted(SAMPLE)
+    assert converted(tmp_path / SAMPLE.name, WAIVED) == converted(SAMPLE, WAIVED)
 
 
 def test_an_included_file_adds_its_models(tmp_path: Path) -> None:
     (tmp_path / "main.yaml").write_text(f"include: [more.yaml]\n{ONE}")
     (tmp_path / "more.yaml").write_text(ONE.replace(": a", ": b") + "guardrails: [one]")
-    printed = converted(tmp_path / "main.yaml")
+    printed = converted(tmp_path / "main.yaml", ["guardrails"])
     assert list(tomllib.loads(printed)["plugins"]["gateway"]["models"]) == ["a", "b"]
-    assert "guardrails: not carried over (more.yaml:5)" in printed
+    assert re.search(r"# without guardrails: .*\(more.yaml:5\)", printed)
 
 
 @pytest.mark.parametrize("value", ["hush: 1", '"hush', "*hush", "!hush 1", "[hush]", "“hush”", "\x01hush"])
@@ -89,7 +93,7 @@ def test_a_broken_file_gets_its_line_without_its_secret(tmp_path: Path, value: s
 @pytest.mark.parametrize("line", ["api_key: os.environ/sk-hush", "extra_body: {pwd: hush}"])
 def test_a_secret_in_an_odd_place_is_not_printed(tmp_path: Path, line: str) -> None:
     (tmp_path / "c.yaml").write_text(f"{ONE}      {line}")
-    assert "hush" not in converted(tmp_path / "c.yaml")
+    assert "hush" not in converted(tmp_path / "c.yaml", ["extra_body.pwd"])
 
 
 @pytest.mark.parametrize("form", ["[*a{0}, *a{0}, *a{0}]", "{{<<: [*a{0}, *a{0}, *a{0}]}}", "[*a{1}]"])
@@ -122,8 +126,8 @@ def test_names_of_one_model_keep_their_own_prices(tmp_path: Path, costs: tuple[i
     for wildcards in ([], [{"model_name": "openai/*", "litellm_params": {"model": "openai/*"}}]):
         (tmp_path / "c.yaml").write_text(json.dumps({"model_list": entries + wildcards}))
         section = tomllib.loads(converted(tmp_path / "c.yaml"))["plugins"]["gateway"]
-        prices = [section["prices"].get(group["targets"][0]) for group in section["models"].values()]
-        assert prices == [None if cost is None else {"input": cost * 1e6} for cost in costs]
+        prices = [section["prices"].get(group["targets"][0], {}).get("input") for group in section["models"].values()]
+        assert prices == [None if cost is None else cost * 1e6 for cost in costs]
         assert len(section["providers"]) == len(set(costs))
     assert "openai/gpt-4o" not in section["prices"]
 
@@ -142,3 +146,10 @@ def test_the_lost_default_fallbacks_of_a_wildcard_are_listed(tmp_path: Path, rul
         other = f"  - {{model_name: {name}, litellm_params: {{model: {name}}}}}\n"
         (tmp_path / "c.yaml").write_text(f"{ONE}{other}router_settings: {{{rule}}}")
         assert ("no default fallbacks" in converted(tmp_path / "c.yaml")) == ("*" in name and "xai" not in rule)
+
+
+def test_the_former_remarks_name_what_nobody_took() -> None:
+    source = Source(SAMPLE)
+    source.root.table("litellm_settings").take("max_budget")
+    untaken = {line.partition(":")[0] for line in source.remarks()}
+    assert untaken == {"model_list", "router_settings", "general_settings", "budget_duration"}

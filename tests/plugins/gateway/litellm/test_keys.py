@@ -8,7 +8,7 @@ import pytest
 from host.api import HostError
 from plugins.gateway.admin.key_import import import_accounts
 from plugins.gateway.litellm.accounts import Accounts
-from plugins.gateway.litellm.conversion import budget_period
+from plugins.gateway.litellm.durations import budget_period
 from tests.host.services.pooler_kit import pooler
 from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import open_house

@@ -1,0 +1,223 @@
+"""Turns a deployment's request parameters into overrides that arrive in the provider's own form.
+
+The gateway translates only the `COMMON` overrides, and sends any other as written. So this module lets the gateway's
+own translation write a request with and without a parameter. The difference is the parameter in the provider's form.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+import orjson
+
+from plugins.gateway.config.providers import NOT_OVERRIDDEN
+from plugins.gateway.core.accepted import BOTH, accepted_by, traits_of
+from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
+from plugins.gateway.core.dialects.table import codec_of
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.fitting import fit
+from plugins.gateway.core.overrides import COMMON, MODEL_FIELDS, common_name, merged
+from plugins.gateway.core.reading import make_request
+from plugins.gateway.core.translation.converse_requests import is_claude
+from plugins.gateway.core.translation.efforts import EFFORTS, has_budget
+from plugins.gateway.core.usage import nested
+from plugins.gateway.litellm.providers import Model
+from plugins.gateway.litellm.secrecy import may_print
+from plugins.gateway.litellm.source import Table
+
+_Members = dict[str, Any]
+_COUNTS: Final = ("max_tokens", "max_completion_tokens", "n", "dimensions")
+_SAMPLING: Final = (
+    *("temperature", "top_p", "top_k", "min_p", "seed"),
+    *("frequency_penalty", "presence_penalty", "repetition_penalty"),
+)
+_TYPES: Final[Mapping[str, tuple[type, ...]]] = {
+    **dict.fromkeys(_COUNTS, (int,)),
+    **dict.fromkeys(_SAMPLING, (int, float)),
+    **dict.fromkeys(("reasoning_effort", "verbosity", "service_tier", "user", "safety_identifier"), (str,)),
+    **dict.fromkeys(("thinking", "response_format", "chat_template_kwargs", "provider", "guardrailConfig"), (dict,)),
+    "stop": (str, list),
+    "store": (bool,),
+    "safety_settings": (list,),
+}
+_HINTS: Final = (*_SAMPLING, "reasoning_effort", "verbosity")
+"""A model that lacks one of these gets a note. Any other parameter that does not arrive blocks."""
+_SAME_IN_RESPONSES: Final = ("service_tier", "store", "user", "safety_identifier", "dimensions")
+_OF_OLLAMA: Final = (*COMMON, "seed", "stop", "frequency_penalty", "presence_penalty", "response_format", "dimensions")
+"""LiteLLM uses Ollama's own API. Its OpenAI API, which the gateway uses, ignores other parameters."""
+_BUDGETS: Final = {"minimal": 1024, "low": 1024, "medium": 2048, "high": 4096, "xhigh": 8192, "max": 16384}
+"""LiteLLM's thinking budget for each effort. The gateway's own are up to four times as high."""
+_TOKENS_AFTER_THINKING: Final = 4096
+"""Without a limit, LiteLLM gives Claude this many tokens beside its thinking budget."""
+_DOES_NOT_ARRIVE: Final = "the gateway cannot send it to this model in the provider's own form"
+
+
+class Parameters:
+    """The parameters of one deployment. `seller` is the known provider whose rules apply, or "".
+
+    `needs_chat` says that one of them arrives only if the gateway asks the provider through Chat Completions.
+    """
+
+    def __init__(self, model: Model, seller: str, given: Table) -> None:
+        self.needs_chat = False
+        self._model = model
+        self._seller = seller
+        self._dialect = KNOWN[model.kind].dialect if model.kind in KNOWN else "openai"
+        self._accepted = accepted_by(seller, model.name)
+        self._apis = self._accepted.apis if self._accepted else BOTH
+        self._defaults: _Members = {}
+        self._forced: _Members = {}
+        self._removed = self._take_removed(given)
+        for name in _TYPES:
+            if given.take(name) is not None and name not in self._removed:
+                self._defaults = merged(self._defaults, self._translated(given, name))
+        # In LiteLLM, a member of `extra_body` replaces the client's parameter.
+        extra = given.table("extra_body")
+        for name in extra:
+            self._forced = merged(self._forced, self._extra(extra, name))
+        self._leave_room_after_thinking()
+
+    def overrides(self) -> _Members:
+        """The target's `overrides`."""
+        defaults = _without_forced(self._defaults, self._forced)
+        parts = {"default": defaults, "set": self._forced, "remove": self._removed}
+        return {name: part for name, part in parts.items() if part}
+
+    def _take_removed(self, given: Table) -> list[str]:
+        removed = []
+        for name in map(str, given.take("additional_drop_params", list) or ()):
+            # `remove` takes no paths, and treats all names of the output limit as one.
+            if name.isidentifier() and name not in NOT_OVERRIDDEN and common_name(name) != "max_tokens":
+                removed.append(name)
+            else:
+                given.block("additional_drop_params", "the gateway cannot remove one of these parameters")
+        return removed
+
+    def _extra(self, extra: Table, name: str) -> _Members:
+        """A member of `extra_body`, which is in the provider's form already."""
+        if name in _TYPES and (common_name(name) in COMMON or self._model.kind in ("bedrock", "ollama")):
+            return self._translated(extra, name)
+        if name in NOT_OVERRIDDEN or common_name(name) in COMMON or self._model.kind == "ollama":
+            extra.block(name, _DOES_NOT_ARRIVE)
+            return {}
+        if not may_print(name, extra[name]):
+            extra.block(name, "its value may be a secret, or TOML cannot hold it; add it to the overrides by hand")
+            return {}
+        member = {name: extra[name]}
+        return {MODEL_FIELDS: member} if self._dialect == "bedrock" else member
+
+    def _translated(self, table: Table, name: str) -> _Members:
+        """The overrides for a parameter of Chat Completions. Empty, with a finding, if it would not arrive."""
+        value = table[name]
+        if name in _COUNTS:
+            count = table.number(name, 1)
+            if count is None:
+                return {}
+            value = int(count)
+        if not _is_readable(name, value):
+            table.block(name, "the import cannot read or print its value; write a plain value of the usual type")
+            return {}
+        if common_name(name) == "max_tokens":
+            return {"max_tokens": value}
+        if name == "reasoning_effort" and self._takes_as_budget(value):
+            thinking = self._thinking({"type": "enabled", "budget_tokens": _BUDGETS[value]})
+            if thinking:
+                return thinking
+        members = self._in_own_form(name, value)
+        if not members and (name in _HINTS or (name == "n" and value == 1)):
+            table.note(name, "ignored; the gateway does not send it to this model")
+            return {}
+        if members and name in COMMON:
+            return {name: value}
+        if not members or not self._arrives_through_every_api(table, name, members):
+            table.block(name, _DOES_NOT_ARRIVE)
+            return {}
+        return members
+
+    def _takes_as_budget(self, effort: str) -> bool:
+        if self._dialect == "gemini":
+            return self._model.name.startswith("gemini-2.5") and effort in ("low", "medium", "high")
+        return self._dialect in ("anthropic", "bedrock") and has_budget(self._model.name) and effort in _BUDGETS
+
+    def _arrives_through_every_api(self, table: Table, name: str, members: _Members) -> bool:
+        """Some providers get Messages or Responses as they are. Where that would lose a parameter, choose Chat."""
+        if self._dialect == "bedrock":
+            # Claude gets Messages through InvokeModel, which has only the model's own fields.
+            return not is_claude(self._model.name) or members.keys() == {MODEL_FIELDS}
+        if self._dialect != "openai" or "chat" not in self._apis:
+            return True
+        if self._seller not in FORWARDED and (name in _SAME_IN_RESPONSES or "responses" not in self._apis):
+            return True
+        if "no_chat_tools" in traits_of(self._model.name, self._seller):
+            return False
+        self.needs_chat = True
+        table.note(name, 'its provider gets responses = "chat", so that it arrives from every API')
+        return True
+
+    def _in_own_form(self, name: str, value: Any) -> _Members:
+        """What a parameter adds to the provider's request."""
+        if self._model.kind == "ollama" and name not in _OF_OLLAMA:
+            return {}
+        if name == "thinking":
+            return self._thinking(value)
+        if name == "safety_settings":
+            return {"safetySettings": value} if self._dialect == "gemini" else {}
+        if name == "response_format" and ("json_schema" in value or self._dialect in ("anthropic", "bedrock")):
+            # A schema would be merged with the client's. Claude's JSON needs a change of the answer too.
+            return {}
+        try:
+            plain = self._request({})
+            changed = self._request({name: value})
+        except ApiError:
+            return {}
+        return {member: each for member, each in changed.items() if member not in plain}
+
+    def _request(self, parameters: _Members) -> _Members:
+        body = {"model": self._model.name, "messages": [{"role": "user", "content": "Hello"}], **parameters}
+        codec = codec_of(self._dialect, "chat", self._apis)
+        assert codec is not None
+        outgoing = make_request(codec, body, orjson.dumps(body), self._model.name, stream=False)
+        if self._accepted is not None:
+            fit(outgoing, self._accepted)
+        request: _Members = orjson.loads(outgoing.content)
+        return request
+
+    def _thinking(self, thinking: _Members) -> _Members:
+        """Chat Completions has no `thinking`, so these are the forms that LiteLLM sends."""
+        kind = self._model.kind
+        if kind in ("anthropic", "openrouter"):
+            return {"thinking": thinking}
+        if kind == "bedrock" and is_claude(self._model.name):
+            return {MODEL_FIELDS: {"thinking": thinking}}
+        if kind == "deepseek":
+            return {"thinking": {"type": thinking["type"]}}
+        if kind == "gemini" and self._model.name.startswith("gemini-2.5") and "budget_tokens" in thinking:
+            config = {"thinkingBudget": thinking["budget_tokens"]}
+            if thinking["type"] == "enabled" and thinking["budget_tokens"]:
+                config["includeThoughts"] = True
+            return {"generationConfig": {"thinkingConfig": config}}
+        return {}
+
+    def _leave_room_after_thinking(self) -> None:
+        """Claude refuses a thinking budget that is not below the output limit."""
+        if self._dialect not in ("anthropic", "bedrock"):
+            return
+        members = merged(self._defaults, self._forced)
+        budget = nested(members.get(MODEL_FIELDS, members), "thinking", "budget_tokens")
+        if isinstance(budget, int) and budget > 0:
+            self._defaults.setdefault("max_tokens", budget + _TOKENS_AFTER_THINKING)
+
+
+def _is_readable(name: str, value: Any) -> bool:
+    if not isinstance(value, _TYPES[name]) or not may_print(name, value):
+        return False
+    if name == "reasoning_effort":
+        return value in EFFORTS
+    if name == "thinking":
+        return nested(value, "type") in ("enabled", "disabled", "adaptive")
+    return True
+
+
+def _without_forced(defaults: _Members, forced: _Members) -> _Members:
+    """A forced value leaves its default without effect. Tables are merged, so they stay."""
+    return {name: value for name, value in defaults.items() if name not in forced or isinstance(value, dict)}
