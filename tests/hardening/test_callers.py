@@ -75,7 +75,8 @@ async def asked(client: httpx.AsyncClient, method: str, path: str, token: str, b
     url = re.sub(r"\{[\w:]+\}", "1", url)
     headers = {"authorization": f"Bearer {token}"} if token else {}
     kind = "application/pdf" if "/pdf/" in path else "application/json"
-    sent = {} if method == "GET" else {"content": body, "headers": headers | {"content-type": kind}}
+    # The host refuses a needless body before a handler can check the caller.
+    sent = {} if method in ("GET", "DELETE") else {"content": body, "headers": headers | {"content-type": kind}}
     async with client.stream(method, url, **{"headers": headers, **sent}) as answer:
         # Reading the body keeps the connection for the next request. Streams have no length, and may never end.
         if "content-length" in answer.headers:
@@ -164,7 +165,7 @@ async def test_what_is_an_owners_is_for_whoever_knows_its_secret(host: RunningHo
             if who == "administrator" and method == "DELETE" and path.endswith(("/{room}", "/{room}/history")):
                 # An administrator may delete any board or its history, without seeing it.
                 continue
-            body = b"{}" if path.endswith("/payment") else UNISSUED
+            body = b"{}" if path.endswith("/payment") or "{room}" in path else UNISSUED
             status = await asked(host.http, method, path.replace("{room}", board["room"]), token, body)
             if status not in (*REFUSED, 404):
                 wrong.append(f"{who} at {method} {path}: {status}")
