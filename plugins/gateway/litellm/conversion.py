@@ -73,7 +73,7 @@ def gateway_settings(source: Source) -> dict[str, Any]:
     }
     # The import of keys carries these over. The grants note already here what an access group loses.
     ModelGrants(root)
-    general.take("apply_user_budget_to_team_keys")
+    general.switch("apply_user_budget_to_team_keys")
 
     proxy_settings.judge_callbacks(common)
     proxy_settings.judge_variables(root.table("environment_variables"))

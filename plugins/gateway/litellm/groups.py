@@ -38,9 +38,11 @@ class Groups:
         self._deployments = deployments
         self._router = root.table("router_settings")
         self._strategy = self._take_strategy()
-        checks_rates = self._router.take("enable_pre_call_checks")
+        checks_rates = self._router.switch("enable_pre_call_checks")
+        if checks_rates:
+            self._router.note("enable_pre_call_checks", "the gateway routes by context size, but refuses no prompt")
         self._enforces_rates = checks_rates or self._router.get("routing_strategy") in _BY_USAGE
-        self._guards_fallbacks = root.table("general_settings").take("enforce_fallback_model_access") is not False
+        self._guards_fallbacks = root.table("general_settings").switch("enforce_fallback_model_access") is not False
         self._members: dict[str, list[_Member]] = {}
         self._fallbacks: dict[str, list[str]] = {_ANY: []}
 

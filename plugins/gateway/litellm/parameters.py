@@ -74,7 +74,8 @@ class Parameters:
         # In LiteLLM, a member of `extra_body` replaces the client's parameter.
         extra = given.table("extra_body")
         for name in extra:
-            self._forced = merged(self._forced, self._extra(extra, name))
+            if name not in self._removed:
+                self._forced = merged(self._forced, self._extra(extra, name))
         self._leave_room_after_thinking()
 
     def overrides(self) -> _Members:

@@ -141,7 +141,11 @@ def _aws(given: Table, *, has_key: bool) -> dict[str, Any]:
     source = given.source
     made: dict[str, Any] = {}
     for name in ("access_key_id", "secret_access_key", "session_token"):
-        if given.take(f"aws_{name}"):
+        if not given.take(f"aws_{name}"):
+            continue
+        if has_key:
+            given.note(f"aws_{name}", "ignored, because the deployment has an api_key")
+        else:
             made[name] = source.secret(given, f"aws_{name}", f"LITELLM_AWS_{name}")
     if not has_key and not made.keys() >= {"access_key_id", "secret_access_key"}:
         source.variables |= {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"}

@@ -88,7 +88,7 @@ def timing(router: Table, common: Table) -> dict[str, Any]:
 def request_log(general: Table) -> dict[str, Any]:
     """The gateway keeps its log of requests no longer than LiteLLM kept its spend logs."""
     retention = general.take("maximum_spend_logs_retention_period", str)
-    if general.take("disable_spend_logs", bool):
+    if general.switch("disable_spend_logs"):
         return {"enabled": False}
     if not retention:
         return {}
@@ -100,11 +100,8 @@ def request_log(general: Table) -> dict[str, Any]:
 
 def cache(common: Table) -> dict[str, Any]:
     """The cache is on only if LiteLLM caches answers without being asked."""
-    switch = common.take("cache")
     parameters = common.table("cache_params")
-    if switch is not None and not isinstance(switch, bool):
-        common.block("cache", "write true or false, or the cache is off")
-    if switch is not True or not _caches_answers(parameters):
+    if not common.switch("cache") or not _caches_answers(parameters):
         if parameters:
             common.note("cache_params", "the gateway's cache is off, because LiteLLM caches no chat by default")
         return {"enabled": False}

@@ -6,7 +6,13 @@ from typing import Any, Final
 
 REFERENCE: Final = re.compile(r"os\.environ/([\w.-]+)|\$\{(\w+)\}")
 _KEY: Final = re.compile(r"sk-|AIza|.*[A-Za-z\d]{32}")
-_SETTING: Final = re.compile(r"[A-Za-z]{1,40}|[A-Z_]{1,60}|(?=.*[_.])([a-z_.]+\d{1,4}){0,2}[a-z_.]*|[a-z]\d")
+_SETTING: Final = re.compile(
+    r"""[A-Za-z]{1,40} | [A-Z_]{1,60}                  # guardrailConfig, REDIS_HOST
+    | (?=.*[_.]) ([a-z_.]+\d{1,4}){0,2} [a-z_.]*      # enable_oauth2_auth, hooks.guard
+    | [a-z]{1,12}-[a-z]{1,12} | [a-z]\d               # x-team, s3
+    """,
+    re.VERBOSE,
+)
 _SECRET_NAME: Final = re.compile(r"key|secret|passw|passphrase|pwd|auth|credential|token(?!s|_ids|_budget)", re.I)
 _SHORT_WORDS: Final = re.compile(r"[A-Za-z_ ]{1,16}")
 _WITH_PUBLIC_TEXT: Final = frozenset(

@@ -70,6 +70,14 @@ class Table(dict[str, Any]):
         self.block(key, f"write a number from {least:g} to {most:g}")
         return None
 
+    def switch(self, key: str) -> bool | None:
+        """True, false or unset. Any other value blocks."""
+        value = self.take(key)
+        if value is None or isinstance(value, bool):
+            return value
+        self.block(key, "write true or false, or it counts as unset")
+        return None
+
     def clamped(self, key: str, least: float, most: float) -> float | None:
         """A number that only tunes, such as a timeout. Outside our range, the nearest value replaces it."""
         number = self.number(key)

@@ -424,6 +424,7 @@ PARAMETERS = [
     ("openai/gpt-4o", {"response_format": {"type": "json_object"}, "frequency_penalty": 0.5, "top_p": 0.5}),
     ("openai/gpt-5-mini", {"reasoning_effort": "low", "verbosity": "low", "max_completion_tokens": 900}),
     ("openai/gpt-4o", {"additional_drop_params": ["seed"], "seed": 1, "safety_identifier": "ann"}),
+    ("openai/gpt-4o", {"additional_drop_params": ["own"], "extra_body": {"own": 1, "other": 2}}),
     ("azure/gpt-4o", SAMPLING | {"api_version": "2024-10-21"}),
     ("hosted_vllm/qwen", SAMPLING | {"top_k": 3, "min_p": 0.1, "repetition_penalty": 1.1}),
     ("hosted_vllm/qwen", {"chat_template_kwargs": {"enable_thinking": False}, "extra_body": {"temperature": 0.1}}),

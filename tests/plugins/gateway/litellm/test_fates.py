@@ -31,6 +31,7 @@ CACHE = "litellm_settings: {cache: true, cache_params: {%s}}"
         ("router_settings.routing_strategy", {"settings": "router_settings: {routing_strategy: nearest}"}),
         ("model_group_alias.only", {"settings": "router_settings: {model_group_alias: {b: {model: a, only: x}}}"}),
         ("environment_variables.OPENAI_API_BASE", {"settings": "environment_variables: {OPENAI_API_BASE: x}"}),
+        ("litellm_settings.cache", {"settings": "litellm_settings: {cache: os.environ/CACHES}"}),
         ("cache_params.mode", {"settings": CACHE % "mode: sometimes"}),
         ("cache_params.per_user", {"settings": CACHE % "per_user: true"}),
         ("cache_params.supported_call_types", {"settings": CACHE % "supported_call_types: [aembedding]"}),
