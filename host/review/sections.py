@@ -134,7 +134,8 @@ def _sign_in(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
 def _data_folder(path: Path) -> Iterator[Remark]:
     for folder in (path, *path.parents):
         if os.path.isfile(folder):
-            yield Remark(("data", "dir"), f"the folder {folder} cannot be made: a file is in its place", refuses=True)
+            text = f"the folder {path} cannot be made: a file is in its place"
+            yield Remark(("data", "dir"), f"{text} — set data.dir to a folder that you may write to", refuses=True)
 
 
 def _postgres(settings: Settings, inventory: Inventory) -> Iterator[Remark]:

@@ -3,6 +3,7 @@
 import fnmatch
 from collections.abc import Iterable
 from functools import cached_property
+from typing import Final
 
 from host.api import nearest_name
 from plugins.gateway.config.settings import Settings
@@ -12,6 +13,9 @@ from plugins.gateway.providers.names import canonical, published_as
 from plugins.gateway.providers.price_list import SIMULATED_MODELS, PriceList
 from plugins.gateway.providers.targets import Targets
 
+_SEARCHES_MAX: Final = 20
+"""A search for a similar name reads all names, and a reload holds up requests meanwhile."""
+
 
 class KnownModels:
     """The models that the configuration or a price list names. A provider may offer further ones."""
@@ -20,6 +24,9 @@ class KnownModels:
         simulated = {} if settings.simulated.enabled == "off" else simulated_providers(settings.simulated)
         self.targets = Targets(settings, list(simulated.values()), price_list=price_list)
         self._configured: dict[str, set[str]] = {}
+        self._direct_models = settings.direct_models
+        self._grouped: set[str] = set()
+        self._searches = 0
         self._known: dict[str, set[str]] = {}
         for name, provider in self.targets.providers.items():
             self._configured[name] = {*provider.models, *provider.deployments}
@@ -30,6 +37,7 @@ class KnownModels:
                 name, _, model = canonical(target).partition("/")
                 if name in self._configured:
                     self._configured[name].add(model)
+                    self._grouped.add(f"{name}/{model}")
 
     def of(self, provider: str) -> set[str]:
         """A provider's known models. If there are none, any name may be one of its models."""
@@ -79,9 +87,18 @@ class KnownModels:
             providers = [provider for provider in providers if self.of(provider)]
         return found + [f"{provider}/{name}" for provider in providers]
 
-    def suggestion(self, name: str) -> str:
-        """The end of a remark about a name that matches nothing."""
-        return suggestion(name, self._all_names)
+    def is_reachable(self, target: str) -> bool:
+        """Whether a group or `direct_models` lets requests go to `provider/model`."""
+        if target in self._grouped or self.targets.providers[target.partition("/")[0]].is_simulated:
+            return True
+        return any(fnmatch.fnmatchcase(target, pattern) for pattern in self._direct_models)
+
+    def suggestion(self, name: str, provider: str = "") -> str:
+        """The end of a remark about a name that matches nothing, or none of one provider's models."""
+        if self._searches >= _SEARCHES_MAX:
+            return ""
+        self._searches += 1
+        return suggestion(name, self.of(provider) if provider else self._all_names)
 
     def _providers_of(self, pattern: str) -> list[str]:
         """The providers that may have a model of this name, which has no provider's prefix."""
@@ -92,7 +109,7 @@ class KnownModels:
             return certain
         head, slash, _ = pattern.partition("/")
         has_provider_prefix = slash and nearest_name(head, [*providers, *KNOWN])
-        if has_provider_prefix or nearest_name(pattern, self._all_names):
+        if has_provider_prefix or self.suggestion(pattern):
             return []
         return unknown
 

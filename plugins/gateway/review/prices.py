@@ -21,6 +21,8 @@ def review_prices(settings: Settings, models: KnownModels) -> Iterator[Remark]:
         targets = models.priced_by(name)
         if not targets:
             yield Remark(("prices", name), _mismatch(name, settings, models))
+        elif not any(models.is_reachable(target) for target in targets):
+            yield Remark(("prices", name), "no client can ask for this model: no group has it, nor does direct_models")
         yield from _free_tokens(name, price, targets, models)
         yield from _rules(name, price.when)
     yield from _unpriced(settings, models)

@@ -87,7 +87,7 @@ def _provider_overrides(name: str, provider: ProviderSettings, models: KnownMode
             yield Remark(key, f'it matches no model — leave the provider out: "{pattern.removeprefix(prefix)}"')
         elif not models.may_offer(name, pattern):
             text = f"it matches no model of {name} that the configuration or a price list names"
-            yield Remark(key, text + suggestion(pattern, models.of(name)))
+            yield Remark(key, text + models.suggestion(pattern, name))
 
 
 def _overrides(overrides: OverrideSettings, key: tuple[str | int, ...]) -> Iterator[Remark]:

@@ -89,9 +89,7 @@ async def test_the_paths_of_a_plugin_that_is_off_are_no_reason_to_refuse(tmp_pat
 
 
 async def test_every_kind_of_real_path_passes_in_silence(tmp_path):
-    private = (
-        "/api /- /v1 /gateway/keys /frontrow/events/7 /frontrow/office/performances /shop/staff/ada"
-    )
+    private = "/api /- /v1 /gateway/keys /frontrow/events/7 /frontrow/office/performances /shop/staff/ada"
     public = "/api/frontrow /-/docs /v1/models"
     assert (await check(site(tmp_path, f"{private} /assets/site.css /gateway/admin/keys.js", public))).lines == []
 

@@ -72,6 +72,7 @@ def test_the_effective_configuration_keeps_a_price_partial(tmp_path, capsys):
         ({"prices": {"open/m": {"cached": 1}}}, "input and output tokens would be free"),
         ({"prices": {"open/m": {"input": 1}}}, "its output tokens would be free"),
         ({"prices": {"gpt-4o": {"cached": 1}}, "models": {"own": "open/gpt-4o"}}, "no price list has open/gpt-4o"),
+        ({"prices": {"gpt-4o": WHOLE}, "direct_models": []}, "no client can ask for this model"),
         (overriding("gtp-*"), "matches no model"),
         (overriding("open/m", "open"), 'leave the provider out: "m"'),
         ({"direct_models": ["gpt-4o"]}, "matches no known provider/model"),
@@ -97,6 +98,12 @@ async def test_the_check_reports(tmp_path, keys, note):
 )
 async def test_the_check_is_silent_on_correct_names(tmp_path, keys):
     assert (await check(gateway(tmp_path, **keys))).lines == []
+
+
+async def test_many_wrong_names_are_all_reported_but_only_the_first_get_a_suggestion(tmp_path):
+    verdict = await check(gateway(tmp_path, prices={f"openai/gtp-{number}": WHOLE for number in range(100)}))
+    assert len(verdict.lines) == 100
+    assert verdict.text.count("did you mean") == 20
 
 
 async def test_the_check_knows_a_list_that_the_operator_has_loaded(tmp_path):
