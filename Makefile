@@ -91,8 +91,9 @@ test-hypercorn: setup
 test-cluster: setup
 	@QUARTET_TEST_SERVERS=cluster,pgbouncer $(BIN)/python -m pytest $(EVERY_CORE) tests/plugins
 
-## test-upgrades: rolling upgrades from 0.1.2 and 0.1.3, and upgrades of Liveboard behind further proxies and paths
+## test-upgrades: rolling upgrades from 0.1.2 to 0.1.4, and upgrades of Liveboard behind further proxies and paths
 test-upgrades: setup
+	@QUARTET_TEST_UPGRADE=0.1.4,checkout $(BIN)/python -m pytest tests/released/test_side_by_side.py
 	@QUARTET_TEST_UPGRADE=0.1.3,checkout $(BIN)/python -m pytest tests/released/test_side_by_side.py
 	@QUARTET_TEST_PROXIES=others QUARTET_TEST_UPGRADE=0.1.2,checkout \
 	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py

@@ -52,6 +52,9 @@ from host.base.crashes import first_error as first_error
 from host.base.crashes import first_line as first_line
 from host.base.durable import sync_file as sync_file
 from host.base.durable import sync_folder as sync_folder
+from host.base.edits import EditConflict as EditConflict
+from host.base.edits import FieldConflict as FieldConflict
+from host.base.edits import merge_edit as merge_edit
 from host.base.errors import HostError as HostError
 from host.base.errors import HttpProblem as HttpProblem
 from host.base.errors import OutcomeUnknown as OutcomeUnknown

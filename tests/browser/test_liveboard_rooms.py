@@ -259,3 +259,39 @@ def test_board_gets_another_name(open_page: Open) -> None:
     expect(other.locator("#title")).to_have_text("Plan for spring")
     page.reload()
     expect(page.locator("#title")).to_have_text("Plan for spring")
+
+
+@pytest.mark.parametrize(("answer", "title"), [("", "Theirs"), ("Cancel", "Theirs"), ("Use mine", "Mine")])
+def test_rename_replaces_another_persons_name_only_after_asking(
+    open_page: Open, host_url: str, answer: str, title: str
+) -> None:
+    room = make_room(host_url, title="First")["edit_url"].removeprefix("/liveboard/")
+    page = enter(open_page, room, allowed=("status of 409",))
+    other = enter(open_page, room)
+    page.locator("#title").click()
+    other.locator("#title").click()
+    other.locator("#board-title").fill("Theirs")
+    other.keyboard.press("Enter")
+    expect(page.locator("#title")).to_have_text("Theirs")
+    if answer:
+        page.locator("#board-title").fill("Mine")
+    page.keyboard.press("Enter")
+    if answer:
+        expect(page.get_by_role("dialog")).to_contain_text("“Theirs”. You entered “Mine”.")
+        page.get_by_role("button", name=answer).click()
+    expect(page.locator("#naming")).to_be_hidden()
+    expect(page.locator("#title")).to_have_text(title)
+    other.reload()
+    expect(other.locator("#title")).to_have_text(title)
+
+
+def test_board_with_the_longest_title_takes_a_stroke_and_another_name(open_page: Open, host_url: str) -> None:
+    title = "a" + "🎭" * 95
+    page = enter(open_page, make_room(host_url, title=title)["edit_url"].removeprefix("/liveboard/"))
+    expect(page.locator("#title")).to_have_text(title)
+    draw(page, (300, 300), (400, 350))
+    expect_revision(page, 1)
+    page.locator("#title").click()
+    page.locator("#board-title").fill("Short")
+    page.keyboard.press("Enter")
+    expect(page.locator("#title")).to_have_text("Short")

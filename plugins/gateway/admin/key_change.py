@@ -5,7 +5,7 @@ from typing import Any, Final, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field, create_model
 
-from host.base.edits import merge_edit
+from host.api import merge_edit
 from plugins.gateway.config.settings import LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.manager import KeyLimits

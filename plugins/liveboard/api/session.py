@@ -296,7 +296,7 @@ class Session:
             room.row.floor,
             is_resync,
             permissions.may_change_others(room.row, hello.key),
-            room.row.title,
+            room.row.title.encode()[: f.NAME_BYTES_MAX].decode(errors="ignore"),
             versions,
         )
         self.subscriber.control(f.encode_frame(welcome))

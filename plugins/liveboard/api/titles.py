@@ -12,10 +12,15 @@ from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
 
 
+class _ShownTitle(RequestBody):
+    title: str
+
+
 class TitleRequest(RequestBody):
     """A board's new name: text without NUL, which Postgres cannot keep."""
 
     title: str = Field(min_length=1, max_length=96, pattern=r"^[^\x00]*$", description="The new title.")
+    shown: _ShownTitle | None = Field(default=None, description="The title that the sender has seen.")
 
 
 RENAME: Final = Operation(
@@ -23,7 +28,13 @@ RENAME: Final = Operation(
     "/api/liveboard/rooms/{room}",
     "Change a room's name. Clients see it when they next connect.",
     request=TitleRequest,
-    responses={200: "The name.", 403: "Key or password do not allow it.", 404: "No such room.", 423: "It is frozen."},
+    responses={
+        200: "The name.",
+        403: "Key or password do not allow it.",
+        404: "No such room.",
+        409: "Type “edit-conflict”: the title is no longer as `shown`.",
+        423: "It is frozen.",
+    },
 )
 
 
@@ -34,8 +45,8 @@ def renamer(enter: Callable[[Request], Awaitable[Room]], store: Store) -> Callab
     async def rename(request: Request) -> Response:
         room = await enter(request)
         wish: TitleRequest = await request.json(TitleRequest)
-        await store.rename(room.id, wish.title)
-        room.row = replace(room.row, title=wish.title)
-        return json_response({"room": room.id, "title": wish.title})
+        title = await store.rename(room.id, wish.title, wish.shown.title if wish.shown else None)
+        room.row = replace(room.row, title=title)
+        return json_response({"room": room.id, "title": title})
 
     return rename

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from host.api import Person, Postgres
+from host.api import HttpProblem, Person, Postgres, merge_edit
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.storage.history import History
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES, Usage
@@ -219,13 +219,26 @@ class Store:
         row = await self._postgres.fetch_one("SELECT title FROM liveboard.rooms WHERE id = %s", (room,))
         return str(row[0]) if row else None
 
-    async def rename(self, room: str, title: str) -> None:
-        """Give a room another name. Of the demo boards, only the lobby and landing boards remain so after that."""
-        await self._postgres.execute(
-            """UPDATE liveboard.rooms SET title = %s, demo = demo AND (id = %s OR id ~ %s), version = version + 1
-               WHERE id = %s""",
-            (title, LOBBY, LANDING, room),
-        )
+    async def rename(self, room: str, title: str, shown: str | None = None) -> str:
+        """Give a room another name. Of the demo boards, only the lobby and landing boards remain so after that.
+
+        `shown` is the name that the user has seen. Returns the stored name. Raises `EditConflict` or `HttpProblem` 404.
+        """
+        async with self._postgres.transaction() as connection:
+            query = "SELECT title FROM liveboard.rooms WHERE id = %s FOR NO KEY UPDATE"
+            cursor = await connection.execute(query, (room,))
+            row = await cursor.fetchone()
+            if row is None:
+                raise HttpProblem(404, "there is no such room")
+            if shown is not None:
+                merged = merge_edit(shown={"title": shown}, mine={"title": title}, stored={"title": row[0]})
+                title = merged["title"]
+            await connection.execute(
+                """UPDATE liveboard.rooms SET title = %s, demo = demo AND (id = %s OR id ~ %s), version = version + 1
+                   WHERE id = %s""",
+                (title, LOBBY, LANDING, room),
+            )
+        return title
 
     async def open_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
         """The rooms that anybody may enter, the latest used first: id, title, operations, Unix seconds of the last

@@ -244,6 +244,7 @@ byId("menu").addEventListener("beforetoggle", () => {
 });
 byId("title").addEventListener("click", () => {
   byId("naming").style.top = `${byId("open-menu").getBoundingClientRect().top - 6}px`;
+  fieldById("board-title").defaultValue = board.title;
   fieldById("board-title").value = board.title;
   fieldById("board-title").select();
 });

@@ -4,6 +4,7 @@ import { requestJson } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { askBoard, asPerson, keyIn, recallBoard, signedIn, toShare } from "./address.js";
+import { showTitle } from "./elements.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 
@@ -16,9 +17,15 @@ export const NOT_KEPT = isStorageBlocked
  * Asks the server about the board, and remembers the answer. Throws `Problem`.
  * @param {Board} board @returns {Promise<any>} the room, as its route describes it
  */
-export async function recordVisit({ room, person }) {
+export async function recordVisit(board) {
+  const { room, person, title } = board;
   const { key } = person;
   const { data } = await askBoard({ room, person });
+  // The welcome has only the start of a long title. A rename during this request is newer than the answer.
+  if (board.title === title) {
+    board.title = data.title;
+    showTitle(data.title);
+  }
   rememberBoard(room, { title: data.title, openedAt: Date.now() });
   if (data.role === "owner") adoptLinks(room, data);
   else if (key) rememberBoard(room, { [data.role]: `/liveboard/${room}#key=${key}` });

@@ -1,10 +1,11 @@
 // Boards: the lists of mine and of open ones, making one, and renaming this one.
 
 import { html, one } from "/assets/dom.js";
-import { explain, inWords, requestJson } from "/assets/fetch.js";
+import { explain, inWords, Problem, requestJson } from "/assets/fetch.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet, showTitle } from "../page/elements.js";
 import { askBoard, asPerson } from "../page/address.js";
+import { confirmed } from "./confirm.js";
 import { listMyBoards } from "./my_boards.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -34,16 +35,34 @@ export async function showRooms({ place: { room: here }, leave }) {
 /** Makes a board and goes there. @param {EditorState} editor @param {object} wish */
 export const makeRoom = (editor, wish) => createRoom(wish).then(enterRoom, (error) => editor.say(inWords(error)));
 
-/** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} title */
-export async function renameRoom(editor, room, title) {
+/** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} wanted */
+export async function renameRoom(editor, room, wanted) {
   try {
-    await askBoard(editor.board, "", { method: "PATCH", body: { title } });
+    const title = await saveTitle(editor.board, wanted, fieldById("board-title").defaultValue);
     byId("naming").hidePopover();
     showTitle((editor.board.title = title));
     rememberBoard(room, { title });
     editor.board.attach([], "renamed", {});
   } catch (error) {
     editor.say(inWords(error));
+  }
+}
+
+/**
+ * Asks first if somebody else has renamed the board since the field showed its name.
+ * @param {EditorState["board"]} board @param {string} title @param {string} shown
+ * @returns {Promise<string>} the name that the board has now
+ */
+async function saveTitle(board, title, shown) {
+  try {
+    const { data } = await askBoard(board, "", { method: "PATCH", body: { title, shown: { title: shown } } });
+    return data.title;
+  } catch (error) {
+    if (!(error instanceof Problem) || error.type !== "edit-conflict") throw error;
+    const [{ stored }] = error.body.conflicts;
+    const words = `Somebody else has just named this board “${stored}”. You entered “${title}”.`;
+    const usesMine = await confirmed("Replace their name?", words, "Use mine");
+    return usesMine ? saveTitle(board, title, stored) : stored;
   }
 }
 

@@ -1,5 +1,6 @@
 """The prices of a performance: categories with names, prices and taxes, reductions, and which rows belong to which."""
 
+import re
 import unicodedata
 from decimal import Decimal
 
@@ -124,8 +125,8 @@ class PricePages:
         code = form.values.get("tier", "")
         if code not in {tier.code for tier in await prices.tiers(event_id)}:
             form.refuse("tier", say("Choose one of these."))
-        rows = [label for part in form.text("rows", chars_max=2000).split(",") if (label := part.strip())]
         sections = dict(await prices.sections(event_id))
+        rows = _rows_in(form.text("rows", chars_max=2000), sections.get(place, []))
         if kind == "section" and place in sections:
             if unknown := [label for label in rows if label not in sections[place]]:
                 form.refuse("rows", say("There is no row {row} in this section.", row=unknown[0]))
@@ -204,3 +205,11 @@ def _read_reduction(form: Form, currency: str, tiers: list[Tier]) -> tuple[str, 
     if not prices:
         form.refuse("reduction", say("Enter a price for at least one category."))
     return name, prices
+
+
+def _rows_in(text: str, labels: list[str]) -> list[str]:
+    """The labels between commas. The longest of the section's `labels` wins, because one may contain a comma."""
+    longest_first = sorted(labels, key=len, reverse=True)
+    choices = "|".join([*map(re.escape, longest_first), "[^,]*"])
+    found = re.findall(rf"\s*({choices})\s*(?:,|$)", text)
+    return [label.strip() for label in found if label.strip()]

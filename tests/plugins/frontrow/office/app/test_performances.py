@@ -154,6 +154,31 @@ async def test_corrected_price_counts_for_new_orders_alone(organiser, shop):
     assert {tier["code"]: tier["price"] for tier in seat_map["tiers"]}["gold"] == 6150
 
 
+async def test_row_with_a_comma_in_its_label_moves_to_a_category(organiser, shop):
+    rows = [
+        {"label": label, "line": {"count": 2, "start": {"x": 0, "y": y}, "end": {"x": 1, "y": y}}}
+        for y, label in enumerate(("Box", "Box, left", "A"))
+    ]
+    plan = {
+        "format": "frontrow-venue/1",
+        "name": "Boxes",
+        "tiers": [{"code": "old", "name": "Old", "price": 1000}, {"code": "new", "name": "New", "price": 2000}],
+        "sections": [{"name": "Main", "tier": "old", "rows": rows}],
+    }
+    venue = (await shop.client.post("/api/frontrow/venues", json=plan)).json()
+    event = (await shop.client.post("/api/frontrow/events", json={"name": "Gala", "venue_id": venue["id"]})).json()
+    path = f"/performances/{event['id']}/prices"
+    await organiser.see(path)
+    await organiser.send(f"{path}/assign", place="section:Main", rows="Box, left, A", tier="new")
+    seats = (await organiser.http.get(f"/api/frontrow/events/{event['id']}/seats")).json()["seats"]
+    prices = []
+    for seat in seats[::2]:
+        held = await shop.client.post("/api/frontrow/holds", json={"event_id": event["id"], "seats": [seat["id"]]})
+        order = await shop.client.post("/api/frontrow/orders", json={"token": held.json()["token"]})
+        prices.append(order.json()["price"])
+    assert prices == [1000, 2000, 2000]
+
+
 async def test_rows_and_areas_move_to_a_new_category(organiser, shop):
     path = f"/performances/{shop.event_id}/prices"
     await organiser.see(path)
