@@ -134,7 +134,10 @@ class DeclaredInputs:
         if document in _EMPTY_DOCUMENTS:
             return
         if isinstance(document, dict):
-            self._refuse_unknown("body", list(document))
+            # A client with one shape of body for all routes sends null for what does not apply.
+            filled = [name for name, value in document.items() if value is not None]
+            self._refuse_unknown("body", filled)
+            return
         _refuse("body", [_Fault("#", Mistake(_UNKNOWN, f"the body is not read; {self._offer()}"))])
 
     def _refuse_unknown(self, place: _Place, names: list[str]) -> None:

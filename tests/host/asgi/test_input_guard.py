@@ -89,7 +89,7 @@ async def http():
         ("/bare?amount=5", {}, "amount: is unknown in the query; this route takes no parameter and no body"),
         ("/bare?dry_run", {}, "dry_run: is unknown"),
         ("/bare?_method=DELETE", {}, "_method: is unknown"),
-        ("/bare", {"json": {"a/b": None}}, "#/a~1b: is unknown"),
+        ("/bare", {"json": {"a/b": False}}, "#/a~1b: is unknown"),
         ("/bare", {"json": [1]}, "the body is not read"),
         ("/bare", {"json": 0}, "the body is not read"),
         ("/bare", {"content": b"\xff"}, "the body is not read"),
@@ -127,7 +127,7 @@ async def test_every_route_refuses_a_value_that_it_cannot_read(http, method, que
 @pytest.mark.parametrize(
     ("path", "sent"),
     [
-        *[("/bare", {"content": body}) for body in (b"", b"\n", b"{}", b" { } ", b"null", b"[]")],
+        *[("/bare", {"content": body}) for body in (b"", b"\n", b"{}", b" { } ", b"null", b"[]", b'{"value": null}')],
         ("/bare", {"content": b"{}", "headers": {"content-type": "application/x-www-form-urlencoded"}}),
         ("/bare?_=17&utm_source=mail&fbclid=a&", {}),
         ("/query?count=2&count=2&share=&size=2&tag=a&tag=b", {}),
