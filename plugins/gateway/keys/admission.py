@@ -190,7 +190,7 @@ class Admission:
         """Let this key in from now on. What one of its name has used of the same limits, it has used."""
         known = self.by_name.get(key.tenant)
         if known is not None:
-            self._by_digest.pop(known.digest, None)
+            self._forget_secret(known)
             key.inherit_usage(known)
         key.team = self.teams.get(key.team_name)
         self._by_digest[key.digest] = key
@@ -208,8 +208,13 @@ class Admission:
         key = self.by_name.pop(name, None)
         if key is None:
             return False
-        del self._by_digest[key.digest]
+        self._forget_secret(key)
         return True
+
+    def _forget_secret(self, key: Key) -> None:
+        # A reload may have given the secret to another key already.
+        if self._by_digest.get(key.digest) is key:
+            del self._by_digest[key.digest]
 
     def add_team(self, name: str, settings: LimitedSettings) -> None:
         """Have this team from now on, for all keys that name it. What one of its name has used, it has used."""

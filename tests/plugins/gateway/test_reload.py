@@ -141,3 +141,16 @@ async def test_a_real_host_reloads_and_every_stream_ends_whole(tmp_path: Path) -
         for answer in ended:
             assert answer.text.endswith("data: [DONE]\n\n")
             assert text_of(events_of(answer.text)).startswith(words)
+
+
+async def test_secret_that_moves_to_another_name_keeps_working(tmp_path):
+    secrets = {}
+    for text in ("first", "second", "third"):
+        (tmp_path / text).write_text(text)
+        secrets[text] = {"key": {"file": str(tmp_path / text)}}
+    async with open_house(tmp_path, virtual_keys={"old": secrets["first"], "new": secrets["second"]}) as house:
+        rotated = {"old": secrets["second"], "new": secrets["third"]}
+        assert house.gateway.reconfigure(changed(house, virtual_keys=rotated))
+        for text, status in {"first": 401, "second": 200, "third": 200}.items():
+            house.http.headers["authorization"] = f"Bearer {text}"
+            assert (await house.chat("Hello")).status_code == status

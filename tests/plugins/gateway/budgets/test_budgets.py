@@ -94,7 +94,8 @@ async def test_team_pays_for_a_request_whose_key_leaves_it_meanwhile(tmp_path, m
         async with trio.open_nursery() as nursery:
             nursery.start_soon(ask, house, first, question("crew"))
             await eventually(lambda: meter.requests["crew"] == 1)
-            (await house.http.request(method, "/api/gateway/keys/first", json={"team": ""})).raise_for_status()
+            change = {"team": ""} if method == "PATCH" else None
+            (await house.http.request(method, "/api/gateway/keys/first", json=change)).raise_for_status()
             meter.is_open.set()
         assert outcome(await ask(house, second, question("crew"))) == "insufficient_quota"
 
