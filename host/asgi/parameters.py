@@ -68,6 +68,7 @@ class ValueRule:
         self.may_repeat = any(each.get("type") == "array" for each in alternatives)
         single_values = [each.get("items", each) for each in alternatives]
         self.is_file = any(each.get("format") == "binary" for each in single_values)
+        self._description = single_values[0].get("description")
         choices = core_schema.union_schema([_validation_of(each) for each in single_values])
         self._validator = SchemaValidator(choices)
 
@@ -81,6 +82,8 @@ class ValueRule:
             self._validator.validate_python(text)
         except ValidationError as error:
             first = error.errors(include_url=False, include_input=False)[0]
+            if first["type"] == "string_pattern_mismatch" and self._description:
+                return Mistake(first["type"], f"expected {self._description}")
             return Mistake(first["type"], complaint(first))
         return None
 

@@ -27,8 +27,8 @@ COOKIE: Final = "frontrow_language"
 LANGUAGE_PARAMETER: Final = {
     "name": "lang",
     "in": "query",
-    "description": f"One of {', '.join(LANGUAGES)}, also with a region such as de-AT",
     "schema": {
+        "description": f"one of {', '.join(LANGUAGES)}, also with a region such as de-AT",
         "type": "string",
         "pattern": f"^({'|'.join(LANGUAGES)}|{'|'.join(LANGUAGES).upper()})([_-][A-Za-z0-9]+)?$",
     },

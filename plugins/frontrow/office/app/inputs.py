@@ -26,8 +26,8 @@ _View = TypeVar("_View", bound=Callable[..., Any])
 TEXT: Final[_Schema] = {"type": "string"}
 FLAG: Final[_Schema] = {"type": "boolean"}
 FILE: Final[_Schema] = {"type": "string", "format": "binary"}
-NUMBER: Final[_Schema] = {"type": "string", "pattern": f"^[0-9]{{1,{ID_DIGITS_MAX}}}$"}
-SIGNED_NUMBER: Final[_Schema] = {"type": "string", "pattern": f"^-?[0-9]{{1,{ID_DIGITS_MAX}}}$"}
+NUMBER: Final[_Schema] = {"type": "string", "pattern": f"^[0-9]{{1,{ID_DIGITS_MAX}}}$", "description": "a whole number"}
+SIGNED_NUMBER: Final[_Schema] = {**NUMBER, "pattern": f"^-?[0-9]{{1,{ID_DIGITS_MAX}}}$"}
 NUMBERS: Final[_Schema] = {"type": "array", "items": NUMBER}
 
 _FORM_TYPES: Final = ("application/x-www-form-urlencoded", "multipart/form-data")

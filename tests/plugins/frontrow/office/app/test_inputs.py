@@ -39,6 +39,7 @@ async def test_a_page_refuses_a_value_that_it_would_replace(organiser):
     for path in ("/money?from=31.01.2027", "/money.xlsx?to=31.01.2027", "/orders?performance=Gala", "/?page=two"):
         assert "in this address cannot be read" in await organiser.see(path)
         assert organiser.page.status_code == 422
+    assert "page: expected a whole number" in organiser.text
 
 
 async def test_prices_of_an_unknown_category_are_refused(organiser, shop):
