@@ -11,7 +11,8 @@ import sys
 from pathlib import Path
 
 import litellm
-from litellm.proxy import _types as proxy_types
+from litellm.proxy import proxy_server
+from litellm.proxy.management_endpoints import common_utils
 from litellm.types import router, utils
 
 PACKAGE = Path(litellm.__file__).parent
@@ -38,8 +39,8 @@ def module_variables():
 def settings():
     loading = re.search(r"async def load_config\(.*?\n    (async )?def ", SERVER, re.DOTALL)[0]
     return {
-        "file": [*proxy_types.ConfigYAML.model_fields, *looked_up("config", SERVER)],
-        "general_settings": [*proxy_types.ConfigGeneralSettings.model_fields, *looked_up("general_settings")],
+        "file": [*proxy_server.ConfigYAML.model_fields, *looked_up("config", SERVER)],
+        "general_settings": [*proxy_server.ConfigGeneralSettings.model_fields, *looked_up("general_settings")],
         "litellm_settings": [
             *module_variables(),
             *re.findall(r'\bkey == "(\w+)"', loading),
@@ -57,8 +58,8 @@ def settings():
         "credential_list": [*utils.CredentialItem.model_fields],
         "model_group_alias": [*router.RouterModelGroupAliasItem.__annotations__],
         "metadata": [
-            *proxy_types.LiteLLM_ManagementEndpoint_MetadataFields,
-            *proxy_types.LiteLLM_ManagementEndpoint_MetadataFields_Premium,
+            *common_utils.LiteLLM_ManagementEndpoint_MetadataFields,
+            *common_utils.LiteLLM_ManagementEndpoint_MetadataFields_Premium,
             *looked_up(r"(?:(?:key|team|project)_metadata|(?:valid_token|user_api_key_dict|team_object)\.metadata)"),
         ],
     }

@@ -82,6 +82,8 @@ class Line:
 @pytest.fixture
 async def line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> AsyncIterator[Line]:
     async with running_host({"raft": PATIENT}, data_dir=tmp_path, **AWAY) as host:
+        # The host has noted that no plugin uses the two servers.
+        capsys.readouterr()
         yield Line(host, capsys)
 
 
