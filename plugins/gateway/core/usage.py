@@ -4,6 +4,7 @@ Money is an integer of nano-dollars (10⁻⁹ USD), so that sums are exact.
 """
 
 import math
+import re
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, TypeGuard
 
@@ -15,6 +16,8 @@ NANO: Final = 1_000_000_000
 TICKS_PER_NANO_USD: Final = 10
 """xAI counts 10¹⁰ ticks per dollar."""
 _PLAIN: Final = frozenset({"prompt_tokens", "completion_tokens", "total_tokens"})
+_OF_INPUT: Final = re.compile(r"(input|prompt|cache|connector|citation).*tokens$")
+"""Finds the names of counts that belong to the input."""
 WRITTEN_1H: Final = "cache_write_1h_tokens"
 """The kind of the written tokens that a prompt cache keeps for an hour."""
 TIER_CHARS_MAX: Final = 32
@@ -151,7 +154,8 @@ def usage_of_openai(document: Any) -> Usage | None:
     if given is None and "seconds" not in document:
         return None
     if _PLAIN.issuperset(document):
-        return Usage(_count(given), _count(document.get("completion_tokens")))
+        usage = Usage(_count(given), _count(document.get("completion_tokens")))
+        return _with_hidden_output(usage, document.get("total_tokens"))
     details = _first_table(document, "prompt_tokens_details", "input_tokens_details", "input_token_details")
     spent = _first_table(document, "completion_tokens_details", "output_tokens_details", "output_token_details")
     given, made = _count(given), _count(document.get("completion_tokens", document.get("output_tokens")))
@@ -171,7 +175,33 @@ def usage_of_openai(document: Any) -> Usage | None:
     if (seconds := document.get("seconds") or document.get("prompt_audio_seconds")) and _is_amount(seconds):
         kinds += ((MILLISECONDS, _count(seconds * 1000)),)
     cost, tier, unknown = _cost_of(document), tier_of(document.get("service_tier")), unknown_counts(document, OPENAI)
-    return Usage(given, made, _count(cached), False, written, thoughts, cost, kinds, tier, unknown=unknown)
+    usage = Usage(given, made, _count(cached), False, written, thoughts, cost, kinds, tier, unknown=unknown)
+    # Mistral counts sound in seconds, and adds its tokens to the total.
+    return usage if seconds else _up_to_total(usage, document)
+
+
+def _up_to_total(usage: Usage, document: dict[str, Any]) -> Usage:
+    """Complete a usage in OpenAI's form. Some servers count parts of the input beside `prompt_tokens`."""
+    total = _count(document.get("total_tokens"))
+    surplus = total - usage.total_tokens
+    if surplus <= 0:
+        return usage
+    of_media = sum(count for kind, count in usage.kinds if kind.startswith("input_"))
+    of_cache = usage.cached_tokens + usage.written_tokens
+    for part in (of_cache, usage.cached_tokens, usage.written_tokens, of_media):
+        if part == surplus or usage.input_tokens < part < surplus:
+            return _with_hidden_output(usage._replace(input_tokens=usage.input_tokens + part), total)
+    # These counts have no price, and make the bill an estimate.
+    unknown_input = [nested(document, *path.split(".")) for path in usage.unknown if _OF_INPUT.search(path)]
+    return _with_hidden_output(usage, total - sum(map(_count, unknown_input)))
+
+
+def _with_hidden_output(usage: Usage, total: Any) -> Usage:
+    """Tokens that only the total contains are output. Google's OpenAI-compatible address reports thoughts this way."""
+    hidden = _count(total) - usage.input_tokens - usage.output_tokens
+    if hidden <= 0:
+        return usage
+    return usage._replace(output_tokens=usage.output_tokens + hidden, reasoning_tokens=usage.reasoning_tokens or hidden)
 
 
 def usage_of_anthropic(document: Any) -> Usage | None:
@@ -179,7 +209,9 @@ def usage_of_anthropic(document: Any) -> Usage | None:
     if not isinstance(document, dict) or "input_tokens" not in document:
         return None
     usage = _of_claude(document, unknown_counts(document, ANTHROPIC))
-    return _with_iterations(usage, _tables(document["iterations"])) if document.get("iterations") else usage
+    if document.get("iterations"):
+        return _with_iterations(usage, _tables(document["iterations"]))
+    return _with_hidden_output(usage, document.get("total_tokens"))
 
 
 def _with_iterations(usage: Usage, iterations: list[dict[str, Any]]) -> Usage:
@@ -223,7 +255,7 @@ def usage_of_gemini(document: Any) -> Usage | None:
         return None
     thoughts = _count(document.get("thoughtsTokenCount"))
     details = map(document.get, ("promptTokensDetails", "candidatesTokensDetails", "cacheTokensDetails"))
-    return Usage(
+    usage = Usage(
         _count(document["promptTokenCount"]) + _count(document.get("toolUsePromptTokenCount")),
         _count(document.get("candidatesTokenCount")) + thoughts,
         _count(document.get("cachedContentTokenCount")),
@@ -232,18 +264,21 @@ def usage_of_gemini(document: Any) -> Usage | None:
         tier=tier_of(document.get("serviceTier")),
         unknown=unknown_counts(document, GEMINI),
     )
+    return _with_hidden_output(usage, document.get("totalTokenCount"))
 
 
 def usage_of_converse(document: Any) -> Usage | None:
     """Parse `usage` from Bedrock's Converse. Cache reads and writes count as input."""
     if not isinstance(document, dict) or "inputTokens" not in document:
         return None
-    read, written = _count(document.get("cacheReadInputTokens")), _count(document.get("cacheWriteInputTokens"))
+    read = _count(document.get("cacheReadInputTokens") or document.get("cacheReadInputTokenCount"))
+    written = _count(document.get("cacheWriteInputTokens") or document.get("cacheWriteInputTokenCount"))
     given, made = _count(document["inputTokens"]) + read + written, _count(document.get("outputTokens"))
     writes = _tables(document.get("cacheDetails"))
     for_an_hour = sum(_count(each.get("inputTokens")) for each in writes if each.get("ttl") == "1h")
     kinds, unknown = _kinds(cache_write_1h_tokens=for_an_hour), unknown_counts(document, CONVERSE)
-    return Usage(given, made, read, written_tokens=written, kinds=kinds, unknown=unknown)
+    usage = Usage(given, made, read, written_tokens=written, kinds=kinds, unknown=unknown)
+    return _with_hidden_output(usage, document.get("totalTokens"))
 
 
 def reported_in(answer: dict[str, Any]) -> Usage | None:

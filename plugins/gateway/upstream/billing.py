@@ -30,6 +30,8 @@ WHOLE_TOKENS_MIN: Final = 1000
 PATIENCE_SHARE: Final = 0.95
 """The wait ends after this share of the client's timeout, so that the client learns the reason."""
 _TEXTS: Final = frozenset({"chat", "completions", "messages", "responses", "responses/compact"})
+_ONLY_READ: Final = ("embeddings", "moderations")
+"""Their models write nothing, even if the reported total is larger than the input."""
 _NOT_SENT: Final = (None, "connect", "write", "pool")
 """Errors that are no timeout, and the timeouts that end before a provider has the request."""
 
@@ -94,6 +96,8 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
     # A report of seconds alone says nothing about a model that is priced by tokens.
     if reported is not None and reported.kinds and not (target.price.unit or reported.total_tokens or reported.parts):
         reported = None
+    if reported is not None and reported.output_tokens and call.endpoint in _ONLY_READ:
+        reported = reported._replace(output_tokens=0, reasoning_tokens=0)
     if reported is not None and (reader is None or reader.is_done):
         return reported
     if reported is None and call.endpoint not in _TEXTS:
