@@ -8,7 +8,7 @@ from itertools import pairwise
 from typing import Any, Required, TypedDict
 
 import botocore.session
-from anthropic.types import MessageCountTokensParams, message_create_params
+from anthropic.types import MessageCountTokensParams, beta, message_create_params
 from botocore.validate import ParamValidator
 from google.genai import types as google
 from groq.types import EmbeddingCreateParams as GroqEmbeddings
@@ -34,6 +34,8 @@ class GeminiRequest(TypedDict, total=False):
     tools: list[google.Tool]
     toolConfig: google.ToolConfig
     serviceTier: google.ServiceTier
+    safetySettings: list[google.SafetySetting]
+    cachedContent: str
     model: str
 
 
@@ -80,6 +82,9 @@ _EXCEPTIONS = (
     (r".*claude-\w+-4-[56].*", r"\.(temperature|top_p|top_k): unknown"),
     # OpenAI's SDK uses the type of an output item here. With `store: false` the encrypted content identifies the item.
     (r"(openai|azure)/.*", r"\.input\[\]\.id: missing"),
+    # The providers have accepted these in recorded requests.
+    (r"(openai|azure)/.*", r"\.input\[\]\.status: 'None' is not allowed"),
+    (r"bedrock/.*nova-pro.*", r".*\.video\.format: 'video/mp4' is not allowed"),
 )
 """Where an SDK's type is narrower than its provider's API."""
 _GROQ = {
@@ -87,6 +92,10 @@ _GROQ = {
     "qwen/qwen3-32b": (("none", "default"), 40_960),
     "qwen/qwen3.8-27b": (("none", "default", "low", "medium", "high"), 16_384),
     "llama-3.3-70b-versatile": ((), 32_768),
+    "llama3-8b-8192": ((), 8192),
+    "compound-beta": ((), 8192),
+    "deepseek-r1-distill-llama-70b": ((), 131_072),
+    "meta-llama/llama-4-maverick-17b-128e-instruct": ((), 8192),
     "meta-llama/llama-4-scout-17b-16e-instruct": ((), 8192),
 }
 """The efforts of each model, from the SDK's text on `reasoning_effort`, and its longest answer, from Groq's list."""
@@ -98,10 +107,12 @@ def bedrock() -> Any:
     return botocore.session.get_session().get_service_model("bedrock-runtime")
 
 
-def faults_of(target: Target, outgoing: Outgoing) -> list[str]:
+def faults_of(target: Target, outgoing: Outgoing, *, has_betas: bool = False) -> list[str]:
     """Each reason why the provider would refuse the request."""
     body, operation = json.loads(outgoing.content), re.split("[/:]", outgoing.path.partition("?")[0])[-1]
-    if target.provider != "bedrock":
+    if has_betas:
+        found = problems(body, beta.MessageCreateParams)
+    elif target.provider != "bedrock":
         shape = TYPES[target.provider].get(operation)
         found = [f"the SDK has no {operation}"] if shape is None else problems(body, shape)
     elif operation in _OPERATIONS:
@@ -164,7 +175,7 @@ def _in_words(target: Target, operation: str, body: dict[str, Any]) -> Iterator[
     elif "claude" in target.model:
         yield from _of_claude(body)
     elif operation == "responses":
-        for item in body["input"]:
+        for item in body["input"] if isinstance(body["input"], list) else ():
             if item.get("type") == "reasoning" and item.get("encrypted_content") != signature_of("openai"):
                 yield "a reasoning item is not OpenAI's own"
         if body.get("max_output_tokens", 16) < 16:
@@ -178,7 +189,9 @@ def _of_claude(body: dict[str, Any]) -> Iterator[str]:
                 yield "a thinking block is not Claude's own"
             if block.get("type") == "tool_use" and not re.fullmatch("[a-zA-Z0-9_-]+", block["id"]):
                 yield "the id of a call has other characters than letters, digits, _ and -"
-            if not block.get("text", "x").strip():
+            # Converse has accepted a line break between a document and a cache point.
+            is_spacer = block == {"text": "\n"} and any("document" in each for each in message["content"])
+            if not block.get("text", "x").strip() and not is_spacer:
                 yield "a text block is blank"
 
 
