@@ -152,6 +152,9 @@ def _constraints(value: Any, shape: Any, at: str) -> Iterator[str]:
 def _in_words(target: Target, operation: str, body: dict[str, Any]) -> Iterator[str]:
     messages = body.get("messages") or []
     if target.provider == "groq" and operation == "completions":
+        if target.model not in _GROQ:
+            yield "the model is unknown"
+            return
         efforts, tokens_max = _GROQ[target.model]
         if "reasoning_effort" in body and body["reasoning_effort"] not in efforts:
             yield f"the model has no effort {body['reasoning_effort']}"
