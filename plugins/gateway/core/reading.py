@@ -5,6 +5,7 @@ server-sent event in the format of the endpoint that the client called.
 """
 
 import json
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -52,6 +53,8 @@ class Seed:
     encoding: str = "float"
     body: Mapping[str, Any] | None = None
     aliases: Mapping[str, str] | None = None
+    prompt_tokens: int = 0
+    """The gateway's estimate."""
 
 
 @dataclass(slots=True)
@@ -152,6 +155,7 @@ class WholeCodec:
 
 # What reading a value of another type than the format says runs into, in code that reads JSON.
 _SHAPE_ERRORS: Final = (AttributeError, TypeError, KeyError, IndexError, ValueError)
+_FIELD: Final = re.compile(r"'[A-Za-z_]{1,24}'")
 
 
 def read_event(reader: Reader, name: str, data: bytes) -> list[bytes]:
@@ -162,7 +166,7 @@ def read_event(reader: Reader, name: str, data: bytes) -> list[bytes]:
             raise_if_error({"error": parse_object(data) or name})
         return frames
     except _SHAPE_ERRORS as error:
-        raise Malformed(f"a malformed event ({type(error).__name__})") from None
+        raise Malformed(f"a malformed event ({_shape_fault(error)})") from None
 
 
 def read_end(reader: Reader) -> list[bytes]:
@@ -170,7 +174,7 @@ def read_end(reader: Reader) -> list[bytes]:
     try:
         return reader.end()
     except _SHAPE_ERRORS as error:
-        raise Malformed(f"a malformed event ({type(error).__name__})") from None
+        raise Malformed(f"a malformed event ({_shape_fault(error)})") from None
 
 
 def read_whole(codec: Codec, content: bytes, seed: Seed) -> Whole:
@@ -178,7 +182,7 @@ def read_whole(codec: Codec, content: bytes, seed: Seed) -> Whole:
     try:
         return codec.whole(content, seed)
     except (Malformed, *_SHAPE_ERRORS) as error:
-        malformed = error if isinstance(error, Malformed) else Malformed(f"a malformed body ({type(error).__name__})")
+        malformed = error if isinstance(error, Malformed) else Malformed(f"a malformed body ({_shape_fault(error)})")
         with suppress(Malformed):
             malformed.usage = reported_in(parse_object(content))
         raise malformed from None
@@ -206,7 +210,14 @@ def reading_client_input() -> Iterator[None]:
 
 
 def _invalid_request(error: Exception) -> ApiError:
-    return ApiError(400, None, f"A field of the request is missing or has the wrong type ({type(error).__name__}).")
+    return ApiError(400, None, f"The request is malformed: {_shape_fault(error)}.")
+
+
+def _shape_fault(error: Exception) -> str:
+    """One of the `_SHAPE_ERRORS` in words. Its own text speaks of Python, and may quote a prompt."""
+    if isinstance(error, KeyError) and _FIELD.fullmatch(str(error)):
+        return f"the field {error} is missing"
+    return "a field is missing or has the wrong type"
 
 
 def parse_object(data: bytes) -> dict[str, Any]:
@@ -237,6 +248,15 @@ def parse_with_list(content: bytes, member: str, complaint: str) -> dict[str, An
     return document
 
 
+def has_content(value: Any) -> bool:
+    """Whether a member says anything. Some providers write every member, filled with empty texts and zeros."""
+    if isinstance(value, dict):
+        return any(map(has_content, value.values()))
+    if isinstance(value, list):
+        return any(map(has_content, value))
+    return bool(value)
+
+
 def is_json(text: str) -> bool:
     """Whether a text is a complete JSON object or array."""
     if not text.rstrip().endswith(("}", "]")):
@@ -251,7 +271,7 @@ def is_json(text: str) -> bool:
 def raise_if_error(document: dict[str, Any]) -> None:
     """Raise `UpstreamError` when the document is an error in the shape of OpenAI or one near to it."""
     error = document if document.get("object") == "error" and "error" not in document else document.get("error")
-    if not error:
+    if not error or (document.get("choices") and not has_content(error)):
         return
     if not isinstance(error, dict):
         raise UpstreamError(str(error)[:2000])

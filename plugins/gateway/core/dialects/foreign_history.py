@@ -60,7 +60,7 @@ def _own_block(block: dict[str, Any]) -> dict[str, Any] | None:
     kind = block.get("type")
     if kind in ("thinking", "redacted_thinking"):
         thought = unpack_signature(block.get("signature") or block.get("data") or "", "", "anthropic")
-        return block if thought.signature and thought.maker == "anthropic" else None
+        return block if thought.signature and thought.maker == "anthropic" and thought.own is None else None
     if kind == "text":
         if not block.get("text", "").strip():
             return None
@@ -75,6 +75,7 @@ def _is_foreign_item(item: Any) -> bool:
     if not isinstance(item, dict) or item.get("type") != "reasoning":
         return False
     if encrypted := item.get("encrypted_content"):
-        return unpack_signature(encrypted, "", "openai").maker != "openai"
+        thought = unpack_signature(encrypted, "", "openai")
+        return thought.maker != "openai" or thought.own is not None
     # Codex removes the ids.
     return _OUR_ITEM.fullmatch(item["id"]) is not None if item.get("id") else not item.get("content")

@@ -5,7 +5,7 @@ the other writers produce the events of a stream.
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Literal, Protocol
 
 from plugins.gateway.core.translation.conversation import Call, Thought
@@ -119,7 +119,7 @@ class Collector:
         if isinstance(last, Thought) and not last.signature and not thought.is_redacted:
             last.signature, last.maker = thought.signature, thought.maker
         else:
-            self.parts.append(Thought("", thought.signature, thought.maker, thought.is_redacted))
+            self.parts.append(replace(thought, text=""))
 
     def citation(self, citation: Citation) -> None:
         if not any(isinstance(part, Said) for part in self.parts):
@@ -145,6 +145,22 @@ class Collector:
     def _count(self, text: str) -> None:
         self.output_bytes += len(text.encode())
         self.has_started = True
+
+
+def parts_for(answer: Collector, *, expects_thoughts: bool) -> list[Said | Thought | Call]:
+    """The parts of a whole answer in an API that gives each thought a block.
+
+    Many programs read only the first or the last block. So an optional thought reaches only a client that has asked
+    for thoughts, and stands before the text.
+    """
+    optional: list[Said | Thought | Call] = []
+    others: list[Said | Thought | Call] = []
+    for part in answer.parts:
+        is_optional = isinstance(part, Thought) and part.is_optional
+        (optional if is_optional else others).append(part)
+    if not expects_thoughts:
+        return others
+    return [*others[:-1], *optional, *others[-1:]]
 
 
 Delta = tuple[str, str, Callable[[str], None]]

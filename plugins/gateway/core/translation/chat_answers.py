@@ -3,11 +3,13 @@
 from functools import partial
 from typing import Any, Final
 
-from plugins.gateway.core.chat_forms import call_id_of, regulate_whole
+from plugins.gateway.core.chat_forms import call_id_of, merge_delta, regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader, only_text_in
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
-from plugins.gateway.core.reading import Malformed, Seed, parse_object
+from plugins.gateway.core.reading import Malformed, Seed, has_content, parse_object
 from plugins.gateway.core.translation.answer import AnswerWriter, Citation, Delta, Stop
+from plugins.gateway.core.translation.conversation import own_thought
+from plugins.gateway.core.translation.own_parts import CHAT_MAKER, CHAT_MEMBERS
 from plugins.gateway.core.translation.signatures import thoughts_in
 from plugins.gateway.core.usage import Usage, reported_by_openai
 
@@ -32,6 +34,7 @@ class ChatAnswers:
         self._has_begun = False
         self._calls: dict[int, int] = {}
         self._names: dict[int, str | None] = {}
+        self._own_members: dict[str, Any] = {}
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
         self.usage = reported_by_openai(document)
@@ -41,7 +44,7 @@ class ChatAnswers:
         writer.begin(document.get("id") or "", document.get("model") or "")
         calls = [call | {"index": at} for at, call in enumerate(message.get("tool_calls") or ())]
         self._say(message | {"tool_calls": calls}, writer)
-        writer.finish(self._stop_of(choices[0].get("finish_reason")), None, self.usage)
+        self._say_end(choices[0].get("finish_reason"), writer)
         self.is_done = True
 
     def feed(self, name: str, data: bytes, writer: AnswerWriter) -> Delta | None:
@@ -76,8 +79,22 @@ class ChatAnswers:
     def _finish(self, writer: AnswerWriter) -> None:
         if not self._has_begun:
             raise Malformed("its stream ended before it said anything")
-        writer.finish(self._stop_of(self._chunks.first_reason), None, self.usage)
+        self._say_end(self._chunks.first_reason, writer)
         self.is_done, self.is_final = True, self._chunks.is_final
+
+    def _say_end(self, reason: str | None, writer: AnswerWriter) -> None:
+        stop = self._stop_of(reason)
+        if stop in ("end", "tool_calls"):
+            self._sign(writer, is_optional=not self._calls)
+        writer.finish(stop, None, self.usage)
+
+    def _sign(self, writer: AnswerWriter, *, is_optional: bool = False) -> None:
+        """Pass on the members that the provider wants back, once they have a signature."""
+        details = self._own_members.get("reasoning_details") or ()
+        is_signed = any(each.get("signature") or each.get("data") for each in details)
+        if is_signed or thoughts_in(self._own_members.get("extra_content")):
+            writer.signed(own_thought(CHAT_MAKER, self._own_members, is_optional=is_optional))
+            self._own_members = {}
 
     def _stop_of(self, reason: str | None) -> Stop:
         stop = STOPS.get(reason or "stop")
@@ -86,17 +103,20 @@ class ChatAnswers:
         return "tool_calls" if stop == "end" and self._calls else stop
 
     def _say(self, delta: dict[str, Any], writer: AnswerWriter) -> None:
+        delta = {name: value for name, value in delta.items() if has_content(value)}
         for kind in filter(delta.get, ("images", "audio")):
             raise untranslatable(kind)
         details = (each.get("text") or each.get("summary") or "" for each in delta.get("reasoning_details") or ())
         if thought := delta.get("reasoning_content") or delta.get("reasoning") or "".join(details):
             writer.thought(thought)
+        merge_delta(self._own_members, {name: delta[name] for name in CHAT_MEMBERS if name in delta})
         if delta.get("content"):
             writer.text(delta["content"])
         if delta.get("refusal"):
             writer.refusal(delta["refusal"])
         for annotation in delta.get("annotations") or ():
-            if not (own := annotation.get("url_citation")):
+            own = annotation.get("url_citation")
+            if not has_content(own):
                 continue
             length = own["end_index"] - own["start_index"] if "end_index" in own else None
             writer.citation(Citation(own.get("url") or "", own.get("title") or "", "", length, own))
@@ -111,6 +131,8 @@ class ChatAnswers:
         if not name or function.get("name") not in (None, "", name):
             raise broken_off("malformed_tool_name")
         if number is None:
+            if not self._calls:
+                self._sign(writer)
             for thought in thoughts_in(call.get("extra_content")):
                 writer.signed(thought)
             number = self._calls[call["index"]] = writer.call(call.get("id") or "", name)

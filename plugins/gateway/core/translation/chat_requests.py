@@ -7,6 +7,7 @@ from typing import Any, Final, Literal
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.translation.chat_order import in_order, order_in
 from plugins.gateway.core.translation.conversation import (
     Call,
     Conversation,
@@ -29,6 +30,7 @@ from plugins.gateway.core.translation.conversation import (
     unsupported_part,
     url_of,
 )
+from plugins.gateway.core.translation.own_parts import CHAT_MAKER
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import extra_content_of, thoughts_in
 from plugins.gateway.core.translation.web_search import search_options
@@ -83,6 +85,9 @@ def _turn(message: dict[str, Any]) -> Turn:
         calls = message.get("tool_calls") or ()
         if message.get("reasoning_content") and calls:
             parts.insert(0, Thought(message["reasoning_content"]))
+        if order := order_in(message):
+            parts = in_order(order, parts, [_call(call) for call in calls])
+            return Turn("assistant", parts, str(message.get("name") or ""))
         for index, call in enumerate(calls):
             # What was thought before the first call was thought before the words, too.
             at = len(parts) if index else 0
@@ -238,7 +243,9 @@ def _assistant(turn: Turn) -> dict[str, Any]:
     calls: list[dict[str, Any]] = []
     pending: list[Thought] = []
     for part in turn.parts:
-        if isinstance(part, Thought):
+        if isinstance(part, Thought) and part.own is not None and part.maker == CHAT_MAKER:
+            _add_own_members(message, part.own)
+        elif isinstance(part, Thought):
             pending.append(part)
         elif isinstance(part, Call):
             # Its own thoughts, as the model gave them; those of others mean nothing to it.
@@ -256,6 +263,14 @@ def _assistant(turn: Turn) -> dict[str, Any]:
     if calls:
         message["tool_calls"] = calls
     return message
+
+
+def _add_own_members(message: dict[str, Any], members: dict[str, Any]) -> None:
+    for name, value in members.items():
+        if isinstance(value, list):
+            message.setdefault(name, []).extend(value)
+        else:
+            message[name] = value
 
 
 def _written_call(call: Call) -> dict[str, Any]:

@@ -8,6 +8,7 @@ from pydantic_core import from_json, to_json
 from plugins.gateway.core.reading import Seed
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.translation.answer import STOPS_OF_CHAT, Citation, Collector, Said, Stop
+from plugins.gateway.core.translation.chat_order import PlacedThought, order_of
 from plugins.gateway.core.translation.conversation import CUSTOM_INPUT, Call, Thought
 from plugins.gateway.core.translation.signatures import extra_content_of
 from plugins.gateway.core.usage import Usage
@@ -29,6 +30,9 @@ def completion_of(answer: Collector, seed: Seed) -> dict[str, Any]:
         message["reasoning_content"] = thoughts
     if answer.calls:
         message["tool_calls"] = list(_calls(answer, custom_tools(seed.body)))
+    if order := order_of(_placed_thoughts(answer), len(text)):
+        holder = message["tool_calls"][-1] if answer.calls else message
+        holder.setdefault("extra_content", {}).update(order)
     choice = {"index": 0, "message": message, "logprobs": None, "finish_reason": STOPS_OF_CHAT[answer.stop]}
     return {
         "id": answer.id or seed.id,
@@ -52,6 +56,19 @@ def input_of(arguments: str) -> str:
         return str(from_json(arguments)[CUSTOM_INPUT])
     except (ValueError, LookupError, TypeError):
         return arguments
+
+
+def _placed_thoughts(answer: Collector) -> list[PlacedThought]:
+    placed = []
+    letters = calls = 0
+    for part in answer.parts:
+        if isinstance(part, Call):
+            calls += 1
+        elif isinstance(part, Said):
+            letters += 0 if part.is_refusal else len(part.text)
+        elif part.signature:
+            placed.append(PlacedThought(part, letters, calls))
+    return placed
 
 
 def _calls(answer: Collector, custom: frozenset[str]) -> Iterable[dict[str, Any]]:
@@ -97,6 +114,7 @@ class ChatWriter:
         self._head: dict[str, Any] = {}
         self._frame_head = b"data: {"
         self._thoughts: list[Thought] = []
+        self._placed: list[PlacedThought] = []
         self._letters = self._cited = 0
         self._inputs: dict[int, str] = {}
         self._calls = 0
@@ -140,6 +158,7 @@ class ChatWriter:
             last.signature, last.maker = thought.signature, thought.maker
         else:
             self._thoughts.append(thought)
+        self._placed.append(PlacedThought(self._thoughts[-1], self._letters, self._calls))
 
     def citation(self, citation: Citation) -> None:
         start = self._cited if citation.length is None else self._letters - citation.length
@@ -172,9 +191,20 @@ class ChatWriter:
         self.is_filtered = stop == "filter"
         for number, arguments in self._inputs.items():
             self._say({"tool_calls": [{"index": number, "custom": {"input": input_of(arguments)}}]})
-        self._say({}, to_json(STOPS_OF_CHAT[stop]))
+        self._say(self._order_delta(), to_json(STOPS_OF_CHAT[stop]))
         if usage is not None:
             self.usage_frame = frame(to_json(self._head | {"choices": [], "usage": usage.as_chat()}))
+
+    def _order_delta(self) -> dict[str, Any]:
+        order = order_of(self._placed, self._letters)
+        if not order:
+            return {}
+        if not self._calls:
+            return {"extra_content": order}
+        last = self._calls - 1
+        # The AI SDK refuses a piece of a call without its function.
+        nothing = {"custom": {"input": ""}} if last in self._inputs else {"function": {"arguments": ""}}
+        return {"tool_calls": [{"index": last, **nothing, "extra_content": order}]}
 
     def _say(self, delta: dict[str, Any], finish_reason: bytes = b"null") -> None:
         form = b'%b"choices":[{"index":0,"delta":%b,"logprobs":null,"finish_reason":%b}]}\n\n'

@@ -12,6 +12,7 @@ from typing import Any, Final, Literal
 from pydantic_core import from_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.translation import own_parts
 
 Api = Literal["chat", "responses", "messages", "gemini", "converse"]
 """The APIs that a request can be written for; clients speak the first three."""
@@ -57,6 +58,16 @@ class Thought:
     signature: str = ""
     maker: str = ""
     is_redacted: bool = False
+    own: dict[str, Any] | None = None
+    """The provider's own part that the signature holds; see `own_parts`."""
+    is_optional: bool = False
+    """It signs a plain answer, and the provider also accepts the next turn without it."""
+
+
+def own_thought(maker: str, document: dict[str, Any], *, is_optional: bool = False) -> Thought:
+    """The thought that carries a provider's own part to the next turn."""
+    signature = own_parts.pack(own_parts.OwnPart(maker, document))
+    return Thought("", signature, maker, is_redacted=True, own=document, is_optional=is_optional)
 
 
 @dataclass(slots=True)
@@ -261,6 +272,8 @@ def schema_of(tool: Tool) -> Mapping[str, Any]:
 
 def pack_signature(thought: Thought) -> str:
     """A signature for clients of another API than its maker's, which give it back as they got it."""
+    if thought.own is not None:
+        return thought.signature
     return (
         f"{thought.maker}{'-redacted' if thought.is_redacted else ''}:{thought.signature}" if thought.signature else ""
     )
@@ -268,6 +281,9 @@ def pack_signature(thought: Thought) -> str:
 
 def unpack_signature(text: str, thought: str, maker: str) -> Thought:
     """The inverse of `pack_signature`. Other text is a signature from `maker`, the client API's vendor."""
+    if text.startswith(own_parts.MARK):
+        part = own_parts.unpack(text)
+        return Thought("", text, part.maker, is_redacted=True, own=part.document)
     tag, colon, signature = text.partition(":")
     found = tag.removesuffix("-redacted")
     if colon and found in MAKERS:

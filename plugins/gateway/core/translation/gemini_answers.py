@@ -4,10 +4,12 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
+from plugins.gateway.core.chat_forms import call_id_of
 from plugins.gateway.core.finish_reasons import broken_off, overrules, untranslatable
-from plugins.gateway.core.reading import Malformed, parse_object, raise_if_error
+from plugins.gateway.core.reading import Malformed, has_content, parse_object, raise_if_error
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
-from plugins.gateway.core.translation.conversation import Thought
+from plugins.gateway.core.translation.conversation import Thought, own_thought
+from plugins.gateway.core.translation.own_parts import GEMINI_TOOL_MEMBERS
 from plugins.gateway.core.usage import Usage, usage_of_gemini
 
 _FILTERED: Final = (
@@ -21,9 +23,8 @@ STOPS: Final[dict[str, Stop]] = {
     **dict.fromkeys(_FILTERED, "filter"),
 }
 """Every other finish reason breaks the answer off, as an unusable tool call does. A retry usually succeeds."""
-_UNTRANSLATABLE: Final = (
-    *("inlineData", "fileData", "executableCode", "codeExecutionResult", "functionResponse", "audioTranscription"),
-)
+_NOTES: Final = ("thoughtSignature", "partMetadata", "videoMetadata", "mediaResolution")
+"""Members that only describe a part. A part with any other content that the reader does not know is refused."""
 
 
 class GeminiAnswers:
@@ -35,6 +36,8 @@ class GeminiAnswers:
         self._seed_id = seed_id
         self._has_begun = False
         self._calls = self._searches = 0
+        # Signatures of texts wait for the text's end, so that they part it neither in two nor from its citations.
+        self._text_signatures: list[str] = []
         self._stop: Stop | None = None
         self._broken_by: Exception | None = None
 
@@ -56,6 +59,8 @@ class GeminiAnswers:
         if self.usage and self._searches:
             self.usage = self.usage._replace(kinds=(*self.usage.kinds, ("web_searches", self._searches)))
         self.is_done, self.is_final = True, self._stop in FINAL_STOPS
+        if self._stop == "end":
+            self._sign_text(writer, is_optional=not self._calls)
         writer.finish("tool_calls" if self._stop == "end" and self._calls else self._stop, None, self.usage)
 
     def _read(self, document: dict[str, Any], writer: AnswerWriter) -> None:
@@ -84,16 +89,35 @@ class GeminiAnswers:
             writer.citation(citation)
 
     def _read_part(self, part: dict[str, Any], writer: AnswerWriter) -> None:
-        if call := part.get("functionCall"):
+        if has_content(part.get("functionCall")):
+            call = part["functionCall"]
+            self._sign_text(writer)
             if signature := part.get("thoughtSignature"):
                 writer.signed(Thought("", signature, "google"))
-            number = writer.call(call.get("id") or f"call_{self._seed_id[-16:]}_{self._calls}", call.get("name") or "")
+            number = writer.call(call.get("id") or call_id_of(self._seed_id, self._calls), call.get("name") or "")
             writer.arguments(number, to_json(call.get("args") or {}).decode())
             self._calls += 1
-        elif text := part.get("text"):
+        elif any(map(part.get, GEMINI_TOOL_MEMBERS)):
+            self._sign_text(writer)
+            members = filter(part.get, (*GEMINI_TOOL_MEMBERS, "thoughtSignature"))
+            writer.signed(own_thought("google", {name: part[name] for name in members}))
+        else:
+            self._read_text(part, writer)
+
+    def _read_text(self, part: dict[str, Any], writer: AnswerWriter) -> None:
+        if text := part.get("text"):
             (writer.thought if part.get("thought") else writer.text)(text)
-        elif not part.get("thought") and (kind := next((name for name in _UNTRANSLATABLE if name in part), None)):
-            raise untranslatable(kind)
+        elif not part.get("thought"):
+            for name, value in part.items():
+                if name not in _NOTES and has_content(value):
+                    raise untranslatable(name)
+        if signature := part.get("thoughtSignature"):
+            self._text_signatures.append(signature)
+
+    def _sign_text(self, writer: AnswerWriter, *, is_optional: bool = False) -> None:
+        for signature in self._text_signatures:
+            writer.signed(own_thought("google", {"thoughtSignature": signature}, is_optional=is_optional))
+        self._text_signatures.clear()
 
 
 def _candidate(document: dict[str, Any]) -> dict[str, Any] | None:

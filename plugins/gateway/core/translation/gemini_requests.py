@@ -4,47 +4,31 @@ import re
 from typing import Any, Final
 
 from plugins.gateway.core.translation.conversation import (
-    Call,
     Conversation,
-    Media,
-    Part,
     Reasoning,
-    Result,
-    Text,
-    Thought,
     Tool,
     ToolChoice,
-    Turn,
-    arguments_of,
     schema_of,
-    text_in,
 )
 from plugins.gateway.core.translation.efforts import BUDGETS, THREE
+from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE as NO_SIGNATURE
+from plugins.gateway.core.translation.gemini_contents import contents_of, has_signatures
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.turns import split_system
 from plugins.gateway.core.translation.web_search import search_options
 
-_WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
 _WITH_BUDGET: Final = re.compile(r"gemini-2\.5")
 _WITH_LEVEL: Final = re.compile(r"gemini-([3-9]|\d\d)")
 _WITHOUT_MEDIUM: Final = re.compile(r"gemini-3-pro|-image")
 THINKING_BUDGET_MAX: Final = 24_576
 """The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
-NO_SIGNATURE: Final = "skip_thought_signature_validator"
-"""The placeholder for a missing signature, from Google's documentation ("Thought signatures")."""
 
 
 def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
     """The request of generateContent. Raises `ApiError` 400."""
-    system, turns = split_system(conversation.turns, "google")
-    names = {part.id: part.name for turn in turns for part in turn.parts if isinstance(part, Call)}
-    is_signed = not model.startswith(_WITHOUT_SIGNATURES)
-    request: dict[str, Any] = {
-        "contents": [
-            {"role": "model" if turn.role == "assistant" else "user", "parts": _parts(turn, names, is_signed)}
-            for turn in turns
-        ]
-    }
+    system, turns = split_system(conversation.turns, "google", model)
+    is_signed = has_signatures(model)
+    request: dict[str, Any] = {"contents": contents_of(turns, model)}
     if system:
         request["systemInstruction"] = {"parts": [{"text": "\n\n".join(part.text for part in system)}]}
     put_settings(conversation, request, "gemini")
@@ -66,13 +50,15 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
         # Only Gemini 3 and later can search beside functions.
         conversation.leave_out_search("gemini")
         conversation.tools, is_mixed = [tool for tool in conversation.tools if tool.kind != "web_search"], False
+    # Google takes the parts of its own tools back only in the mode that makes them.
+    is_mixed |= any("toolCall" in part for content in request["contents"] for part in content["parts"])
     if conversation.tools:
         request["tools"] = _tools(conversation)
         choice, is_strict = conversation.tool_choice, is_mixed or any(tool.is_strict for tool in conversation.tools)
         if (choice is not None or is_strict) and "functionDeclarations" in request["tools"][0]:
             request["toolConfig"] = {"functionCallingConfig": _calling(choice or ToolChoice(), is_strict=is_strict)}
-        if is_mixed:
-            request["toolConfig"]["includeServerSideToolInvocations"] = True
+    if is_mixed:
+        request.setdefault("toolConfig", {})["includeServerSideToolInvocations"] = True
     if conversation.is_parallel is False:
         conversation.left_out.append(conversation.name_of("parallel_tool_calls"))
     return request
@@ -93,40 +79,6 @@ def _thinking(reasoning: Reasoning, model: str) -> dict[str, Any]:
     else:
         return {}
     return made | ({"includeThoughts": True} if reasoning.is_shown else {})
-
-
-def _parts(turn: Turn, names: dict[str, str], is_signed: bool) -> list[dict[str, Any]]:
-    made: list[dict[str, Any]] = []
-    signature, is_first = "", True
-    for part in turn.parts:
-        if isinstance(part, Thought):
-            signature = part.signature
-            continue
-        written = _part(part, names)
-        if isinstance(part, Call):
-            if signature or (is_first and is_signed):
-                # The first call of a turn is signed, also where its signature was lost on the way or never there.
-                written["thoughtSignature"] = signature or NO_SIGNATURE
-            signature, is_first = "", False
-        made.append(written)
-        if isinstance(part, Result):
-            made += [_part(each, names) for each in part.parts if isinstance(each, Media)]
-    # Pictures must not separate the results of parallel calls.
-    return sorted(made, key=lambda written: "functionResponse" not in written)
-
-
-def _part(part: Part, names: dict[str, str]) -> dict[str, Any]:
-    if isinstance(part, Text):
-        return {"text": part.text}
-    if isinstance(part, Call):
-        return {"functionCall": {"name": part.name, "args": arguments_of(part)}}
-    if isinstance(part, Result):
-        told = {"error" if part.is_error else "result": text_in(part.parts)}
-        return {"functionResponse": {"name": names.get(part.call_id, part.call_id), "response": told}}
-    assert isinstance(part, Media)
-    if part.data:
-        return {"inlineData": {"mimeType": part.media_type, "data": part.data}}
-    return {"fileData": {"fileUri": part.url or part.file_id}}
 
 
 def _tools(conversation: Conversation) -> list[dict[str, Any]]:

@@ -7,8 +7,10 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.anthropic import check_message, raise_if_message_error, usage_in
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
-from plugins.gateway.core.reading import Malformed, parse_object
+from plugins.gateway.core.reading import Malformed, object_in, parse_object
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Delta, Stop, write_delta
+from plugins.gateway.core.translation.conversation import own_thought
+from plugins.gateway.core.translation.own_parts import CLAUDE_BLOCKS
 from plugins.gateway.core.translation.signatures import thought_of_block
 from plugins.gateway.core.usage import Usage, usage_of_anthropic
 
@@ -22,8 +24,6 @@ STOPS: Final[dict[str, Stop]] = {
     "refusal": "filter",
 }
 _THOUGHTS: Final = ("thinking", "redacted_thinking")
-_OF_SEARCHES: Final = ("server_tool_use", "web_search_tool_result")
-"""Blocks that record a web search. Its findings arrive as the text's citations."""
 
 
 class MessagesAnswers:
@@ -36,6 +36,7 @@ class MessagesAnswers:
         # By their indexes: the blocks as they began, and the numbers of the calls.
         self._blocks: dict[Any, dict[str, Any]] = {}
         self._calls: dict[Any, int] = {}
+        self._queries: dict[Any, list[str]] = {}
         self._stop: Stop | None = None
         self._sequence: str | None = None
 
@@ -103,14 +104,17 @@ class MessagesAnswers:
                 writer.citation(_citation(citation, len(block["text"])))
         elif kind == "thinking" and block.get("thinking"):
             writer.thought(block["thinking"])
-        elif kind not in ("text", *_THOUGHTS, *_OF_SEARCHES):
+        elif kind not in ("text", *_THOUGHTS, *CLAUDE_BLOCKS):
             raise untranslatable(kind)
 
     def _continue(self, index: Any, delta: dict[str, Any], writer: AnswerWriter) -> Delta | None:
         kind = delta.get("type")
         if kind == "text_delta":
             return write_delta(delta, "text", writer.text)
-        if kind == "input_json_delta" and delta.get("partial_json") and self._blocks[index]["type"] not in _OF_SEARCHES:
+        if kind == "input_json_delta" and delta.get("partial_json"):
+            if self._blocks[index]["type"] in CLAUDE_BLOCKS:
+                self._queries.setdefault(index, []).append(delta["partial_json"])
+                return None
             self._blocks[index]["has_deltas"] = True
             return write_delta(delta, "partial_json", partial(writer.arguments, self._calls[index]))
         if kind == "thinking_delta" and delta.get("thinking"):
@@ -126,6 +130,10 @@ class MessagesAnswers:
         block = self._blocks.pop(index, {})
         if block.get("type") in _THOUGHTS and (signed := thought_of_block(block)).signature:
             writer.signed(signed)
+        elif block.get("type") in CLAUDE_BLOCKS:
+            if pieces := self._queries.pop(index, None):
+                block["input"] = object_in("".join(pieces).encode())
+            writer.signed(own_thought("anthropic", block))
         elif block.get("type") == "tool_use" and "has_deltas" not in block:
             writer.arguments(self._calls[index], to_json(block.get("input") or {}).decode())
 

@@ -1,5 +1,6 @@
 """Answers written as Anthropic's Messages: whole, or as the events of a stream."""
 
+from collections.abc import Callable
 from typing import Any, Final
 
 from pydantic_core import from_json, to_json
@@ -7,10 +8,10 @@ from pydantic_core import from_json, to_json
 from plugins.gateway.core.finish_reasons import broken_off
 from plugins.gateway.core.reading import Seed, is_json
 from plugins.gateway.core.sse import frame
-from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop
+from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop, parts_for
 from plugins.gateway.core.translation.conversation import Thought, pack_signature
 from plugins.gateway.core.translation.signatures import thinking_block
-from plugins.gateway.core.usage import Usage
+from plugins.gateway.core.usage import Usage, nested
 
 _STOPS: Final[dict[Stop, str]] = {
     "end": "end_turn",
@@ -26,7 +27,7 @@ _STOPS: Final[dict[Stop, str]] = {
 def message_of(answer: Collector, seed: Seed) -> dict[str, Any]:
     """A whole answer."""
     blocks: list[dict[str, Any]] = []
-    for part in answer.parts:
+    for part in parts_for(answer, expects_thoughts=_expects_thoughts(seed)):
         if isinstance(part, Said):
             cited = [_citation(citation, part.text[start:end]) for start, end, citation in part.citations]
             # The AI SDK rejects "citations": null.
@@ -44,6 +45,10 @@ def message_of(answer: Collector, seed: Seed) -> dict[str, Any]:
     }
 
 
+def _expects_thoughts(seed: Seed) -> bool:
+    return nested(seed.body, "thinking", "type") not in (None, "disabled")
+
+
 def _input_of(arguments: str, *, is_cut: bool) -> dict[str, Any]:
     """The arguments of a call as an object. Those of an answer that stopped early may be incomplete."""
     try:
@@ -57,7 +62,7 @@ def _input_of(arguments: str, *, is_cut: bool) -> dict[str, Any]:
 
 def _thinking(thought: Thought) -> dict[str, Any]:
     """A thinking block that clients send back unchanged. Anthropic's signatures keep their native form."""
-    if thought.maker == "anthropic":
+    if thought.maker == "anthropic" and thought.own is None:
         return thinking_block(thought)
     return {"type": "thinking", "thinking": thought.text, "signature": pack_signature(thought)}
 
@@ -99,6 +104,8 @@ class MessagesWriter:
         self.has_started = self.is_filtered = False
         self.output_bytes = 0
         self.usage_frame = self.trailer = b""
+        # What the provider has counted so far.
+        self.reported: Callable[[], Usage | None] = lambda: None
         self._seed = seed
         self._frames: list[bytes] = []
         # What kind of block is open, and how many there were with it.
@@ -119,7 +126,13 @@ class MessagesWriter:
         return frames
 
     def begin(self, answer_id: str, model: str) -> None:
-        self._event({"type": "message_start", "message": _message(self._seed, model)})
+        # LibreChat and LangChain for JavaScript read the input tokens only here. Most providers count at the end.
+        usage = self.reported()
+        if usage is None or not usage.input_tokens:
+            usage = Usage(self._seed.prompt_tokens)
+        of_input = usage._replace(output_tokens=0, reasoning_tokens=0)
+        message = _message(self._seed, model) | {"usage": of_input.as_messages()}
+        self._event({"type": "message_start", "message": message})
 
     def text(self, text: str) -> None:
         if self._open != "text":
@@ -137,7 +150,9 @@ class MessagesWriter:
         self._delta(self._blocks, {"type": "thinking_delta", "thinking": text})
 
     def signed(self, thought: Thought) -> None:
-        if thought.is_redacted and thought.maker == "anthropic":
+        if thought.is_optional and not _expects_thoughts(self._seed):
+            return
+        if thought.is_redacted and thought.maker == "anthropic" and thought.own is None:
             self._begin("redacted", thinking_block(thought))
         else:
             if self._open != "thinking" or thought.is_redacted:

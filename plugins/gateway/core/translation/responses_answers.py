@@ -10,7 +10,7 @@ from plugins.gateway.core.dialects.openai import raise_if_failed
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, parse_object, raise_if_error
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Delta, Stop, write_delta
-from plugins.gateway.core.translation.conversation import CUSTOM_INPUT, Thought
+from plugins.gateway.core.translation.conversation import CUSTOM_INPUT, Thought, own_thought
 from plugins.gateway.core.usage import Usage, reported_by_openai
 
 _ENDS: Final = ("response.completed", "response.incomplete", "response.failed")
@@ -96,7 +96,10 @@ class ResponsesAnswers:
             raise untranslatable(item["type"])
 
     def _finish_item(self, item: dict[str, Any], writer: AnswerWriter) -> None:
-        if item.get("encrypted_content"):
+        if item["type"] == "web_search_call":
+            # With its id, OpenAI would look for a stored item.
+            writer.signed(own_thought("openai", {name: item[name] for name in item if name != "id"}))
+        elif item.get("encrypted_content"):
             writer.signed(Thought("", item["encrypted_content"], "openai"))
         number, has_arguments = self._calls.get(_id_of(item), (0, True))
         if not has_arguments:

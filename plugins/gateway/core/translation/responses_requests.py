@@ -240,6 +240,8 @@ def _items(turn: Turn, marks: bool) -> list[dict[str, Any]]:
             items.append(call)
         elif isinstance(part, Result):
             items.append(_written_result(part, marks))
+        elif part.maker == "openai" and part.own is not None:
+            items.append(part.own)
         elif part.maker == "openai" and part.signature:
             summary = [{"type": "summary_text", "text": part.text}] if part.text else []
             items.append({"type": "reasoning", "summary": summary, "encrypted_content": part.signature})

@@ -8,7 +8,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.reading import Malformed, Seed, is_json, parse_object
 from plugins.gateway.core.sse import frame
-from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop
+from plugins.gateway.core.translation.answer import Citation, Collector, Said, Stop, parts_for
 from plugins.gateway.core.translation.chat_writer import input_of
 from plugins.gateway.core.translation.conversation import Call, Thought, pack_signature
 from plugins.gateway.core.translation.namespaces import TOOL_SEARCH, tools_by_flat_name
@@ -71,8 +71,17 @@ def empty_response(seed: Seed, status: str) -> dict[str, Any]:
 
 def response_of(answer: Collector, seed: Seed) -> dict[str, Any]:
     """A whole answer."""
+    return _response_with(parts_for(answer, expects_thoughts=_expects_thoughts(seed)), answer, seed)
+
+
+def _expects_thoughts(seed: Seed) -> bool:
+    body = seed.body or {}
+    return bool(body.get("reasoning")) or "reasoning.encrypted_content" in str(body.get("include"))
+
+
+def _response_with(parts: list[Said | Thought | Call], answer: Collector, seed: Seed) -> dict[str, Any]:
     tools = tools_by_flat_name(seed.body) if answer.calls else {}
-    items = [_item(part, f"{seed.id[-24:]}_{index}", tools) for index, part in enumerate(answer.parts)]
+    items = [_item(part, f"{seed.id[-24:]}_{index}", tools) for index, part in enumerate(parts)]
     status = "incomplete" if answer.stop in _INCOMPLETE else "completed"
     made = empty_response(seed, status)
     if status == "incomplete":
@@ -187,6 +196,8 @@ class ResponsesWriter(Collector):
         self._event("response.reasoning_summary_text.delta", **self._at, summary_index=0, delta=text)
 
     def signed(self, thought: Thought) -> None:
+        if thought.is_optional and not _expects_thoughts(self._seed):
+            return
         last = self.parts[-1] if self.parts else None
         if not isinstance(last, Thought) or last.signature or thought.is_redacted:
             self._close()
@@ -222,7 +233,7 @@ class ResponsesWriter(Collector):
         self._close()
         for index in self._undone:
             self._done(index)
-        response = response_of(self, self._seed)
+        response = _response_with(self.parts, self, self._seed)
         self._event(f"response.{response['status']}", response=response)
 
     def _is_said(self, *, is_refusal: bool) -> bool:

@@ -14,7 +14,7 @@ def extra_content_of(thoughts: Iterable[Thought]) -> dict[str, Any]:
     """The member of a call that carries these. What has no signature is not asked for again."""
     made: dict[str, Any] = {}
     for thought in thoughts:
-        if not thought.signature:
+        if not thought.signature or thought.own is not None:
             continue
         if thought.maker == "google":
             made["google"] = {"thought_signature": thought.signature}
@@ -59,6 +59,8 @@ def thought_of_converse(block: dict[str, Any]) -> Thought:
 
 def thinking_block(thought: Thought) -> dict[str, Any]:
     """As Messages have it."""
+    if thought.own is not None:
+        return thought.own
     if thought.is_redacted:
         return {"type": "redacted_thinking", "data": thought.signature}
     return {"type": "thinking", "thinking": thought.text, "signature": thought.signature}

@@ -2,13 +2,17 @@
 
 import re
 from bisect import insort
+from collections import Counter
 from typing import Final, cast
 
 from plugins.gateway.core.translation.conversation import Call, Part, Result, Text, Thought, Turn
+from plugins.gateway.core.usage import nested
 
 BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9])(?!\d)")
 """These models refuse their own thoughts once the instructions or the tools have changed."""
-_WITHOUT_PREFILL: Final = re.compile(r"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)")
+STRICT_GEMINI: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|flash(-lite)?-latest)"
+"""The models with the rules of Google's page "What's new in Gemini 3.6 Flash", and the aliases that lead to them."""
+_WITHOUT_PREFILL: Final = re.compile(rf"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)|{STRICT_GEMINI}")
 
 
 def paired(turns: list[Turn]) -> list[Turn]:
@@ -44,8 +48,11 @@ def split_system(turns: list[Turn], maker: str, model: str = "") -> tuple[list[T
     kept: list[Turn] = []
     changes = (at for at, turn in enumerate(turns) if turn.role == "system")
     changed_at = max(changes, default=0) if BINDS_THOUGHTS.search(model) else 0
+    unpaired = _unpaired_own_calls(turns[changed_at:])
     for at, turn in enumerate(turns):
         parts = [part for part in turn.parts if _is_kept(part, maker if at >= changed_at else "")]
+        if unpaired:
+            parts = [part for part in parts if _own_call_id(part) not in unpaired]
         if turn.role == "system":
             system += [part for part in parts if isinstance(part, Text)]
         elif parts and kept and kept[-1].role == turn.role:
@@ -62,7 +69,35 @@ def split_system(turns: list[Turn], maker: str, model: str = "") -> tuple[list[T
 def has_lost_thoughts(turns: list[Turn]) -> bool:
     """Whether the model's last turn, as `split_system` left it, has a call but no signed thoughts."""
     said = next((turn.parts for turn in reversed(turns) if turn.role == "assistant"), [])
-    return any(isinstance(part, Call) for part in said) and not any(isinstance(part, Thought) for part in said)
+    has_thoughts = any(isinstance(part, Thought) and part.own is None for part in said)
+    return any(isinstance(part, Call) for part in said) and not has_thoughts
+
+
+def _unpaired_own_calls(turns: list[Turn]) -> set[str]:
+    """The ids of a provider's own calls that lack their call or their result, as in a shortened conversation.
+
+    Claude refuses these. But a search that it began beside a client's tool runs once that tool has answered.
+    """
+    counts: Counter[str] = Counter()
+    waiting: set[str] = set()
+    for turn in turns:
+        if turn.role != "system" and not all(isinstance(part, Result) for part in turn.parts):
+            waiting.clear()
+        has_calls = any(isinstance(part, Call) for part in turn.parts)
+        for part in turn.parts:
+            if isinstance(part, Thought) and (call_id := _own_call_id(part)):
+                counts[call_id] += 1
+                if has_calls and nested(part.own, "type") == "server_tool_use":
+                    waiting.add(call_id)
+    return {call_id for call_id, count in counts.items() if count == 1} - waiting
+
+
+def _own_call_id(part: Part) -> str:
+    """The id that joins a call of Claude's or Bedrock's own tool with its result, or "" for any other part."""
+    if not isinstance(part, Thought) or part.own is None:
+        return ""
+    block = part.own.get("toolUse") or part.own.get("toolResult") or part.own
+    return str(block.get("id") or block.get("tool_use_id") or block.get("toolUseId") or "")
 
 
 def _is_kept(part: Part, maker: str) -> bool:
