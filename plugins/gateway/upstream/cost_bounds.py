@@ -20,6 +20,9 @@ from plugins.gateway.core.estimate import (
 from plugins.gateway.core.media_tokens import AUDIO_TOKENS_PER_S
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.prompt_blocks import ASKS_TO_CACHE, NAMES_AN_HOUR, cache_markers
+from plugins.gateway.core.translation.claude_models import claude_of
+from plugins.gateway.core.translation.claude_rules import asked_in, settled, with_model_fields
+from plugins.gateway.core.translation.conversation import Reasoning
 from plugins.gateway.core.usage import (
     ADVISOR,
     BYTES_PER_TOKEN,
@@ -29,6 +32,7 @@ from plugins.gateway.core.usage import (
     WRITTEN_1H,
     Tier,
     Usage,
+    nested,
     tier_of,
 )
 from plugins.gateway.providers.targets import Route, Target
@@ -143,8 +147,37 @@ def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
         # Speech has about five tokens for one of its text, and a transcript fewer than its recording.
         return call.prompt_tokens * (10 if call.endpoint == "audio/speech" else 1)
     limit = None if "thinks_beyond_limit" in target.traits else output_limit(call.endpoint, body)
+    limit = _limit_of_claude(call, target, body, limit)
     longest = None if target.accepted is None else target.accepted.output_max
     return min(filter(None, (limit or OUTPUT_MAX, longest, target.window))) * answer_count(body)
+
+
+def _limit_of_claude(call: Call, target: Target, body: Mapping[str, Any], limit: int | None) -> int | None:
+    """The limit that Claude gets for the client's `limit`. Any other model gets `limit` itself."""
+    claude = claude_of(target.published[1])
+    if claude is None or target.provider.dialect in ("openai", "azure"):
+        return limit
+    if call.endpoint == "messages":
+        # An advisor and a summary come here without a limit, and get no default.
+        return min(limit or OUTPUT_MAX, claude.tokens_max or limit or OUTPUT_MAX)
+    members = {**body, "max_tokens": limit or body.get("max_tokens")}
+    if target.provider.dialect == "bedrock":
+        members = with_model_fields(members)
+    asked = {"max_tokens": output_limit("messages", members), "thinking": members.get("thinking")}
+    return settled(asked_in(asked, _reasoning_max(call, body)), claude).max_tokens
+
+
+def _reasoning_max(call: Call, body: Mapping[str, Any]) -> Reasoning | None:
+    """The most reasoning that a request of OpenAI's APIs asks for."""
+    if call.endpoint == "chat":
+        effort = body.get("reasoning_effort")
+        return Reasoning(str(effort)) if effort else None
+    items = body.get("input")
+    has_update = isinstance(items, list) and any(nested(item, "type") == "configuration_update" for item in items)
+    if has_update or (call.state is not None and call.state.size):
+        # An item can change the effort, also a stored one.
+        return Reasoning("max")
+    return Reasoning(str(nested(body, "reasoning", "effort"))) if body.get("reasoning") else None
 
 
 def _prompt_of(call: Call, *, is_rough: bool) -> _Prompt:

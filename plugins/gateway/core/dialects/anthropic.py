@@ -1,4 +1,4 @@
-"""Passes Messages requests (version 2023-06-01) unchanged to providers that speak that API."""
+"""Passes Messages requests (version 2023-06-01) on to providers that speak that API."""
 
 from typing import Any, Final
 
@@ -6,6 +6,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.accepted import is_claude
 from plugins.gateway.core.chunk_shape import ShapeReader
+from plugins.gateway.core.dialects.claude_messages import settled_messages
 from plugins.gateway.core.dialects.foreign_history import blocks_of, for_claude
 from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.dialects.plain_messages import for_older_claude
@@ -42,7 +43,7 @@ _ERROR_STATUS: Final = {
 
 
 class MessagesCodec:
-    """Messages to an upstream that speaks them: untouched."""
+    """Messages to an upstream that speaks them. Only what Claude would refuse is changed."""
 
     streams = True
 
@@ -50,6 +51,7 @@ class MessagesCodec:
         own = for_claude(body) if is_claude(model) else body
         left_out = [*left_out_of(body, own)]
         own = for_older_claude(own, model, left_out)
+        own = settled_messages(own, model, left_out)
         if bool(body.get("stream")) != stream:
             own = own | {"stream": stream}
         return passed_on("/messages", own, model, VERSION, left_out=tuple(dict.fromkeys(left_out)))

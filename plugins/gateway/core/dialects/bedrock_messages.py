@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.dialects.anthropic import MessagesCodec, MessagesReader, left_out_of
 from plugins.gateway.core.dialects.bedrock_errors import raise_if_exception
+from plugins.gateway.core.dialects.claude_messages import settled_messages
 from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.dialects.plain_messages import for_older_claude, plain_messages
 from plugins.gateway.core.normal_form import normal_form
@@ -44,11 +45,12 @@ class MessagesOverBedrockCodec:
         if any(str(tool.get("type")).startswith("web_search_") for tool in own.get("tools") or ()):
             raise unsupported("tools.web_search", "converse")
         own = for_claude(own)
-        left_out = tuple(dict.fromkeys((*left_out_of(body, own), *lost)))
+        left_out = [*left_out_of(body, own), *lost]
+        own = settled_messages(own, model, left_out, is_at_bedrock=True)
         kept = {name: value for name, value in own.items() if name not in _ELSEWHERE}
         operation = "invoke-with-response-stream" if stream else "invoke"
         content = normal_form({"anthropic_version": VERSION, **kept})
-        return Outgoing(path_of(model, operation), content, left_out=left_out)
+        return Outgoing(path_of(model, operation), content, left_out=tuple(dict.fromkeys(left_out)))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         return (self._claude if is_claude(seed.model) else self._others).whole(content, seed)

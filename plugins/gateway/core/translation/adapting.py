@@ -16,7 +16,8 @@ from plugins.gateway.core.translation.conversation import (
     schema_of,
     unsupported,
 )
-from plugins.gateway.core.translation.converse_requests import WITHOUT_STRICT
+from plugins.gateway.core.translation.converse_requests import WITHOUT_STRICT, is_claude
+from plugins.gateway.core.translation.efforts import is_thinking, reasoning_of
 from plugins.gateway.core.translation.namespaces import portable_name
 from plugins.gateway.core.translation.schemas import Schema, Unenforceable
 from plugins.gateway.core.translation.turns import paired
@@ -28,6 +29,8 @@ OPTIONALS_MAX: Final = 24
 UNIONS_MAX: Final = 16
 _UNFORCED: Final = re.compile(r"claude-((fable|mythos)-5-[1-9]|(opus|sonnet)-5-[5-9]|[a-z]+-[6-9])(?!\d)")
 """Models that refuse a forced tool choice."""
+_WITHOUT_SCHEMAS: Final = re.compile(r"claude-(3|(opus|sonnet)-4(-0|[-@]2025|$))")
+"""Models that have structured outputs at no provider."""
 _OUTPUT_MAX: Final = {"gemini-[23]": 65_536, "nova-2": 64_000, "nova-(pro|lite|micro)": 10_000, r"meta\.llama": 8192}
 """Claude Code asks every model for 128,000 tokens."""
 _WITHOUT_CACHE: Final = re.compile(r"\b(meta|mistral|deepseek|qwen|cohere)\.|openai\.gpt-oss")
@@ -39,11 +42,13 @@ def adapt(conversation: Conversation, api: Api, model: str) -> None:
     conversation.turns = paired(conversation.turns)
     _rename_tools(conversation)
     _fit_limits(conversation, model)
+    _read_thinking(conversation, api, model)
     for tool in conversation.tools:
         tool.schema = tool.schema and schemas.as_object(tool.schema)
     form = conversation.format
     if api in ("messages", "converse"):
-        _enforce_at_claude(conversation, api, is_able=api == "messages" or not WITHOUT_STRICT.search(model))
+        unable = _WITHOUT_SCHEMAS if api == "messages" else WITHOUT_STRICT
+        _enforce_at_claude(conversation, api, is_able=not unable.search(model))
     elif api != "gemini" and conversation.has_schemas_of_claude:
         _enforce_at_openai(conversation, api)
     elif api == "gemini" and form and conversation.tools and model.startswith("gemini-2"):
@@ -62,10 +67,23 @@ def _fit_limits(conversation: Conversation, model: str) -> None:
         if (conversation.settings.get("max_tokens") or 0) > most and re.search(models, model):
             conversation.settings["max_tokens"] = most
             conversation.left_out.append(conversation.name_of("max_tokens"))
-    if conversation.reasoning and conversation.reasoning.effort == "xhigh" and re.search(r"claude-\w+-4-6", model):
-        conversation.reasoning.effort = "high"
     if _WITHOUT_CACHE.search(model):
         conversation.leave_out_cache()
+
+
+def _read_thinking(conversation: Conversation, api: Api, model: str) -> None:
+    """Clients of OpenAI's APIs send Anthropic's `thinking` too. Claude takes it as it is, and others as an effort."""
+    if not is_thinking(conversation.settings.get("thinking")):
+        return
+    effort = conversation.reasoning.effort if conversation.reasoning else None
+    if effort == "none":
+        if conversation.settings["thinking"]["type"] != "disabled":
+            conversation.left_out.append(conversation.name_of("reasoning_effort"))
+        conversation.reasoning = effort = None
+    if api == "messages" or (api == "converse" and is_claude(model)):
+        return
+    conversation.reasoning = reasoning_of(conversation.settings.pop("thinking"), effort)
+    conversation.names["reasoning_effort"] = "thinking"
 
 
 def _rename_tools(conversation: Conversation) -> None:

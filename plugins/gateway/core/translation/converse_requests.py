@@ -12,13 +12,13 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.translation.claude_rules import MODEL_FIELDS, settle_conversation, with_model_fields
 from plugins.gateway.core.translation.conversation import (
     Call,
     Conversation,
     Format,
     Media,
     Part,
-    Reasoning,
     Result,
     Text,
     Thought,
@@ -29,20 +29,18 @@ from plugins.gateway.core.translation.conversation import (
     unsupported,
 )
 from plugins.gateway.core.translation.converse_media import MediaBlocks
-from plugins.gateway.core.translation.efforts import EFFORTS, THREE, adaptive, budget_of, has_budget, thinks
+from plugins.gateway.core.translation.efforts import THREE
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import converse_block
-from plugins.gateway.core.translation.turns import has_lost_thoughts, split_system
+from plugins.gateway.core.translation.turns import split_system
 
 _MODEL: Final = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9._:/-]{0,2047}")
 """Ids of models and inference profiles, and ARNs."""
 _NOT_OF_IDS: Final = re.compile(r"[^a-zA-Z0-9_.:-]")
 TOOL_ID_LENGTH_MAX: Final = 64
 _OWN: Final = ("guardrailConfig", "performanceConfig", "promptVariables", "requestMetadata", "serviceTier")
-_OF_MODELS: Final = ("thinking", "anthropic_beta", "top_k")
-"""Members for Claude, beside those of Converse."""
-_SAMPLING: Final = {"temperature": "temperature", "top_p": "topP"}
-"""Claude refuses these beside a thinking budget."""
+CLAUDE_FIELDS: Final = ("anthropic_beta", "top_k")
+"""Settings for Claude that Converse has no member for."""
 _METADATA: Final = re.compile(r"[a-zA-Z0-9\s:_@$#=/+,.-]{1,256}", re.ASCII)
 METADATA_PAIRS_MAX: Final = 16
 WITHOUT_STRICT: Final = re.compile(
@@ -54,7 +52,8 @@ WITHOUT_STRICT: Final = re.compile(
 
 def is_claude(model: str) -> bool:
     """Whether the name of a model says that it is one of Anthropic's."""
-    return "anthropic.claude" in model
+    # A deployment may name its model as Anthropic does.
+    return "anthropic.claude" in model or model.startswith(("claude-", "anthropic/claude-"))
 
 
 def path_of(model: str, operation: str) -> str:
@@ -84,19 +83,13 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     request |= {name: value for name in _OWN if (value := settings.pop(name, None))}
     if "requestMetadata" not in request and _is_metadata(settings.get("metadata")):
         request["requestMetadata"] = settings.pop("metadata")
-    fields: dict[str, Any] = {}
     output = {} if conversation.format is None else _text_format(conversation.format, conversation)
-    own = {name: value for name in _OF_MODELS if is_claude(model) and (value := settings.pop(name, None))}
-    more = settings.pop("additionalModelRequestFields", None) or {}
+    if is_claude(model):
+        fields = _claude_fields(conversation, model, turns, output)
+    else:
+        fields = _reasoning_fields(conversation, model)
+    more = conversation.settings.pop(MODEL_FIELDS, None) or {}
     put_settings(conversation, request, "converse")
-    # Claude cannot think after a call whose thoughts are lost, or when it must call a tool.
-    cannot_think = is_claude(model) and (has_lost_thoughts(turns) or "toolChoice" in tools)
-    reasoning = conversation.reasoning
-    if reasoning is not None and (cannot_think or not _reason(reasoning, model, request, fields, output)):
-        conversation.leave_out_reasoning()
-    if "budget_tokens" in fields.get("thinking", ()):
-        sampling = request.get("inferenceConfig") or {}
-        conversation.left_out += [name for name, at in _SAMPLING.items() if sampling.pop(at, None) is not None]
     if conversation.is_parallel is False and tools and is_claude(model):
         fields["tool_choice"] = _one_call_at_a_time(tools.pop("toolChoice", {"auto": {}}))
     elif conversation.is_parallel is False and tools:
@@ -105,8 +98,8 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
         request["toolConfig"] = tools
     if output:
         request["outputConfig"] = output
-    if fields := fields | own | more:
-        request["additionalModelRequestFields"] = fields
+    if fields := fields | more:
+        request[MODEL_FIELDS] = fields
     return request
 
 
@@ -150,24 +143,26 @@ def _text_format(form: Format, conversation: Conversation) -> dict[str, Any]:
     return {"textFormat": {"type": "json_schema", "structure": {"jsonSchema": schema}}}
 
 
-def _reason(
-    reasoning: Reasoning, model: str, request: dict[str, Any], fields: dict[str, Any], output: dict[str, Any]
-) -> bool:
-    """Say how much to think in the words of the model's family. Whether it could be said."""
-    effort = reasoning.effort
-    if effort not in EFFORTS[1:]:
-        return False
-    if is_claude(model) and thinks(model):
-        if not has_budget(model):
-            fields["thinking"] = adaptive(reasoning)
-            output["effort"] = "low" if effort == "minimal" else effort
-        elif budget := budget_of(reasoning, (request.get("inferenceConfig") or {}).get("maxTokens")):
-            fields["thinking"] = {"type": "enabled", "budget_tokens": budget}
-    elif "amazon.nova-2" in model:
-        fields["reasoningConfig"] = {"type": "enabled", "maxReasoningEffort": THREE[effort]}
-    elif "openai.gpt-oss" in model:
-        fields["reasoning_effort"] = THREE[effort]
-    return bool(fields)
+def _claude_fields(conversation: Conversation, model: str, turns: list[Turn], output: dict[str, Any]) -> dict[str, Any]:
+    """Claude's own parameters. Its effort goes into `output`."""
+    conversation.settings = with_model_fields(conversation.settings)
+    claude = settle_conversation(conversation, model, turns)
+    if claude.effort:
+        output["effort"] = claude.effort
+    fields = {name: conversation.settings.pop(name, None) for name in CLAUDE_FIELDS}
+    fields["thinking"] = claude.thinking
+    return {name: value for name, value in fields.items() if value not in (None, [])}
+
+
+def _reasoning_fields(conversation: Conversation, model: str) -> dict[str, Any]:
+    """How much to think, in the words of another family than Claude."""
+    effort = conversation.reasoning and THREE.get(conversation.reasoning.effort)
+    if effort and "amazon.nova-2" in model:
+        return {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
+    if effort and "openai.gpt-oss" in model:
+        return {"reasoning_effort": effort}
+    conversation.leave_out_reasoning()
+    return {}
 
 
 def _blocks(parts: list[Part] | list[Text], media: MediaBlocks) -> list[dict[str, Any]]:
@@ -183,7 +178,7 @@ def _block(part: Part, media: MediaBlocks) -> dict[str, Any]:
     if isinstance(part, Text):
         return {"text": part.text}
     if isinstance(part, Thought):
-        return {"reasoningContent": converse_block(part)}
+        return part.own or {"reasoningContent": converse_block(part)}
     if isinstance(part, Call):
         return {"toolUse": {"toolUseId": _tool_id(part.id), "name": part.name, "input": arguments_of(part)}}
     if isinstance(part, Result):

@@ -1,8 +1,9 @@
 """Converts between reasoning efforts and token budgets, for each model family."""
 
 import re
-from typing import Final
+from typing import Any, Final
 
+from plugins.gateway.core.translation.claude_models import claude_of
 from plugins.gateway.core.translation.conversation import Reasoning
 
 EFFORTS: Final = ("none", "minimal", "low", "medium", "high", "xhigh", "max")
@@ -10,20 +11,20 @@ THREE: Final = {"minimal": "low", "low": "low", "medium": "medium", "high": "hig
 """For models that know three of them."""
 BUDGETS: Final = {"low": 1024, "medium": 4096, "high": 16384}
 """Thinking budgets in tokens, for models that take a budget. Their minimum is 1,024."""
-_WITH_BUDGET: Final = re.compile(r"claude-(3-7|(opus|sonnet|haiku)-4(-2025|-[015](?!\d)|$))")
-_WITHOUT_THINKING: Final = re.compile(r"claude-(3-[5hos]|instant|v?2)")
 THINKS_UNASKED: Final = re.compile(r"claude-(fable|mythos|[a-z]+-[5-9])|gemini-2\.5-pro")
 """Models whose thinking the gateway does not turn off."""
 
 
 def thinks(model: str) -> bool:
     """Whether the model is a Claude that supports thinking."""
-    return "claude-" in model and not _WITHOUT_THINKING.search(model)
+    claude = claude_of(model)
+    return claude is not None and (claude.takes_budget or claude.is_adaptive)
 
 
 def has_budget(model: str) -> bool:
     """Whether this Claude model takes a token budget instead of an effort."""
-    return _WITH_BUDGET.search(model) is not None
+    claude = claude_of(model)
+    return claude is not None and claude.takes_budget and not claude.is_adaptive
 
 
 def budget_of(reasoning: Reasoning, tokens_max: int | None) -> int | None:
@@ -41,3 +42,22 @@ def adaptive(reasoning: Reasoning) -> dict[str, str]:
 def effort_of(budget: int) -> str:
     """The effort that corresponds to a token budget."""
     return next((effort for effort, tokens in BUDGETS.items() if budget <= tokens), "high")
+
+
+def is_thinking(value: Any) -> bool:
+    """Whether a value has the shape of the `thinking` of Messages."""
+    if not isinstance(value, dict):
+        return False
+    return isinstance(value.get("type"), str) and isinstance(value.get("budget_tokens"), int | None)
+
+
+def reasoning_of(thinking: dict[str, Any], effort: Any) -> Reasoning | None:
+    """What a `thinking` and an effort ask for together. None if the client has sent neither."""
+    kind = thinking.get("type")
+    budget = thinking.get("budget_tokens")
+    if kind == "disabled" or budget == 0:
+        return Reasoning("none")
+    if kind is None and effort is None:
+        return None
+    is_shown = None if kind is None else thinking.get("display") != "omitted"
+    return Reasoning(str(effort or (effort_of(budget) if budget else "medium")), budget, is_shown)

@@ -9,13 +9,15 @@ from pydantic_core import to_json
 from plugins.gateway.core.dialects.foreign_history import tool_id as tool_id
 from plugins.gateway.core.dialects.plain_messages import plain_messages
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.translation.claude_models import MAX_TOKENS as MAX_TOKENS
+from plugins.gateway.core.translation.claude_models import MAX_TOKENS_OF_CLAUDE_3 as MAX_TOKENS_OF_CLAUDE_3
+from plugins.gateway.core.translation.claude_rules import settle_conversation
 from plugins.gateway.core.translation.conversation import (
     Call,
     Conversation,
     Format,
     Media,
     Part,
-    Reasoning,
     Result,
     Text,
     Thought,
@@ -29,16 +31,12 @@ from plugins.gateway.core.translation.conversation import (
     unsupported,
     unsupported_part,
 )
-from plugins.gateway.core.translation.efforts import EFFORTS, adaptive, budget_of, effort_of, has_budget, thinks
+from plugins.gateway.core.translation.efforts import reasoning_of
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import thinking_block
-from plugins.gateway.core.translation.turns import has_lost_thoughts, split_system
+from plugins.gateway.core.translation.turns import split_system
 from plugins.gateway.core.translation.web_search import search_options
 
-MAX_TOKENS: Final = 16_384
-"""Messages must say how long an answer may get, thoughts included; other APIs need not."""
-MAX_TOKENS_OF_CLAUDE_3: Final = 4096
-"""The most that its first models take."""
 USER_LENGTH_MAX: Final = 64
 """Claude Code sends a user id of about 150 characters, which several providers refuse."""
 WEB_SEARCH: Final = "web_search_20250305"
@@ -75,19 +73,8 @@ def read_messages(body: dict[str, Any]) -> Conversation:
     output = body.get("output_config") or {}
     if (form := made.settings.pop("output_format", None) or output.get("format")) is not None:
         made.format = Format(form["schema"])
-    made.reasoning = _reasoning(body.get("thinking") or {}, output.get("effort"))
+    made.reasoning = reasoning_of(body.get("thinking") or {}, output.get("effort"))
     return made
-
-
-def _reasoning(thinking: dict[str, Any], effort: Any) -> Reasoning | None:
-    kind = thinking.get("type")
-    if kind == "disabled":
-        return Reasoning("none")
-    if kind is None and effort is None:
-        return None
-    budget = thinking.get("budget_tokens")
-    is_shown = None if kind is None else thinking.get("display") != "omitted"
-    return Reasoning(str(effort or (effort_of(budget) if budget else "medium")), budget, is_shown)
 
 
 def _parts(content: Any) -> list[Part]:
@@ -110,7 +97,8 @@ def _part(block: dict[str, Any]) -> list[Part]:
     if kind == "thinking":
         return [unpack_signature(block.get("signature") or "", block.get("thinking") or "", "anthropic")]
     if kind == "redacted_thinking":
-        return [Thought("", unpack_signature(block["data"], "", "").signature, "anthropic", is_redacted=True)]
+        thought = unpack_signature(block["data"], "", "")
+        return [thought if thought.own else Thought("", thought.signature, "anthropic", is_redacted=True)]
     if kind == "tool_use":
         return [Call(block["id"], block["name"], to_json(block.get("input") or {}).decode(), cache=cache)]
     if kind == "tool_result":
@@ -156,9 +144,9 @@ def _tool(tool: dict[str, Any]) -> Tool:
 def write_messages(conversation: Conversation, model: str, *, stream: bool) -> dict[str, Any]:
     """The request for a provider that speaks Messages. Raises `ApiError` 400."""
     system, turns = split_system(conversation.turns, "anthropic", model)
+    claude = settle_conversation(conversation, model, turns)
     request: dict[str, Any] = {
         "model": model,
-        "max_tokens": MAX_TOKENS_OF_CLAUDE_3 if "claude-3-" in model else MAX_TOKENS,
         "messages": [{"role": turn.role, "content": [_block(part) for part in turn.parts]} for turn in turns],
     }
     if system:
@@ -174,36 +162,13 @@ def write_messages(conversation: Conversation, model: str, *, stream: bool) -> d
         if form.schema is None:
             raise unsupported(conversation.name_of("response_format"), "messages")
         request["output_config"] = {"format": {"type": "json_schema", "schema": form.schema}}
-    _reason(conversation, request, model, turns)
+    if claude.thinking:
+        request["thinking"] = claude.thinking
+    if claude.effort:
+        request.setdefault("output_config", {})["effort"] = claude.effort
     if stream:
         request["stream"] = True
     return request
-
-
-def _reason(conversation: Conversation, request: dict[str, Any], model: str, turns: list[Turn]) -> None:
-    """Set the reasoning level in the model's format. It is a hint, omitted for models without thinking."""
-    reasoning, choice = conversation.reasoning, conversation.tool_choice
-    if reasoning is None or reasoning.effort == "none":
-        return
-    if not thinks(model) or has_lost_thoughts(turns) or (choice is not None and choice.mode == "required"):
-        # The last two are errors while it thinks: a call without what was thought before it, and one that it must make.
-        conversation.leave_out_reasoning()
-        return
-    if not has_budget(model):
-        request["thinking"] = adaptive(reasoning)
-        if reasoning.effort in EFFORTS:
-            request.setdefault("output_config", {})["effort"] = reasoning.effort.replace("minimal", "low")
-        return
-    if "max_tokens" not in conversation.settings:
-        request["max_tokens"] += budget_of(reasoning, None) or 0
-    budget = budget_of(reasoning, request["max_tokens"])
-    if budget is None:
-        conversation.leave_out_reasoning()
-        return
-    request["thinking"] = {"type": "enabled", "budget_tokens": budget}
-    for name in ("temperature", "top_p", "top_k"):
-        if request.pop(name, None) is not None:
-            conversation.left_out.append(name)
 
 
 def _block(part: Part) -> dict[str, Any]:

@@ -292,7 +292,7 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
         CLAUDE,
         chat(
             thinking={"type": "adaptive"},
-            additionalModelRequestFields={"top_k": 5},
+            additionalModelRequestFields={"other": 5},
             guardrailConfig={"guardrailIdentifier": "g", "guardrailVersion": "1"},
             requestMetadata={"team": "a"},
             performanceConfig={"latency": "optimized"},
@@ -300,7 +300,7 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
         ),
         TOLD
         | {
-            "additionalModelRequestFields": {"thinking": {"type": "adaptive"}, "top_k": 5},
+            "additionalModelRequestFields": {"thinking": {"type": "adaptive"}, "other": 5},
             "guardrailConfig": {"guardrailIdentifier": "g", "guardrailVersion": "1"},
             "requestMetadata": {"team": "a"},
             "performanceConfig": {"latency": "optimized"},
@@ -314,6 +314,8 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
 def test_requests_are_translated_into_what_amazons_client_accepts(name: str) -> None:
     model, body, expected = REQUESTS[name]
     request = request_of_chat(json.loads(json.dumps(body)), model)
+    if "claude" in model:
+        expected = {"inferenceConfig": {"maxTokens": 4096 if model == OLDEST else 16_384}} | expected
     assert request == expected
     accepted(request, model)
 

@@ -132,13 +132,11 @@ def essence(conversation: Conversation) -> dict[str, Any]:
 @pytest.mark.parametrize("api", ["chat", "responses", "messages"])
 def test_a_conversation_says_the_same_in_every_api(endpoint: str, api: Api) -> None:
     body = BODIES[endpoint]
-    if api == "messages" and endpoint != "messages":
-        # A Claude cannot think on after a call whose thoughts it does not get back.
-        body = {name: value for name, value in body.items() if name not in ("reasoning", "reasoning_effort")}
     written = sent(endpoint, api, body)
     expected = essence(READERS[endpoint](body))
     if api == "messages":
-        expected["effort"] = None
+        # Claude takes no temperature while it thinks.
+        expected["settings"]["temperature"] = None
     assert essence(READERS[api](written)) == expected
 
 
