@@ -1,0 +1,3 @@
+from tests import without_google
+
+without_google.apply()

@@ -20,6 +20,8 @@ from pathlib import Path
 
 import httpx
 
+from tests import without_google
+
 PATIENCE_S = 600
 # What finds the package indexes and trusts them.
 NETWORK_FILES = ("hosts", "resolv.conf", "nsswitch.conf", "ssl", "ca-certificates", "pki", "pip.conf")
@@ -118,7 +120,7 @@ class Machine:
             words += ["--remount-ro", "/"]
         users = (entry.split(":") for entry in self.path("etc/passwd").read_text().splitlines())
         _, _, uid, gid, _, home, _ = next(entry for entry in users if entry[0] == self.user)
-        variables = network_variables()
+        variables = network_variables() | without_google.VARIABLES
         variables |= {"HOME": home, "PATH": f"{home}/.local/bin:/python:/usr/bin:/usr/sbin", **self.environment}
         words += ["--clearenv", *(word for item in variables.items() for word in ("--setenv", *item))]
         words += ["--chdir", self.directory, "--die-with-parent", *options]

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from tests import without_google
 from tests.plugins.gateway.clients.installed import NOT_INSTALLED, program
 
 RUN_S = 110
@@ -25,7 +26,7 @@ def isolated(home: Path) -> Iterator[dict[str, str]]:
         nobody = f"http://127.0.0.1:{taken.getsockname()[1]}"
         proxies = dict.fromkeys(("HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"), nobody)
         direct = dict.fromkeys(("NO_PROXY", "no_proxy"), "127.0.0.1,localhost")
-        yield {"PATH": os.environ["PATH"], "HOME": str(home), **proxies, **direct}
+        yield {"PATH": os.environ["PATH"], "HOME": str(home), **proxies, **direct, **without_google.VARIABLES}
 
 
 def codex(url: str, model: str, provider_name: str, *settings: str) -> tuple[str, ...]:
