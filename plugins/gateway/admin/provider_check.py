@@ -33,7 +33,7 @@ MODELS_SHOWN: Final = 500
 DETAIL_CHARS_MAX: Final = 500
 ADVICE: Final = {
     "wrong_key": "The provider refused the key. Check api_key or its environment variable.",
-    "no_credentials": "The plugin for this provider's credentials supplied none. Check its state and the log.",
+    "no_credentials": "The gateway got no credentials from their plugin or from Google. Check the log.",
     "unreachable": "The provider cannot be reached. Check base_url, the network, the proxy and the certificate.",
     "timeout": "The provider did not answer in time.",
     "unknown_model": "The provider does not know this model. Check its name, and that base_url has the right path.",
@@ -44,6 +44,10 @@ ADVICE: Final = {
     "provider_error": "The provider failed. Try again later.",
 }
 """The reasons for a failed test, each with its message."""
+_REFUSED_TOKEN: Final = (
+    "Google refused the token. Check that the project has the Vertex AI API and billing enabled, "
+    "and that the account has the role Vertex AI User."
+)
 
 
 class ProviderTest(BaseModel):
@@ -98,11 +102,12 @@ def _document(outcome: _Passed | ApiError, provider: Provider, test: ProviderTes
         models = [provider.without_secrets(name) for name in sorted(outcome.models)[:MODELS_SHOWN]]
         return {"passed": True, "status": 200, "reason": "", "message": outcome.message, "detail": "", "models": models}
     reason = _reason_of(outcome, has_model=bool(test.model))
+    has_token = provider.vertex is not None and provider.vertex.needs_token
     return {
         "passed": False,
         "status": outcome.status,
         "reason": reason,
-        "message": ADVICE[reason],
+        "message": _REFUSED_TOKEN if has_token and reason == "wrong_key" else ADVICE[reason],
         "detail": provider.without_secrets(outcome.message)[:DETAIL_CHARS_MAX],
         "models": [],
     }

@@ -11,7 +11,7 @@ from plugins.gateway.admin.provider_lines import NewProvider, lines_of
 from plugins.gateway.api.generation import Generation
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.core.catalog import KNOWN
-from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.upstream.provider_models import LIST_PATHS
 
@@ -65,7 +65,7 @@ class ProviderRoutes:
             for provider in targets.providers.values()
             if not provider.is_simulated or (targets.offers_simulated and not provider.name.startswith("proof"))
         ]
-        return {"is_admin": True, "providers": shown, "known": KNOWN, "kinds": get_args(Dialect)}
+        return {"is_admin": True, "providers": shown, "known": KNOWN, "kinds": get_args(Kind)}
 
 
 def _shown(provider: Provider) -> dict[str, Any]:

@@ -32,6 +32,7 @@ _PROVIDERS: Final[Mapping[str, str]] = {
     "bedrock": "aws.bedrock",
     "gemini": "gcp.gemini",
     "mistral": "mistral_ai",
+    "vertex": "gcp.vertex_ai",
     "xai": "x_ai",
 }
 """Providers, or else their dialects, that the conventions know under another name."""

@@ -8,10 +8,11 @@ from pydantic import BeforeValidator, Field, JsonValue, model_validator
 
 from host.api import Duration, Secret
 from plugins.gateway.config.aws import AwsSettings, Signer, secret_of
+from plugins.gateway.config.google import GoogleSettings
 from plugins.gateway.config.part import Part
 from plugins.gateway.config.secret_values import BaseUrl, Header, UrlSecret
-from plugins.gateway.core.catalog import KNOWN
-from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.catalog import KNOWN, Known
+from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.core.needs import Need
 from plugins.gateway.core.overrides import Overrides, common_name
 from plugins.gateway.core.routing import Strategy
@@ -49,10 +50,10 @@ class OverrideSettings(Part):
 class ProviderSettings(Part):
     """One provider. A known provider needs only the settings that differ from its defaults."""
 
-    kind: Dialect | None = Field(default=None, description="The API that it speaks.")
+    kind: Kind | None = Field(default=None, description="The API that it speaks.")
     base_url: BaseUrl = Field(
         default=UrlSecret(""),
-        description="The address including /v1, as text or a secret. Bedrock defaults to that of its region.",
+        description="The address including /v1, as text or a secret. Bedrock and Vertex AI default to their region's.",
     )
     api_key: Secret | None = Field(default=None, description="Its key; known providers have theirs in the environment.")
     models: tuple[ModelName, ...] = Field(default=(), description="Models that need no provider prefix.")
@@ -80,6 +81,7 @@ class ProviderSettings(Part):
     deployments: dict[ModelName, ModelName] = Field(
         default={}, description="For each model with a name of its own, the published model that it is."
     )
+    google: GoogleSettings = Field(default=GoogleSettings(), description="The project and credentials, for Vertex AI.")
 
     @model_validator(mode="after")
     def _has_one_source_of_credentials(self) -> Self:
@@ -91,9 +93,22 @@ class ProviderSettings(Part):
     def first_key(self) -> Secret | None:
         return self.api_key or next(iter(self.api_keys), None)
 
-    def dialect_as(self, name: str) -> Dialect:
+    def known_by(self, name: str) -> Known | None:
+        """The catalog's entry for the provider that has this name.
+
+        Configurations had providers named `vertex` before the catalog did. One with an address stays the operator's
+        own, unless another setting says that it is Vertex AI.
+        """
+        if name != "vertex":
+            return KNOWN.get(name)
+        declared = self.kind or self.like
+        if declared:
+            return KNOWN[name] if declared == "vertex" else None
+        return KNOWN[name] if self.google.is_given or not self.base_url else None
+
+    def dialect_as(self, name: str) -> Kind:
         """The dialect of the provider that has this name."""
-        known = KNOWN.get(self.like or name)
+        known = KNOWN[self.like] if self.like else self.known_by(name)
         return self.kind or (known.dialect if known else "openai")
 
 

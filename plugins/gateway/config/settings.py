@@ -18,7 +18,7 @@ from plugins.gateway.config.providers import ProviderSettings as ProviderSetting
 from plugins.gateway.config.providers import access_to_bedrock as access_to_bedrock
 from plugins.gateway.config.providers import known_environment as known_environment
 from plugins.gateway.config.secret_values import Header, Url, UrlSecret
-from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.config.vertex import access_to_vertex
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")]
 ToolServerName = Annotated[str, Field(pattern=r"^[A-Za-z0-9-]{1,32}$")]
@@ -454,6 +454,9 @@ class Settings(Part):
                         "aws.secret_access_key, its credentials; missing values are read from AWS_REGION, "
                         "AWS_BEARER_TOKEN_BEDROCK, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
                     )
-            elif name not in KNOWN and not provider.base_url:
+            elif provider.dialect_as(name) == "vertex":
+                if provider.enabled:
+                    access_to_vertex(name, provider, environment)
+            elif provider.known_by(name) is None and not provider.base_url:
                 raise ValueError(f"providers.{name} needs a base_url, because it is not a known provider")
         return self

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.dialects.table import Kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -12,7 +12,7 @@ class Known:
     """The catalog entry for a provider name. `prefixes` match the names of its own models. The user supplies any
     `{region}` in `base_url`. `other_variable` may also hold the key."""
 
-    dialect: Dialect
+    dialect: Kind
     base_url: str
     key_variable: str
     prefixes: tuple[str, ...] = ()
@@ -44,6 +44,7 @@ KNOWN: Final[Mapping[str, Known]] = {
             *("us.", "us-gov.", "eu.", "apac.", "jp.", "au.", "global.", "arn:aws:bedrock:", "arn:aws-us-gov:bedrock:"),
         ),
     ),
+    "vertex": Known("vertex", "https://aiplatform.googleapis.com", "GOOGLE_VERTEX_API_KEY"),
     "groq": Known("openai", "https://api.groq.com/openai/v1", "GROQ_API_KEY"),
     "mistral": Known(
         "openai", "https://api.mistral.ai/v1", "MISTRAL_API_KEY", ("mistral-", "codestral-", "ministral-")

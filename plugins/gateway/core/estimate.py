@@ -147,7 +147,8 @@ def _data_of(part: Mapping[str, Any]) -> str | None:
         return ""
     if text[:5].lower() == "data:":
         return text.partition(",")[2]
-    return text if encoded else ""
+    # `file_data` may hold a URL, which Gemini fetches. Base64 has no colon.
+    return text if encoded and ":" not in text else ""
 
 
 def _form_tokens(lead: bytes, rest: bytes) -> int:

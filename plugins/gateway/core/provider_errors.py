@@ -28,11 +28,11 @@ _MEANINGS: Final[tuple[tuple[Meaning, str], ...]] = (
     # Groq checks the model's output: 400, or an event of a stream. llama.cpp says it with 500.
     ("generation", r"tool_use_failed|json_validate_failed|output_parse_failed|failed to parse (input|tool call)"),
     # OpenRouter says 403 of a prompt that its moderation refuses, xAI 403 of an answer. Azure and OpenAI say 400.
-    # Gemini says 403 of a file that it does not have.
+    # Gemini says 403 of a file that it does not have, and Vertex AI of one in a bucket that it may not read.
     (
         "refused",
         r"requires moderation|was flagged|violates usage guidelines|content_filter|content_policy_violation"
-        r"|permission to access the file",
+        r"|permission to access the file|storage\.objects\.get",
     ),
     # OpenAI, Azure, DeepSeek, Mistral, vLLM; Anthropic; Gemini; xAI; Groq; Together (403); llama.cpp (400, 500).
     (
@@ -84,6 +84,12 @@ def meaning_of(status: int, *said: str | None) -> Meaning | None:
     if status in (401, 403) and found not in ("quota", "refused", "context_length"):
         return "auth"
     return found or _BY_STATUS.get(status)
+
+
+def without_list(content: bytes) -> bytes:
+    """The body of an error. Google's streaming methods put it into a list of one."""
+    bare = content.strip()
+    return bare[1:-1] if bare.startswith(b"[") and bare.endswith(b"]") else content
 
 
 def retry_delay_s(content: bytes) -> float | None:

@@ -5,6 +5,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.dialects.table import dialect_of
 from plugins.gateway.litellm.parameters import Parameters
 from plugins.gateway.litellm.prices import price_of
 from plugins.gateway.litellm.providers import Model, connection_of, model_of
@@ -84,7 +85,7 @@ class Deployments:
             base_model = model.name
         published = replace(model, name=base_model or model.name)
         seller = "" if is_foreign and not base_model else model.kind
-        parameters = Parameters(published, seller, given)
+        parameters = Parameters(_at_maker(published), seller, given)
         if parameters.needs_chat:
             connection = connection | {"responses": "chat"}
         price = price_of(published, given, info)
@@ -126,6 +127,9 @@ class Deployments:
 
     def _add_provider(self, model: Model, connection: dict[str, Any]) -> _Provider:
         kind = _FOREIGN if _is_foreign(model, connection) else model.kind
+        if kind == "vertex":
+            # Apps that use a wildcard go on asking for vertex_ai/MODEL.
+            kind = model.prefix
         name = unused(kind, self.providers, "-")
         settings: dict[str, Any] = {}
         if kind in KNOWN and name != kind:
@@ -134,6 +138,11 @@ class Deployments:
                 settings["base_url"] = KNOWN[kind].base_url
         self.providers[name] = settings | connection
         return _Provider(name)
+
+
+def _at_maker(model: Model) -> Model:
+    """A model at Vertex AI takes its parameters as in its maker's own API."""
+    return replace(model, kind=dialect_of("vertex", model.name)) if model.kind == "vertex" else model
 
 
 def _is_foreign(model: Model, connection: dict[str, Any]) -> bool:
@@ -147,5 +156,5 @@ def _base_model(model: Model, given: Table, info: Table) -> str:
         if REFERENCE.search(written):
             table.block("base_model", "write the model's name itself")
         elif written:
-            base_model = written.removeprefix(f"{model.kind}/")
+            base_model = written.removeprefix(f"{model.prefix if model.kind == 'vertex' else model.kind}/")
     return base_model

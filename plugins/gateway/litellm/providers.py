@@ -5,6 +5,8 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.vertex import UNSERVED, is_served
+from plugins.gateway.litellm import vertex
 from plugins.gateway.litellm.secrecy import REFERENCE, shown, variable_in
 from plugins.gateway.litellm.source import Table
 
@@ -17,6 +19,8 @@ _RENAMED: Final = {
     "jina_ai": "jina",
     "azure_text": "azure",
     "bedrock_converse": "bedrock",
+    "vertex_ai": "vertex",
+    "vertex_ai_beta": "vertex",
 }
 _COMPATIBLE: Final = {
     "cerebras": "https://api.cerebras.ai/v1",
@@ -50,7 +54,7 @@ class Model:
 def model_of(given: Table) -> Model | None:
     """The model that `litellm_params` name. None, with a blocking entry, if the gateway cannot serve it."""
     written = given.take("model", str).strip()
-    prefix = given.take("custom_llm_provider", str) or _prefix_of(written)
+    prefix = given.take("custom_llm_provider", str) or _prefix_of(written, given)
     name = _API_IN_MODEL.sub("", written.removeprefix(f"{prefix}/"))
     if not prefix or REFERENCE.search(written) or not _MODEL_NAME.fullmatch(name):
         given.block("model", "write it as provider/model, or the deployment is left out")
@@ -60,12 +64,18 @@ def model_of(given: Table) -> Model | None:
         reason = "the import does not know this provider, so its deployments are left out"
         given.source.findings.block(f"provider.{shown(kind)}", reason, given.places["model"])
         return None
+    if kind == "vertex" and not is_served(name) and name not in ("*", "gemini*", "claude*"):
+        reason = f"{UNSERVED}, so other deployments there are left out"
+        given.source.findings.block(f"provider.{prefix}", reason, given.places["model"])
+        return None
     return Model(prefix, kind, name)
 
 
-def _prefix_of(model: str) -> str:
+def _prefix_of(model: str, given: Table) -> str:
     if "/" in model:
         return model.partition("/")[0]
+    if model.startswith("gemini-") and any(key.startswith("vertex_") for key in given):
+        return "vertex_ai"
     return next((name for name, known in KNOWN.items() if model.startswith(known.prefixes)), "")
 
 
@@ -84,6 +94,10 @@ def connection_of(model: Model, given: Table) -> dict[str, Any]:
         given.note("api_version", "ignored; only Azure has versions")
     if model.kind == "bedrock":
         settings["aws"] = _aws(given, has_key=settings["api_key"] is not None)
+    if model.kind == "vertex":
+        vertex.check_address(given)
+        settings["kind"] = "vertex"
+        settings["google"] = vertex.google_of(given)
     return {name: value for name, value in settings.items() if value}
 
 
@@ -107,6 +121,10 @@ def _address(model: Model, given: Table) -> str | dict[str, str] | None:
 
 def _api_key(kind: str, given: Table, *, has_address: bool) -> dict[str, str] | None:
     key = given.take("api_key", str)
+    if kind == "vertex":
+        if key is not None:
+            given.note("api_key", "ignored, as in LiteLLM, which asks Vertex AI with a token")
+        return None
     if key is not None and not _NO_KEY.fullmatch(key):
         # With a known provider's variable, the gateway would send this key to that provider too.
         return given.source.secret(given, "api_key", f"LITELLM_{kind.upper()}_KEY")

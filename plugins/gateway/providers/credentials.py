@@ -1,7 +1,8 @@
-"""Keeps the changing credentials that another plugin supplies for a provider."""
+"""Keeps a provider's changing credentials."""
 
 import math
 import re
+from abc import ABC, abstractmethod
 from collections import deque
 from contextlib import suppress
 from dataclasses import astuple
@@ -19,21 +20,57 @@ TIMEOUT_S: Final = 10.0
 SECRETS_KEPT: Final = 64
 
 
-class Lease:
-    """One provider's credentials. `region` is set for Bedrock. `secrets` has recent ones too, for redaction."""
+class BaseLease(ABC):
+    """One provider's credentials, with the `headers` that belong to them.
 
-    def __init__(self, calls: ExtensionCalls[CredentialSource], plugin: str, provider: str, region: str) -> None:
+    `region` is set for Bedrock. `secrets` has recent ones too, for redaction.
+    """
+
+    def __init__(self, region: str = "") -> None:
         self.current = Credentials(valid_s=0)
         self.signer: Signer | None = None
+        self.headers: dict[bytes, bytes] = {}
         self.secrets: deque[Secret] = deque(maxlen=SECRETS_KEPT)
-        self._calls, self._plugin, self._provider, self._region = calls, plugin, provider, region
+        self._region = region
         self._until_s = -math.inf
-        self._source: CredentialSource | None = None
-        self._asking = trio.Lock()
 
     def expire(self) -> None:
         """The next request asks for new credentials."""
         self._until_s = -math.inf
+
+    def note_refusal(self) -> None:
+        """The provider has not accepted the credentials."""
+        self.expire()
+
+    @abstractmethod
+    async def renew(self) -> Failure | None:
+        """Get new credentials if they are due. A failure means that there are none."""
+
+    def _accept(self, given: Credentials, asked_s: float) -> None:
+        valid_s, *values = astuple(given)
+        signs = bool(self._region and given.aws_access_key_id and given.aws_secret_access_key)
+        if signs + bool(given.api_key) + bool(given.bearer_token) != 1:
+            raise ValueError("Credentials need exactly one of api_key, bearer_token and, with aws.region, the AWS keys")
+        if not valid_s >= 0 or not all(re.fullmatch(r"[!-~]*", value) for value in values):
+            raise ValueError("Credentials need valid_s >= 0, and ASCII values without spaces or line breaks")
+        self.secrets.extend(Secret(value) for value in values if value)
+        self.current, self.signer, self._until_s = given, None, asked_s + valid_s
+        if signs:
+            token = Secret(given.aws_session_token) if given.aws_session_token else None
+            keys = Secret(given.aws_access_key_id), Secret(given.aws_secret_access_key)
+            self.signer = Signer(self._region, *keys, token)
+
+
+class Lease(BaseLease):
+    """The credentials that another plugin supplies."""
+
+    def __init__(self, calls: ExtensionCalls[CredentialSource], plugin: str, provider: str, region: str) -> None:
+        super().__init__(region)
+        self._calls = calls
+        self._plugin = plugin
+        self._provider = provider
+        self._source: CredentialSource | None = None
+        self._asking = trio.Lock()
 
     async def renew(self) -> Failure | None:
         """Get new credentials if they are due. Parallel requests share one call."""
@@ -53,17 +90,3 @@ class Lease:
         except ApiError as error:
             return Failure(error, "fallback", True, "credentials")
         return None
-
-    def _accept(self, given: Credentials, asked_s: float) -> None:
-        valid_s, *values = astuple(given)
-        signs = bool(self._region and given.aws_access_key_id and given.aws_secret_access_key)
-        if signs + bool(given.api_key) + bool(given.bearer_token) != 1:
-            raise ValueError("Credentials need exactly one of api_key, bearer_token and, with aws.region, the AWS keys")
-        if not valid_s >= 0 or not all(re.fullmatch(r"[!-~]*", value) for value in values):
-            raise ValueError("Credentials need valid_s >= 0, and ASCII values without spaces or line breaks")
-        self.secrets.extend(Secret(value) for value in values if value)
-        self.current, self.signer, self._until_s = given, None, asked_s + valid_s
-        if signs:
-            token = Secret(given.aws_session_token) if given.aws_session_token else None
-            keys = Secret(given.aws_access_key_id), Secret(given.aws_secret_access_key)
-            self.signer = Signer(self._region, *keys, token)

@@ -7,22 +7,32 @@ from hashlib import sha256
 from typing import Final, Literal, NamedTuple
 
 import httpx
+from cachetools import TTLCache
 
 from host.api import Secret
 from plugins.gateway.config.aws import Signer
 from plugins.gateway.config.settings import ProviderSettings, access_to_bedrock
+from plugins.gateway.config.vertex import VertexAccess, access_to_vertex
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.anthropic import VERSION
-from plugins.gateway.core.dialects.table import Dialect
+from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.core.errors import Failure, failure_of_status
 from plugins.gateway.core.redaction import redacted, secrets_in_url
-from plugins.gateway.providers.credentials import Lease
+from plugins.gateway.providers.credentials import BaseLease
+from plugins.gateway.providers.google_lease import GoogleLease
 from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
 _STATEFUL: Final = ("openai", "azure", "xai")
-_KEY_HEADERS: Final = {"azure": b"api-key", "anthropic": b"x-api-key", "gemini": b"x-goog-api-key"}
+_KEY_HEADERS: Final = {
+    "azure": b"api-key",
+    "anthropic": b"x-api-key",
+    "gemini": b"x-goog-api-key",
+    "vertex": b"x-goog-api-key",
+}
 """The other dialects take their key as a bearer token."""
+_REFUSED_BETAS_MAX: Final = 1024
+_REFUSED_BETA_S: Final = 3600.0
 
 
 class Account(NamedTuple):
@@ -38,7 +48,7 @@ class Provider:
     listens. `key` is that of the first of its `accounts`."""
 
     name: str
-    dialect: Dialect
+    dialect: Kind
     base_url: str
     key: Secret | None = None
     headers: tuple[tuple[bytes, Secret], ...] = ()
@@ -52,9 +62,14 @@ class Provider:
     accounts: tuple[Account, ...] = ()
     supplier: tuple[str, str] | None = None
     """The plugin that supplies its credentials, and the AWS region that they sign for."""
-    lease: Lease | None = field(default=None, compare=False)
+    lease: BaseLease | None = field(default=None, compare=False)
     deployments: Mapping[str, str] = field(default_factory=dict)
     cache_markers: Literal["", "5m", "1h"] = ""
+    vertex: VertexAccess | None = None
+    refused_betas: TTLCache[str, bool] = field(
+        default_factory=lambda: TTLCache(_REFUSED_BETAS_MAX, _REFUSED_BETA_S), compare=False, repr=False
+    )
+    """The betas of Claude that Vertex AI has recently refused."""
 
     def __post_init__(self) -> None:
         self.accounts = self.accounts or (Account(self.name, self.key),)
@@ -105,7 +120,7 @@ class Provider:
             retry_after_s=wait_s,
         )
         if self.lease is not None and failure.cause == "auth":
-            self.lease.expire()
+            self.lease.note_refusal()
         return replace(failure, status=status)
 
     async def renew_credentials(self) -> Failure | None:
@@ -125,6 +140,7 @@ class Provider:
             made.append(VERSION)
         key = self.accounts[account].key
         if self.lease is not None:
+            made += [pair for pair in self.lease.headers.items() if pair[0] not in dict(self.headers)]
             supplied = self.lease.current
             key = Secret(supplied.api_key) if supplied.api_key else None
             if supplied.bearer_token:
@@ -138,12 +154,20 @@ class Provider:
 
 def provider_of(name: str, given: ProviderSettings, key: Secret | None, environment: Mapping[str, str]) -> Provider:
     """The provider of this name as it is configured, `key` being the environment's."""
-    known = KNOWN.get(name)
+    known = given.known_by(name)
+    if known is None and name in KNOWN:
+        # The operator's own provider only shares the name.
+        key = None
+    vertex = None
     dialect = given.dialect_as(name)
     base_url, key, signer = given.base_url.reveal() or (known.base_url if known else ""), given.first_key or key, None
     if dialect == "bedrock":
         access = access_to_bedrock(given, environment)
         base_url, key, signer = access.base_url, access.key, access.signer
+    elif dialect == "vertex":
+        vertex = access_to_vertex(name, given, environment)
+        base_url = vertex.base_url
+        key = vertex.key
     elif dialect == "azure":
         # Microsoft's guides show the address with this ending.
         base_url = base_url.rstrip("/").removesuffix("/openai/v1")
@@ -166,12 +190,14 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
         prefixes=known.prefixes if known else (),
         api_version=given.api_version,
         signer=signer,
-        known_as=given.like or _known_as(name, dialect, url.host),
+        known_as=given.like or _known_as(name if known else "", dialect, url.host),
         responses=given.responses,
         accounts=_accounts(name, given),
         supplier=supplier,
         deployments=given.deployments,
         cache_markers=given.cache_markers,
+        vertex=vertex,
+        lease=GoogleLease(name, vertex) if vertex and vertex.needs_token else None,
     )
 
 
@@ -181,8 +207,10 @@ def _accounts(name: str, given: ProviderSettings) -> tuple[Account, ...]:
     return (*first, *further)
 
 
-def _known_as(name: str, dialect: Dialect, host: str) -> str:
+def _known_as(name: str, dialect: Kind, host: str) -> str:
     """Many speak OpenAI's dialect, each with rules of its own: its name tells which they are, or its address."""
     if dialect != "openai" or name in KNOWN:
         return dialect if dialect != "openai" else name
-    return next((known for known, each in KNOWN.items() if each.key_variable and host in each.base_url.split("/")), "")
+    # Vertex AI's address for OpenAI's clients has other models and rules than the kind `vertex`.
+    hosted = {known: each for known, each in KNOWN.items() if each.key_variable and known != "vertex"}
+    return next((known for known, each in hosted.items() if host in each.base_url.split("/")), "")

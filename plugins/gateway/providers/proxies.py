@@ -7,7 +7,7 @@ provider and nothing of what is said. Addresses without TLS are on the operator'
 import ipaddress
 from base64 import b64encode
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 from urllib.parse import unquote, urlsplit
 
@@ -31,6 +31,8 @@ class Proxy:
     authorization: bytes
     is_direct: Callable[[str, int], bool]
     fault: str = ""
+    url: str = field(default="", repr=False)
+    """For libraries that connect by themselves. It may hold a password."""
 
     async def connect(self, scheme: str, host: str, port: int) -> trio.SocketStream:
         """Open a connection to a host, through the proxy if it is one of `https`.
@@ -95,7 +97,7 @@ def proxy_of(environment: Mapping[str, str]) -> Proxy | None:
     if url.username is not None:
         shown = b64encode(f"{unquote(url.username)}:{unquote(url.password or '')}".encode())
         authorization = b"Proxy-Authorization: Basic %b\r\n" % shown
-    return Proxy(host, port, authorization, is_direct)
+    return Proxy(host, port, authorization, is_direct, url=url.geturl())
 
 
 def directly(exceptions: str) -> Callable[[str, int], bool]:

@@ -28,7 +28,7 @@ from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.dialects.relayed import PATHS as MEDIA_PATHS
 from plugins.gateway.core.dialects.rerank import PATH as RERANK
-from plugins.gateway.core.dialects.table import codec_of
+from plugins.gateway.core.dialects.table import Dialect, codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.histogram import RollingHistogram
 from plugins.gateway.core.needs import Need, needs_of
@@ -93,6 +93,11 @@ class Target:
         return f"{self.provider.name}/{self.model}"
 
     @property
+    def dialect(self) -> Dialect:
+        """The dialect of its conversations. At Vertex AI, that depends on the model."""
+        return dialect_of(self.provider.dialect, self.published[1])
+
+    @property
     def traits(self) -> frozenset[Trait]:
         seller, model = self.published
         return traits_of(model, seller)
@@ -104,15 +109,16 @@ class Target:
 
     def codec(self, endpoint: str, body: Mapping[str, Any] | None = None) -> Codec | None:
         """This target's codec for an endpoint, or None if there is none."""
+        dialect = self.provider.dialect if endpoint == "embeddings" else self.dialect
         if self.provider.responses == "chat":
-            return codec_of(self.provider.dialect, endpoint, ("chat",))
+            return codec_of(dialect, endpoint, ("chat",))
         own = FORWARDED.get(self.provider.known_as) if body and endpoint == "messages" else None
         lacks = self.accepted.lacks if own and self.accepted else None
         if own and self.provider.dialect == "openai" and not (body and lacks and lacks & needs_of(body)):
             return own
         if body and body.get("tools") and "no_chat_tools" in self.traits and body.get("reasoning_effort") != "none":
-            return codec_of(self.provider.dialect, endpoint, ("responses",))
-        return codec_of(self.provider.dialect, endpoint, BOTH if self.accepted is None else self.accepted.apis)
+            return codec_of(dialect, endpoint, ("responses",))
+        return codec_of(dialect, endpoint, BOTH if self.accepted is None else self.accepted.apis)
 
     def wait_ms(self, now_ms: int, caller: Caller | None = None, *, is_last: bool = False) -> int:
         """How long the breaker or the provider's Retry-After keeps a caller out. The arguments are the breaker's."""
@@ -289,6 +295,8 @@ class Targets:
         if before is not None:
             same = {name for name, provider in before.providers.items() if provider == self.providers.get(name)}
             self.names.found |= {name: models for name, models in before.names.found.items() if name in same}
+            for name in same:
+                self.providers[name].lease = before.providers[name].lease
         self.has_real_providers = bool(self.providers)
         mode = settings.simulated.enabled
         self.offers_simulated = bool(simulated) and (mode == "on" or (mode == "auto" and not self.has_real_providers))
@@ -354,6 +362,8 @@ class Targets:
             return "" if model and not _NO_MODEL.search(model) else "the model's name is invalid"
         if provider in self._settings.providers:
             return f"{provider} {SWITCHED_OFF}"
+        if provider == "vertex":
+            return f"vertex needs a section among the providers, or {KNOWN[provider].key_variable}"
         if provider in KNOWN and KNOWN[provider].key_variable and self._settings.providers_from_environment:
             return f"{provider} needs {KNOWN[provider].key_variable}{' and a region' if provider == 'bedrock' else ''}"
         return f"{provider} is not among the providers"
@@ -453,6 +463,8 @@ class Targets:
         if seller == provider.known_as and not provider.is_simulated:
             seller = self.price_list.seller(seller, provider.name, provider.base_url, base)
         listed = None if provider.is_simulated else self.price_list.tariff(seller, base)
+        if listed is not None and provider.vertex is not None:
+            listed = replace(listed, factor=provider.vertex.place.price_factor(base))
         if given is not None:
             return OwnTariff(given=given, listed=listed, is_claude=is_claude(base))
         if provider.is_simulated:

@@ -4,10 +4,11 @@ Bills and reservations both ask a target's `Tariff`. Times are Unix seconds.
 """
 
 from bisect import bisect_left
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from decimal import Decimal
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from plugins.gateway.config.prices import PriceRule, PriceSettings, TokenPrices
 from plugins.gateway.core.usage import CHARACTERS, FEES, MILLISECONDS, NANO, WRITTEN_1H, Price, Tier, Usage
@@ -103,9 +104,10 @@ class Tariff:
 
 @dataclass(frozen=True, kw_only=True)
 class ListedTariff(Tariff):
-    """A model of a price list."""
+    """A model of a price list. `factor` multiplies the prices of its tokens, for a region that costs more."""
 
     model: "ModelInfo" = field(hash=False)
+    factor: Decimal = Decimal(1)
     _minutes: dict[object, "_Listed"] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     @property
@@ -142,6 +144,8 @@ class ListedTariff(Tariff):
             if len(self._minutes) >= CEILINGS_KEPT_MAX:
                 self._minutes.clear()
             prices = self.model.get_prices(datetime.fromtimestamp(at, UTC), dict(tier))
+            if self.factor != 1:
+                prices = _scaled(prices, self.factor)
             starts = sorted({step.start for price in vars(prices).values() for step in getattr(price, "tiers", ())})
             self._minutes[shape] = prices, starts, [_rates(prices, start + 1) for start in (-1, *starts)]
         return self._minutes[shape]
@@ -256,6 +260,21 @@ def cost_by_library(prices: "ModelPrice", usage: Usage) -> int | None:
         return round(prices.calc_price(priced)["total_price"] * NANO)
     except ValueError:
         return None
+
+
+def _scaled(prices: "ModelPrice", factor: Decimal) -> "ModelPrice":
+    from genai_prices.types import ModelPrice, TieredPrices
+
+    made: dict[str, Any] = dict(vars(prices))
+    for name, price in vars(prices).items():
+        if price is None or not name.endswith("_mtok"):
+            continue
+        if isinstance(price, TieredPrices):
+            steps = [replace(step, price=step.price * factor) for step in price.tiers]
+            made[name] = replace(price, base=price.base * factor, tiers=steps)
+        else:
+            made[name] = price * factor
+    return ModelPrice(**made)
 
 
 def _rates(prices: "ModelPrice", prompt_tokens: int) -> Price:

@@ -16,6 +16,7 @@ from plugins.gateway.review.known_models import KnownModels
 from plugins.gateway.review.prices import review_prices
 from plugins.gateway.review.routing import review_routing
 from plugins.gateway.review.storage import review_storage
+from plugins.gateway.review.vertex import review_vertex
 from plugins.gateway.stored_summary import read_summary
 
 
@@ -27,4 +28,5 @@ def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark
     models = KnownModels(settings, stored_price_list(around.shared_dir))
     yield from review_accounts(settings, models, stored)
     yield from review_routing(settings, models, around)
+    yield from review_vertex(settings, models)
     yield from review_prices(settings, models)

@@ -96,12 +96,12 @@ def _traces(settings: Settings) -> Iterator[Remark]:
         yield from without_effect(settings.traces, keys, "without traces.endpoint", below=("traces",))
         return
     yield from review_headers(settings.traces.headers, ("traces", "headers"))
-    if not (_is_installed("opentelemetry.sdk") and _is_installed("opentelemetry.exporter.otlp.proto.http")):
+    if not (is_installed("opentelemetry.sdk") and is_installed("opentelemetry.exporter.otlp.proto.http")):
         yield Remark(("traces", "endpoint"), "it needs OpenTelemetry: pip install 'quartet-host[otel]'", refuses=True)
 
 
 def _tool_servers(settings: Settings) -> Iterator[Remark]:
-    if settings.tool_servers and not _is_installed("mcp"):
+    if settings.tool_servers and not is_installed("mcp"):
         yield Remark(("tool_servers",), "it needs MCP's SDK: pip install 'quartet-host[mcp]'", refuses=True)
     for name, server in settings.tool_servers.items():
         below = ("tool_servers", name)
@@ -128,7 +128,7 @@ def _other_plugins(settings: Settings, around: Surroundings) -> Iterator[Remark]
             yield from without_effect(team, "member_groups lead_groups", reason, below=("teams", name))
 
 
-def _is_installed(module: str) -> bool:
+def is_installed(module: str) -> bool:
     try:
         return find_spec(module) is not None
     except ImportError:

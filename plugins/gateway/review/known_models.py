@@ -39,6 +39,10 @@ class KnownModels:
                     self._configured[name].add(model)
                     self._grouped.add(f"{name}/{model}")
 
+    def configured(self, provider: str) -> set[str]:
+        """The models that the configuration names at a provider."""
+        return self._configured[provider]
+
     def of(self, provider: str) -> set[str]:
         """A provider's known models. If there are none, any name may be one of its models."""
         if provider not in self._known:
@@ -57,7 +61,7 @@ class KnownModels:
         if not has_wildcard(pattern):
             return self._is_variant(provider, pattern)
         # A list has one entry for all dated versions of a model.
-        is_of_versions = any(pattern.startswith(f"{model}-20") for model in known)
+        is_of_versions = any(pattern.startswith((f"{model}-20", f"{model}@")) for model in known)
         return is_of_versions or bool(fnmatch.filter(known, pattern)) or self._is_variant(provider, pattern.rstrip("*"))
 
     def may_be_asked_for(self, pattern: str) -> bool:

@@ -70,7 +70,7 @@ def _provider(name: str, given: ProviderSettings, models: KnownModels, around: S
         text = f'no enabled plugin "{given.credentials}" supplies credentials, so requests to {name} fail'
         yield Remark((*below, "credentials"), text + suggestion(given.credentials, suppliers))
     needs_key = name in KNOWN and KNOWN[name].key_variable and not given.base_url.reveal()
-    if needs_key and not (provider.key or provider.signer or provider.supplier or provider.headers):
+    if needs_key and not (provider.key or provider.signer or provider.supplier or provider.lease or provider.headers):
         yield Remark(below, f'it has no key — set api_key = {{ env = "{KNOWN[name].key_variable}" }}')
     yield from review_header_value(given.api_key, (*below, "api_key"))
     for further_key in given.api_keys:

@@ -7,6 +7,7 @@ An attempt lasts until the first token of a stream, or the last byte of any othe
 import math
 import time
 from codecs import BOM_UTF8
+from collections.abc import Awaitable
 from dataclasses import replace
 from functools import lru_cache, partial
 from secrets import token_hex
@@ -41,11 +42,12 @@ from plugins.gateway.upstream.billing import charge_for, cost_so_far, note_unuse
 from plugins.gateway.upstream.calls import RELAYED as RELAYED
 from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink, Unused
 from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
-from plugins.gateway.upstream.embedding_batches import batches_of, joined_embeddings
+from plugins.gateway.upstream.embedding_batches import batches_for, joined_embeddings
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response, first_way
 from plugins.gateway.upstream.silence import attempt_timeout_s, silences_of
+from plugins.gateway.upstream.vertex import ask_vertex, for_vertex
 
 ANSWER_BYTES_MAX: Final = 64 * 2**20
 """One answer, or one event of a stream: images come as base64 in one piece."""
@@ -68,7 +70,7 @@ class Upstreams:
         A cancellation closes the connection at once.
         """
         attempt = attempt or Attempt(target, trio.current_time(), trio.current_time())
-        if target.accepted is not None and (batches := batches_of(call, target.accepted.batch_max)):
+        if batches := batches_for(call, target):
             return await self._embed(batches, attempt)
         body = call.body
         if call.route.overrides and _has_overrides(call, target):
@@ -88,7 +90,14 @@ class Upstreams:
                 raise
         return await self._ask(attempt, call, target, TranslatingCodec("messages", "chat"), body)
 
-    async def _ask(
+    def _ask(
+        self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
+    ) -> Awaitable[UpstreamResponse]:
+        if target.provider.vertex is None:
+            return self._send(attempt, call, target, codec, body)
+        return ask_vertex(partial(self._send, attempt, call, target, codec, body), call, target)
+
+    async def _send(
         self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
     ) -> UpstreamResponse:
         is_stream = call.stream and codec.streams
@@ -177,7 +186,7 @@ class Upstreams:
 
 def rehearse(call: Call, target: Target) -> None:
     """Write the request as an attempt would, and send nothing. Raises `ApiError` if the target cannot take it."""
-    if target.accepted is not None and (batches := batches_of(call, target.accepted.batch_max)):
+    if batches := batches_for(call, target):
         call = batches[0]
     if _has_overrides(call, target):
         call = replace(call, body=call.route.overridden(target, call.endpoint, call.body), raw=b"")
@@ -230,13 +239,15 @@ def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], is
         outgoing.content = call.route.overrides[target.name].of_provider(outgoing.content)
     if target.provider.cache_markers and "claude" in target.traits and call.endpoint in READERS:
         add_cache_markers(outgoing, target.provider.cache_markers)
+    if target.provider.vertex is not None:
+        return for_vertex(outgoing, call, target, body)
     return outgoing
 
 
 def _headers_of(call: Call, target: Target, outgoing: Outgoing) -> tuple[tuple[bytes, bytes], ...]:
     """Headers to add to the target's: the dialect's, plus client headers that are not already set."""
-    if not call.forwarded or target.provider.dialect == "bedrock":
-        # Betas are members of the body there, and others than at their makers': unknown ones are errors.
+    if not call.forwarded or target.provider.dialect in ("bedrock", "vertex"):
+        # Unknown betas are errors at both. Bedrock has its own in the body, and `for_vertex` has chosen Vertex AI's.
         return outgoing.headers
     taken = {name for name, _ in (*outgoing.headers, *target.provider.headers)}
     return (*(pair for pair in call.forwarded if pair[0] not in taken), *outgoing.headers)

@@ -1,27 +1,55 @@
 """Splits a large embedding request into batches, and joins their results."""
 
+import math
 from dataclasses import replace
+from typing import Any
 
 from pydantic_core import from_json, to_json
 
+from plugins.gateway.core.dialects.vertex_embeddings import batch_limit_of
 from plugins.gateway.core.reading import Whole
 from plugins.gateway.core.usage import Usage, estimate_tokens
+from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import Call
 
 
-def batches_of(call: Call, batch_max: int | None) -> list[Call]:
+def batches_for(call: Call, target: Target) -> list[Call]:
+    """`batches_of` with the target's limits."""
+    if target.provider.vertex is not None:
+        limit = batch_limit_of(target.published[1])
+        return batches_of(call, limit.texts_max, limit.bytes_max)
+    return [] if target.accepted is None else batches_of(call, target.accepted.batch_max)
+
+
+def batches_of(call: Call, batch_max: int | None, bytes_max: float = math.inf) -> list[Call]:
     """Split an embeddings call into batches. Empty if the call needs no splitting."""
     texts = call.body.get("input")
-    if call.endpoint != "embeddings" or batch_max is None or not isinstance(texts, list) or len(texts) <= batch_max:
+    if call.endpoint != "embeddings" or batch_max is None or not isinstance(texts, list) or not texts:
         return []
     if isinstance(texts[0], int):
         # One text, as its tokens.
         return []
-    parts = (texts[start : start + batch_max] for start in range(0, len(texts), batch_max))
+    parts = _split(texts, batch_max, bytes_max)
+    if len(parts) == 1:
+        return []
     return [
         replace(call, body=call.body | {"input": part}, raw=b"", prompt_tokens=estimate_tokens(len(to_json(part))))
         for part in parts
     ]
+
+
+def _split(texts: list[Any], texts_max: int, bytes_max: float) -> list[list[Any]]:
+    """A text above `bytes_max` gets a batch of its own."""
+    parts: list[list[Any]] = []
+    room = 0.0
+    for text in texts:
+        size = len(to_json(text)) if bytes_max < math.inf else 0
+        if not parts or len(parts[-1]) >= texts_max or size > room:
+            parts.append([])
+            room = bytes_max
+        parts[-1].append(text)
+        room -= size
+    return parts
 
 
 def joined_embeddings(wholes: list[Whole]) -> Whole:

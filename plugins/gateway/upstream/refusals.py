@@ -11,7 +11,7 @@ from host.api import Reply
 from plugins.gateway.core.dialects.bedrock_errors import error_of_answer
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import Failure
-from plugins.gateway.core.provider_errors import retry_delay_s
+from plugins.gateway.core.provider_errors import retry_delay_s, without_list
 from plugins.gateway.core.reading import Malformed, object_in
 from plugins.gateway.core.retry import parse_retry_after
 from plugins.gateway.providers.provider import Provider
@@ -30,6 +30,7 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
         content = await read_body(reply, ERROR_BYTES_MAX)
     except (Malformed, httpx.HTTPError):
         content = b""
+    content = without_list(content)
     status = reply.status
     code, message, kind, param = error_of(content)
     if provider.dialect == "bedrock":

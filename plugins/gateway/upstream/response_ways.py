@@ -84,11 +84,11 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
     provider, own = target.provider, target.codec("responses")
     if target.accepted is not None and provider.responses != "chat" and target.accepted.has_hosted_tool(call.body):
         # The provider's own tools exist only at its own Responses.
-        own = codec_of(provider.dialect, "responses")
+        own = codec_of(target.dialect, "responses")
     elif provider.known_as not in (*_COMPACTING, "") and items_with_tools(call.body):
         # Other servers' Responses know only the tools in `tools`.
         has_responses = False
-    codec = own if has_responses else codec_of(provider.dialect, "responses", ("chat",))
+    codec = own if has_responses else codec_of(target.dialect, "responses", ("chat",))
     assert codec is not None
     is_native = isinstance(codec, ResponsesCodec)
     body = _body(call.body, state, provider, account, codec)
@@ -102,7 +102,7 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
     if not compacts and (call.endpoint == COMPACT or has_trigger(state.items)):
         # The summary needs nothing that only Responses has, and nearly every model has Chat Completions.
         has_chat = is_native and (target.accepted is None or "chat" in target.accepted.apis)
-        inner = codec_of(provider.dialect, "responses", ("chat",)) if has_chat else codec
+        inner = codec_of(target.dialect, "responses", ("chat",)) if has_chat else codec
         assert inner is not None
         return SummaryCodec(inner, state.all_items()), state.whole(call.body)
     if is_native:

@@ -75,15 +75,24 @@ function fitForm() {
   const known = one("[name=known]", HTMLSelectElement, form);
   const isOwn = known.value === "";
   const { variable = "", address = "", kind } = known.selectedOptions[0]?.dataset ?? {};
-  const isBedrock = (kind ?? one("[name=kind]", HTMLSelectElement, form).value) === "bedrock";
-  const needed = { name: isOwn, kind: isOwn, base_url: isOwn || address !== "", region: isBedrock };
+  const api = kind ?? one("[name=kind]", HTMLSelectElement, form).value;
+  const needed = {
+    name: isOwn,
+    kind: isOwn,
+    base_url: isOwn || address !== "",
+    region: api === "bedrock",
+    project: api === "vertex",
+    location: api === "vertex",
+  };
   for (const [name, isNeeded] of Object.entries(needed)) {
     const field = one(`[name=${name}]`, HTMLElement, form);
     field.toggleAttribute("disabled", !isNeeded);
     field.closest("label")?.toggleAttribute("hidden", !isNeeded);
   }
   one("[name=base_url]", HTMLInputElement, form).placeholder = address || "http://10.0.0.5:8000/v1";
-  one("[name=key_variable]", HTMLInputElement, form).placeholder = variable || "none";
+  const hasPlace = form.querySelector(":is([name=project], [name=location]):enabled:not(:placeholder-shown)") !== null;
+  const withoutName = hasPlace ? "none: default credentials" : variable || "none";
+  one("[name=key_variable]", HTMLInputElement, form).placeholder = withoutName;
   one("[data-written]", HTMLElement).hidden = true;
 }
 

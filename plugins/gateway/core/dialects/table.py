@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Final, Literal
 
-from plugins.gateway.core.accepted import BOTH, OpenAiApi
+from plugins.gateway.core.accepted import BOTH, OpenAiApi, is_claude
 from plugins.gateway.core.compaction import COMPACT, SummaryCodec
 from plugins.gateway.core.counting import COUNTED, CountingCodec
 from plugins.gateway.core.dialects.anthropic import VERSION, MessagesCodec
@@ -20,10 +20,13 @@ from plugins.gateway.core.dialects.openai import (
 )
 from plugins.gateway.core.dialects.relayed import PATHS, RelayCodec
 from plugins.gateway.core.dialects.rerank import RerankCodec, RerankOverInvokeCodec
+from plugins.gateway.core.dialects.vertex_embeddings import EmbeddingsOverVertexCodec
 from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 
 Dialect = Literal["openai", "azure", "anthropic", "gemini", "bedrock"]
+Kind = Literal[Dialect, "vertex"]
+"""The kind of a provider. Vertex AI speaks the dialect of each model's maker."""
 
 _OPENAI: Final[Mapping[str, Codec]] = {
     "chat": ChatCodec(),
@@ -56,7 +59,15 @@ CODECS: Final[Mapping[str, Mapping[str, Codec]]] = {
         "rerank": RerankOverInvokeCodec(),
         **{name: CountingCodec(endpoint, "converse") for name, endpoint in COUNTED.items()},
     },
+    "vertex": {"embeddings": EmbeddingsOverVertexCodec()},
 }
+
+
+def dialect_of(kind: Kind, model: str) -> Dialect:
+    """The dialect in which a provider of this kind talks to a model."""
+    if kind != "vertex":
+        return kind
+    return "anthropic" if is_claude(model) else "gemini"
 
 
 @cache

@@ -1,0 +1,44 @@
+"""Decides where and with which credentials a provider of the kind `vertex` is asked."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+import httpx
+
+from host.api import Secret
+from plugins.gateway.config.aws import secret_of
+from plugins.gateway.config.providers import ProviderSettings
+from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.vertex import GLOBAL, Place
+
+
+@dataclass(frozen=True, slots=True)
+class VertexAccess:
+    """With `needs_token`, Google's library gets tokens: for `service_account`, or else for the default credentials."""
+
+    base_url: str = field(repr=False)
+    place: Place
+    key: Secret | None
+    needs_token: bool
+    service_account: Secret | None
+
+
+def access_to_vertex(name: str, given: ProviderSettings, environment: Mapping[str, str]) -> VertexAccess:
+    """Raises `ValueError` if the settings are incomplete or contradict each other."""
+    base_url = re.sub(r"/v1(beta1)?$", "", given.base_url.reveal().rstrip("/"))
+    if re.search(r"/(projects|publishers)/", base_url):
+        raise ValueError(f"providers.{name}.base_url must end before /v1; set google.project and google.location")
+    key = given.first_key
+    if key is None and name == "vertex" and not (given.google.is_given or given.credentials):
+        key = secret_of(environment, KNOWN["vertex"].key_variable)
+    has_header = "authorization" in map(str.lower, given.headers) or bool(httpx.URL(base_url).username)
+    needs_token = not (key or given.credentials or has_header)
+    if given.google.service_account and not needs_token:
+        raise ValueError(f"providers.{name} has google.service_account and other credentials; remove one of them")
+    # As in Google's SDK, an API key does not belong to the project of the environment.
+    place = given.google.place({} if key else environment)
+    is_express = key is not None and place.location == GLOBAL
+    if not (place.project or needs_token or is_express):
+        raise ValueError(f"providers.{name} needs google.project")
+    return VertexAccess(base_url or place.origin, place, key, needs_token, given.google.service_account)

@@ -1,0 +1,71 @@
+"""Translates embedding requests for Vertex AI: `embedContent` for Gemini's models, and `predict` for the older ones."""
+
+from typing import Any, Final
+from urllib.parse import quote
+
+from pydantic_core import to_json
+
+from plugins.gateway.core.embeddings import BatchLimit, encode_embeddings, texts_to_embed
+from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.reading import Malformed, Outgoing, Seed, Whole, WholeCodec, parse_object, raise_if_error
+from plugins.gateway.core.usage import Usage, nested, usage_of_gemini
+
+# Google, "Get text embeddings". The second limit is 20,000 tokens, and a token has at least one byte.
+_GEMINI_LIMIT: Final = BatchLimit(texts_max=1)
+_PREDICT_LIMIT: Final = BatchLimit(texts_max=250, bytes_max=20_000)
+_TRANSLATED: Final = ("model", "input", "dimensions", "encoding_format")
+
+
+def batch_limit_of(model: str) -> BatchLimit:
+    return _GEMINI_LIMIT if _is_gemini(model) else _PREDICT_LIMIT
+
+
+class EmbeddingsOverVertexCodec(WholeCodec):
+    """Embeds one batch. Its path has the form of the Gemini API, until `vertex_gemini` addresses it."""
+
+    def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
+        if "embedding" not in model:
+            message = f"{model[:200]} makes no embeddings. Use a model such as gemini-embedding-001."
+            raise ApiError(400, "unsupported_endpoint", message, param="model")
+        texts = texts_to_embed(body, "Vertex AI")
+        request: dict[str, Any]
+        if _is_gemini(model):
+            [text] = texts
+            method = "embedContent"
+            options = "embedContentConfig"
+            request = {"content": {"role": "user", "parts": [{"text": text}]}}
+        else:
+            method = "predict"
+            options = "parameters"
+            request = {"instances": [{"content": text} for text in texts]}
+        if body.get("dimensions"):
+            request[options] = {"outputDimensionality": body["dimensions"]}
+        left_out = tuple(name for name in body if name not in _TRANSLATED and body[name] is not None)
+        return Outgoing(f"/models/{quote(model, safe='')}:{method}", to_json(request), left_out=left_out)
+
+    def whole(self, content: bytes, seed: Seed) -> Whole:
+        document = parse_object(content)
+        raise_if_error(document)
+        if document.get("embedding"):
+            embeddings = [document["embedding"]]
+            usage = usage_of_gemini(document.get("usageMetadata"))
+        else:
+            embeddings = [each["embeddings"] for each in document.get("predictions") or ()]
+            usage = _usage_of_predictions(embeddings)
+        if seed.body is not None and len(embeddings) != len(texts_to_embed(dict(seed.body), "Vertex AI")):
+            raise Malformed("it lacks an embedding for each text")
+        data = [{"object": "embedding", "index": at, "embedding": each["values"]} for at, each in enumerate(embeddings)]
+        encode_embeddings(data, seed.encoding)
+        told = dict.fromkeys(("prompt_tokens", "total_tokens"), usage.input_tokens if usage else 0)
+        return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
+
+
+def _is_gemini(model: str) -> bool:
+    return model.startswith("gemini-")
+
+
+def _usage_of_predictions(embeddings: list[dict[str, Any]]) -> Usage | None:
+    counts = [nested(each, "statistics", "token_count") for each in embeddings]
+    if None in counts:
+        return None
+    return usage_of_gemini({"promptTokenCount": sum(counts)})
