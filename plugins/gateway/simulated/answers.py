@@ -42,6 +42,7 @@ class Prompt:
     schema: Mapping[str, Any] | None = None
     tokens_max: int | None = None
     choices: int = 1
+    gets_empty_answer: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,9 +62,11 @@ class Reply:
 
 def reply_to(prompt: Prompt) -> Reply:
     """The model's answer."""
+    if prompt.gets_empty_answer:
+        return Reply((), prompt_tokens=prompt.prompt_tokens)
     if prompt.tool is not None:
         name, schema = prompt.tool
-        tokens = tokens_of(to_json(instance_of(schema, prompt.text)).decode())
+        tokens = tokens_of(to_json(instance_of({"type": "object", **schema}, prompt.text)).decode())
         return Reply(tuple(tokens), tool=name, prompt_tokens=prompt.prompt_tokens, usage_tokens=len(tokens))
     if prompt.schema is not None:
         tokens = tokens_of(to_json(instance_of(prompt.schema, prompt.text)).decode())
@@ -133,6 +136,8 @@ class _Filler:
         kind = schema.get("type", "object" if "properties" in schema else "string")
         if isinstance(kind, list):
             kind = kind[0]
+        # Gemini's own schemas have the types in capitals.
+        kind = str(kind).lower()
         if kind == "object":
             properties = schema.get("properties") or {}
             wanted = schema.get("required") or list(properties)

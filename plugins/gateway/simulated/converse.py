@@ -21,6 +21,7 @@ from plugins.gateway.simulated.answers import (
     embedding_of,
     reply_to,
 )
+from plugins.gateway.simulated.content_rules import CONVERSE_CLAUDE_TOKENS
 from plugins.gateway.simulated.ranking import ranking_whole
 from plugins.gateway.simulated.tools import is_settled, tool_to_call
 
@@ -68,6 +69,7 @@ def _prompt(body: dict[str, Any], model: str) -> Prompt:
     blocks = messages[-1]["content"] if messages else []
     structure = ((body.get("outputConfig") or {}).get("textFormat") or {}).get("structure") or {}
     schema = (structure.get("jsonSchema") or {}).get("schema")
+    default_limit = CONVERSE_CLAUDE_TOKENS if "claude" in model else None
     return Prompt(
         model=model,
         text=_text(blocks),
@@ -78,7 +80,7 @@ def _prompt(body: dict[str, Any], model: str) -> Prompt:
             is_settled=is_settled(messages),
         ),
         schema=from_json(schema) if schema else None,
-        tokens_max=(body.get("inferenceConfig") or {}).get("maxTokens"),
+        tokens_max=(body.get("inferenceConfig") or {}).get("maxTokens", default_limit),
     )
 
 

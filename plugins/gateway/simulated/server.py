@@ -22,6 +22,7 @@ from plugins.gateway.core.eventstream import CONTENT_TYPE
 from plugins.gateway.simulated import converse, media, strict, wire
 from plugins.gateway.simulated.answers import Prompt, Reply, reply_to
 from plugins.gateway.simulated.faults import HEALTHY, Fault
+from plugins.gateway.simulated.gemini_reading import canonical
 from plugins.gateway.simulated.http1 import Answer, Cut, Request, listen
 from plugins.gateway.simulated.ranking import ranking_whole
 
@@ -305,6 +306,7 @@ class SimulatedProvider:
         if self.dialect == "bedrock":
             return converse.answer_to(path, body, answer_id)
         if self.dialect == "gemini":
+            body = canonical(body)
             model, _, method = path.partition("/models/")[2].partition(":")
             if method.startswith("batchEmbed"):
                 return wire.gemini_embeddings(body), None

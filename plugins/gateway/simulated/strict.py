@@ -11,6 +11,8 @@ from urllib.parse import unquote
 
 from plugins.gateway.core.usage import estimate_tokens
 from plugins.gateway.providers.published_prices import published_window
+from plugins.gateway.simulated.content_rules import objections
+from plugins.gateway.simulated.gemini_reading import SIGNS_CALLS, canonical
 
 SMALL_BYTES: Final = 16 * 1024
 """A request up to this size fits into every model."""
@@ -24,6 +26,7 @@ _MISTRAL: Final = re.compile(
 """All members that Mistral's API has for Chat Completions, Completions and Embeddings."""
 _OF_MESSAGES: Final = frozenset(("role", "content", "tool_calls", "tool_call_id", "name", "prefix"))
 MISTRAL_TEMPERATURE_MAX: Final = 1.5
+_WITHOUT_PREFILL: Final = re.compile(r"gemini-(3\.5-flash-lite|3\.[6-9]|[4-9]|\d\d)")
 _SAMPLING: Final = ("temperature", "top_p", "top_k", "topP", "presence_penalty", "frequency_penalty")
 
 
@@ -45,11 +48,14 @@ def check(like: str, path: str, body: dict[str, Any], size: int = 0) -> None:
     if like == "mistral":
         _check_mistral(body)
     elif like == "gemini":
-        _check_gemini(path, body)
+        _check_gemini(path, canonical(body))
     else:
         model = unquote(path.split("/")[2]) if like == "bedrock" else str(body.get("model"))
         for name in _refused(like, model, body):
             raise Refused(400, _error(like, name))
+        for message in objections(like, model, body):
+            error = {"type": "error", "error": {"type": "invalid_request_error", "message": message}}
+            raise Refused(400, {"message": message} if like == "bedrock" else error)
 
 
 def _check_length(like: str, model: str, tokens: int) -> None:
@@ -107,7 +113,10 @@ def _check_gemini(path: str, body: dict[str, Any]) -> None:
     model = path.rpartition("/")[2]
     if len(body.get("requests") or ()) > BATCH_MAX:
         raise _invalid(f"BatchEmbedContentsRequest.requests: at most {BATCH_MAX} requests can be in one batch")
-    for turn in body.get("contents") or () if re.match(r"gemini-([3-9]|\d\d)", model) else ():
+    turns = body.get("contents") or ()
+    if turns and turns[-1].get("role") == "model" and _WITHOUT_PREFILL.match(model):
+        raise _invalid("Requests ending with a model turn are not supported.")
+    for turn in turns if SIGNS_CALLS.match(model) else ():
         calls = [part for part in turn.get("parts") or () if "functionCall" in part]
         if calls and "thoughtSignature" not in calls[0]:
             raise _invalid("Function call is missing a thought_signature in functionCall parts.")

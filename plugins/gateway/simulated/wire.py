@@ -21,6 +21,7 @@ from plugins.gateway.simulated.answers import (
     count_tokens,
     embedding_of,
 )
+from plugins.gateway.simulated.gemini_reading import SIGNS_CALLS, answers_nothing
 from plugins.gateway.simulated.tools import is_settled, result_in, tool_to_call
 
 FINGERPRINT: Final = "fp_simulated"
@@ -38,7 +39,7 @@ def prompt_of_openai(body: dict[str, Any], endpoint: str) -> Prompt:
         given = body.get("input")
         messages = [{"role": "user", "content": given}] if isinstance(given, str) else list(given or ())
     text = _last_text(messages or [])
-    functions = [tool.get("function") or tool for tool in body.get("tools") or () if isinstance(tool, dict)]
+    functions = [tool.get("function") or tool for tool in _clients_tools(body)]
     form = body.get("response_format") or (body.get("text") or {}).get("format") or {}
     schema = (form.get("json_schema") or form).get("schema") or (
         ANY_OBJECT if form.get("type") == "json_object" else None
@@ -61,7 +62,7 @@ def prompt_of_openai(body: dict[str, Any], endpoint: str) -> Prompt:
 def prompt_of_anthropic(body: dict[str, Any]) -> Prompt:
     """A question to Messages."""
     messages = body.get("messages") or []
-    tools = [(tool.get("name"), tool.get("input_schema") or {}) for tool in body.get("tools") or ()]
+    tools = [(tool.get("name"), tool.get("input_schema") or {}) for tool in _clients_tools(body)]
     choice = body.get("tool_choice") or {}
     kind = choice.get("type")
     named = {"name": choice.get("name")} if kind == "tool" else "required" if kind == "any" else kind
@@ -98,6 +99,7 @@ def prompt_of_gemini(body: dict[str, Any], model: str) -> Prompt:
         ),
         schema=config.get("responseJsonSchema") or config.get("responseSchema") or (ANY_OBJECT if is_json else None),
         tokens_max=config.get("maxOutputTokens"),
+        gets_empty_answer=answers_nothing(model, body),
     )
 
 
@@ -221,13 +223,13 @@ def message_events(prompt: Prompt, reply: Reply, answer_id: str) -> Iterator[tup
 
 def gemini_whole(prompt: Prompt, reply: Reply, answer_id: str) -> bytes:
     """An answer of generateContent."""
-    return to_json(_gemini(prompt, reply, answer_id, _gemini_parts(reply), is_last=True))
+    return to_json(_gemini(prompt, reply, answer_id, _gemini_parts(prompt, reply, answer_id), is_last=True))
 
 
 def gemini_events(prompt: Prompt, reply: Reply, answer_id: str) -> Iterator[tuple[bytes, bool]]:
     """The events of streamGenerateContent: calls come whole, and there is no end mark."""
     if reply.tool:
-        yield frame(to_json(_gemini(prompt, reply, answer_id, _gemini_parts(reply), is_last=True))), True
+        yield frame(gemini_whole(prompt, reply, answer_id)), True
         return
     for token in reply.tokens:
         yield frame(to_json(_gemini(prompt, reply, answer_id, [{"text": token}], is_last=False))), True
@@ -343,10 +345,14 @@ def _gemini(
     return head | ({"usageMetadata": usage} if is_last else {})
 
 
-def _gemini_parts(reply: Reply) -> list[dict[str, Any]]:
+def _gemini_parts(prompt: Prompt, reply: Reply, answer_id: str) -> list[dict[str, Any]]:
     if not reply.tool:
         return [{"text": reply.text}]
-    return [{"functionCall": {"name": reply.tool, "args": from_json(reply.text)}}]
+    call = {"name": reply.tool, "args": from_json(reply.text)}
+    if not SIGNS_CALLS.match(prompt.model):
+        return [{"functionCall": call}]
+    signature = base64.b64encode(answer_id.encode()).decode()
+    return [{"functionCall": call | {"id": answer_id[-8:]}, "thoughtSignature": signature}]
 
 
 def typed_event(event: dict[str, Any]) -> bytes:
@@ -373,6 +379,12 @@ def stop_reason(reply: Reply) -> str:
     if reply.tool:
         return "tool_use"
     return "max_tokens" if reply.is_cut_short else "end_turn"
+
+
+def _clients_tools(body: dict[str, Any]) -> list[dict[str, Any]]:
+    """A simulated model uses none of a provider's own tools, such as a web search."""
+    tools = [tool for tool in body.get("tools") or () if isinstance(tool, dict)]
+    return [tool for tool in tools if tool.get("type") in (None, "function", "custom")]
 
 
 def _call_id(answer_id: str) -> str:

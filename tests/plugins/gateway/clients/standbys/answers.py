@@ -110,6 +110,9 @@ def messages(said: Said) -> Forms:
 
 def gemini(said: Said) -> Forms:
     parts = [{"functionCall": {"name": use.tool["name"], "args": use.arguments}} for use in said.uses]
+    for part, use in zip(parts, said.uses, strict=True):
+        if use.id:
+            part["functionCall"]["id"] = use.id
     parts = parts or [{"text": said.text}]
     parts[0]["thoughtSignature"] = signature_of("google")
     candidate = {"content": {"role": "model", "parts": parts}, "finishReason": "STOP"}

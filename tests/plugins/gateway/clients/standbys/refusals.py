@@ -10,6 +10,8 @@ from typing import Any
 import anthropic
 
 from plugins.gateway.core.reading import Outgoing
+from plugins.gateway.simulated.gemini_reading import canonical
+from plugins.gateway.simulated.strict import Refused, check
 from tests.plugins.gateway.sdk_types.gateway import Target
 from tests.plugins.gateway.sdk_types.request_types import faults_of, signature_of
 
@@ -17,10 +19,13 @@ Json = dict[str, Any]
 OUTPUT_MAX = {"gemini": 65_536, "nova-pro": 10_000}
 
 
-def refusals(target: Target, path: str, body: Json, *, is_own_client: bool = False) -> list[str]:
+def refusals(target: Target, path: str, body: Json, *, is_own_client: bool = False, has_betas: bool = False) -> list[str]:
     """A client that was built for this API also sends fields that the maker's public types lack."""
-    found = faults_of(target, Outgoing(path, json.dumps(body).encode()))
+    if "contents" in body:
+        body = canonical(body)
+    found = faults_of(target, Outgoing(path, json.dumps(body).encode()), has_betas=has_betas)
     found = [line for line in found if not (is_own_client and line.startswith("."))]
+    found += _of_simulated(target, path, body)
     found += _of_tools(body, path)
     found += _of_claude(target, body) if "claude" in target.model else ()
     rules = {"openai": _of_openai, "gemini": _of_gemini, "groq": _of_groq, "bedrock": _of_bedrock}
@@ -82,6 +87,14 @@ def _nodes(schema: Json) -> Iterator[Json]:
         yield from _nodes(each) if isinstance(each, dict) else ()
 
 
+def _of_simulated(target: Target, path: str, body: Json) -> list[str]:
+    try:
+        check(target.provider, path, body)
+    except Refused as refused:
+        return [str(values(refused.document, "message")[0])]
+    return []
+
+
 def _of_tools(body: Json, path: str) -> Iterator[str]:
     names = [tool["name"] for tool in tools_in(body)]
     length_max = 128 if path == "/messages" or "/invoke" in path else 64
@@ -95,6 +108,9 @@ def _of_tools(body: Json, path: str) -> Iterator[str]:
     for message in body.get("messages") or body["contents"]:
         content = message.get("content") or message.get("parts")
         for part in content if isinstance(content, list) and message["role"] != "tool" else [message]:
+            # The provider's own tools have their results in the same turn. Anthropic and Google join adjacent turns.
+            if part.get("type", "").endswith(("_tool_result", "tool_use")) or "functionCall" in part:
+                continue
             result = values(part, "tool_call_id", "tool_use_id") + values(values(part, "toolResult"), "toolUseId")
             result += [each["name"] for each in values(part, "functionResponse")]
             if result and result[0] in waiting:
@@ -113,18 +129,21 @@ def _of_claude(target: Target, body: Json) -> Iterator[str]:
     strict = [schema_in(tool) for tool in tools_in(body) if tool.get("strict")]
     nodes = [node for schema in (*strict, *filter(None, [format_in(body)])) for node in _nodes(schema)]
     for node in nodes:
-        yield from _of_claude_schema(node)
+        # Converse has accepted `minLength`.
+        accepted = {"minLength"} if "outputConfig" in body else set()
+        yield from _of_claude_schema({name: node[name] for name in node.keys() - accepted})
     optionals = sum(len(node.get("properties", {}).keys() - node.get("required", ())) for node in nodes)
     if len(strict) > 20 or optionals > 24 or sum("anyOf" in n or isinstance(n.get("type"), list) for n in nodes) > 16:
         yield "the schemas are too complex"
     roles = [message["role"] for message in body["messages"]]
-    if roles[-1:] in ([], ["assistant"]):
+    is_before_4_6 = re.search(r"claude-(3|[a-z]+-4-([0-5]\b|2025))", target.model)
+    if not roles or (roles[-1] == "assistant" and not is_before_4_6):
         yield "the conversation must end with the user"
     if len(values(body, "cache_control", "cachePoint")) > 4:
         yield "there are more than four cache markers"
-    if "-4-6" in target.model:
-        if "system" in roles or "xhigh" in values(body, "effort"):
-            yield "the model has neither system messages nor the effort xhigh"
+    if "system" in roles and (is_before_4_6 or "-4-6" in target.model):
+        yield "the model has no system messages"
+    if not re.search(r"claude-[a-z]+-(5-[1-9]\b|[6-9])", target.model):
         return
     if values(body, "toolChoice") or {"any", "tool"} & set(values(values(body, "tool_choice"), "type")):
         yield "the model takes no forced tool choice"
@@ -177,7 +196,8 @@ def _of_gemini(model: str, body: Json) -> Iterator[str]:
         yield "search and functions cannot be combined like this"
     if is_old and body.get("tools") and values(body, "responseMimeType"):
         yield "tools and JSON cannot be combined"
-    if any("$ref" in node and any(name[0] != "$" for name in node) for node in _nodes(format_in(body) or {})):
+    references = [node for node in _nodes(format_in(body) or {}) if "$ref" in node]
+    if any(name[0] != "$" and name != "title" for node in references for name in node):
         yield "a reference must stand alone"
     for turn in () if is_old else body["contents"]:
         for first in [part for part in turn["parts"] if "functionCall" in part][:1]:
@@ -203,8 +223,10 @@ def _of_bedrock(model: str, body: Json) -> Iterator[str]:
         if "web_search" in values(body.get("tools"), "name"):
             yield "there is no web search"
         return
-    roles = ["assistant", *(message["role"] for message in body["messages"])]
+    roles = [message["role"] for message in body["messages"]]
+    if roles[:1] == ["assistant"] and "claude" not in model:
+        yield "the user must begin"
     if any(one == other for one, other in pairwise(roles)):
-        yield "the user must begin, and the roles must alternate"
+        yield "the roles must alternate"
     if "nova" in model and (format_in(body) or values(body, "strict")):
         yield "the model has no structured outputs"

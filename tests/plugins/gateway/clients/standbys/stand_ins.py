@@ -13,6 +13,7 @@ from urllib.parse import unquote
 
 from host.config.toml_text import toml_value
 from host.testing import host_process
+from plugins.gateway.simulated.gemini_reading import answers_nothing
 from tests.plugins.gateway.clients.standbys.answers import Said, Use, messages, written
 from tests.plugins.gateway.clients.standbys.programs import ANSWER, CLIENTS, SIDE_ANSWER, TASK, Client
 from tests.plugins.gateway.clients.standbys.refusals import Json, refusals, schema_in, thought_of, tools_in
@@ -72,10 +73,15 @@ class Task:
             for number, (name, arguments) in enumerate(rounds[turn].calls if turn < len(rounds) else ()):
                 tool = next((tool for tool in tools if tool["name"].rpartition("__")[2] == name), None)
                 faults += [] if tool else [f"the tool {name} has vanished"]
-                uses.append(Use(f"call_{turn}_{number}", tool, arguments))
+                call_id = "" if target.model.startswith("gemini-2") else f"call_{turn}_{number}"
+                uses.append(Use(call_id, tool, arguments))
             for tool in () if uses else tools:
                 if schema_in(tool).get("properties", {}).keys() >= ANSWER.keys():
                     uses.append(Use("call_end", tool, ANSWER))
+        if answers_nothing(target.model, body):
+            faults.append("the answer would be empty, because a result lacks the id of its call")
+        if "claude" in target.model and "/converse" in path and "maxTokens" not in body.get("inferenceConfig", {}):
+            faults.append("the answer would stop at 4,096 tokens")
         if faults:
             self.faults += faults
             return faults[0]
