@@ -69,6 +69,24 @@ class CompactCodec(WholeCodec):
         return Whole(content, reported_by_openai(document), is_final=False)
 
 
+def summary_request(body: dict[str, Any], model: str) -> dict[str, Any]:
+    """The request of Responses that asks for a summary. Raises `ApiError` 400.
+
+    The conversation goes as text, because some providers refuse calls of undeclared tools.
+    """
+    if body.get("conversation"):
+        message = "This provider cannot compact a conversation that is given by its id."
+        raise ApiError(400, "unsupported_parameter", message, param="conversation")
+    lines = list(_transcript(readable(input_items(body.get("input")))))
+    if not lines:
+        raise ApiError(400, None, "There is nothing to compact. Send input or previous_response_id.", param="input")
+    rules = [f"[instructions]\n{body['instructions']}"] if body.get("instructions") else []
+    asked = {"model": model, "instructions": _TASK, "input": "\n\n".join(rules + lines), "store": False}
+    if body.get("max_output_tokens") is not None:
+        asked["max_output_tokens"] = body["max_output_tokens"]
+    return asked
+
+
 class SummaryCodec:
     """Compacts with `inner`, a codec for Responses. It serves `/responses/compact`, or a request with a trigger.
 
@@ -78,25 +96,14 @@ class SummaryCodec:
     streams = True
 
     def __init__(self, inner: Codec, items: list[dict[str, Any]] | None = None) -> None:
-        self._inner = inner
+        self.inner = inner
         self._items = items
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        """See `Codec`. The conversation goes as text, because some providers refuse calls of undeclared tools."""
-        if body.get("conversation"):
-            message = "This provider cannot compact a conversation that is given by its id."
-            raise ApiError(400, "unsupported_parameter", message, param="conversation")
-        lines = list(_transcript(readable(input_items(body.get("input")))))
-        if not lines:
-            raise ApiError(400, None, "There is nothing to compact. Send input or previous_response_id.", param="input")
-        rules = [f"[instructions]\n{body['instructions']}"] if body.get("instructions") else []
-        asked = {"model": model, "instructions": _TASK, "input": "\n\n".join(rules + lines), "store": False}
-        if body.get("max_output_tokens") is not None:
-            asked["max_output_tokens"] = body["max_output_tokens"]
-        return self._inner.request(asked, b"", model, stream=stream)
+        return self.inner.request(summary_request(body, model), b"", model, stream=stream)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
-        answer = self._inner.whole(content, seed)
+        answer = self.inner.whole(content, seed)
         response = _compacted(parse_object(answer.body), seed, answer.usage)
         items = input_items((seed.body or {}).get("input")) if self._items is None else self._items
         if not has_trigger(items):
@@ -107,7 +114,7 @@ class SummaryCodec:
         return Whole(to_json(response), answer.usage, is_final=False)
 
     def reader(self, seed: Seed) -> Reader:
-        return SummaryReader(self._inner.reader(seed), seed)
+        return SummaryReader(self.inner.reader(seed), seed)
 
 
 class SummaryReader:

@@ -1,24 +1,23 @@
-"""Turns a deployment's request parameters into overrides that arrive in the provider's own form.
+"""Turns a deployment's request parameters into overrides, and finds those that would not arrive.
 
-The gateway translates only the `COMMON` overrides, and sends any other as written. So this module lets the gateway's
-own translation write a request with and without a parameter. The difference is the parameter in the provider's form.
+The gateway translates overrides. So this module lets it write a request with and without a parameter, and compares.
 """
 
 from collections.abc import Mapping
 from typing import Any, Final
 
-import orjson
-
 from plugins.gateway.config.providers import NOT_OVERRIDDEN
 from plugins.gateway.core.accepted import BOTH, accepted_by, traits_of
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.destination import Destination
 from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
-from plugins.gateway.core.dialects.table import codec_of
+from plugins.gateway.core.dialects.table import codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.fitting import fit
-from plugins.gateway.core.overrides import COMMON, MODEL_FIELDS, common_name, merged
-from plugins.gateway.core.reading import make_request
-from plugins.gateway.core.translation.converse_requests import is_claude
+from plugins.gateway.core.overridden_requests import overridden_request
+from plugins.gateway.core.overrides import COMMON, Overrides, common_name
+from plugins.gateway.core.reading import Codec, Outgoing, make_request
+from plugins.gateway.core.tables import merged
+from plugins.gateway.core.translation.claude_rules import MODEL_FIELDS
 from plugins.gateway.core.translation.efforts import EFFORTS, has_budget
 from plugins.gateway.core.usage import nested
 from plugins.gateway.litellm.providers import Model
@@ -42,14 +41,21 @@ _TYPES: Final[Mapping[str, tuple[type, ...]]] = {
 }
 _HINTS: Final = (*_SAMPLING, "reasoning_effort", "verbosity")
 """A model that lacks one of these gets a note. Any other parameter that does not arrive blocks."""
-_SAME_IN_RESPONSES: Final = ("service_tier", "store", "user", "safety_identifier", "dimensions")
+_IN_RESPONSES: Final = ("service_tier", "store", "user", "safety_identifier", "verbosity", "response_format")
+_HELLO: Final[Mapping[str, _Members]] = {
+    "chat": {"messages": [{"role": "user", "content": "Hello"}]},
+    "messages": {"messages": [{"role": "user", "content": "Hello"}], "max_tokens": 1},
+    "embeddings": {"input": "Hello"},
+}
+_OF_OTHER_SERVERS: Final = ("min_p", "repetition_penalty", "chat_template_kwargs", "provider")
+"""Some servers of Chat Completions have these. No client API does, so the gateway sends them as written."""
 _OF_OLLAMA: Final = (*COMMON, "seed", "stop", "frequency_penalty", "presence_penalty", "response_format", "dimensions")
 """LiteLLM uses Ollama's own API. Its OpenAI API, which the gateway uses, ignores other parameters."""
 _BUDGETS: Final = {"minimal": 1024, "low": 1024, "medium": 2048, "high": 4096, "xhigh": 8192, "max": 16384}
 """LiteLLM's thinking budget for each effort. The gateway's own are up to four times as high."""
 _TOKENS_AFTER_THINKING: Final = 4096
 """Without a limit, LiteLLM gives Claude this many tokens beside its thinking budget."""
-_DOES_NOT_ARRIVE: Final = "the gateway cannot send it to this model in the provider's own form"
+_DOES_NOT_ARRIVE: Final = "the gateway cannot send it to this model"
 
 
 class Parameters:
@@ -62,7 +68,8 @@ class Parameters:
         self.needs_chat = False
         self._model = model
         self._seller = seller
-        self._dialect = KNOWN[model.kind].dialect if model.kind in KNOWN else "openai"
+        self._dialect = dialect_of(KNOWN[model.kind].dialect, model.name) if model.kind in KNOWN else "openai"
+        self._destination = Destination(self._dialect, seller, model.name)
         self._accepted = accepted_by(seller, model.name)
         self._apis = self._accepted.apis if self._accepted else BOTH
         self._defaults: _Members = {}
@@ -70,7 +77,7 @@ class Parameters:
         self._removed = self._take_removed(given)
         for name in _TYPES:
             if given.take(name) is not None and name not in self._removed:
-                self._defaults = merged(self._defaults, self._translated(given, name))
+                self._defaults = merged(self._defaults, self._checked(given, name))
         # In LiteLLM, a member of `extra_body` replaces the client's parameter.
         extra = given.table("extra_body")
         for name in extra:
@@ -97,7 +104,7 @@ class Parameters:
     def _extra(self, extra: Table, name: str) -> _Members:
         """A member of `extra_body`, which is in the provider's form already."""
         if name in _TYPES and (common_name(name) in COMMON or self._model.kind in ("bedrock", "ollama")):
-            return self._translated(extra, name)
+            return self._checked(extra, name)
         if name in NOT_OVERRIDDEN or common_name(name) in COMMON or self._model.kind == "ollama":
             extra.block(name, _DOES_NOT_ARRIVE)
             return {}
@@ -107,7 +114,7 @@ class Parameters:
         member = {name: extra[name]}
         return {MODEL_FIELDS: member} if self._dialect == "bedrock" else member
 
-    def _translated(self, table: Table, name: str) -> _Members:
+    def _checked(self, table: Table, name: str) -> _Members:
         """The overrides for a parameter of Chat Completions. Empty, with a finding, if it would not arrive."""
         value = table[name]
         if name in _COUNTS:
@@ -121,33 +128,34 @@ class Parameters:
         if common_name(name) == "max_tokens":
             return {"max_tokens": value}
         if name == "reasoning_effort" and self._takes_as_budget(value):
-            thinking = self._thinking({"type": "enabled", "budget_tokens": _BUDGETS[value]})
-            if thinking:
-                return thinking
-        members = self._in_own_form(name, value)
-        if not members and (name in _HINTS or (name == "n" and value == 1)):
+            return {"thinking": {"type": "enabled", "budget_tokens": _BUDGETS[value]}}
+        if name == "safety_settings" and self._dialect == "gemini":
+            return {"safetySettings": value}
+        if name == "thinking" and self._model.kind == "deepseek":
+            # LiteLLM sends DeepSeek no budget.
+            value = {"type": value["type"]}
+        arrives = self._arrives(name, value)
+        if not arrives and (name in _HINTS or (name == "n" and value == 1)):
             table.note(name, "ignored; the gateway does not send it to this model")
             return {}
-        if members and name in COMMON:
-            return {name: value}
-        if not members or not self._arrives_through_every_api(table, name, members):
+        if not arrives or not self._arrives_through_every_api(table, name, value):
             table.block(name, _DOES_NOT_ARRIVE)
             return {}
-        return members
+        return {name: value}
 
     def _takes_as_budget(self, effort: str) -> bool:
         if self._dialect == "gemini":
             return self._model.name.startswith("gemini-2.5") and effort in ("low", "medium", "high")
         return self._dialect in ("anthropic", "bedrock") and has_budget(self._model.name) and effort in _BUDGETS
 
-    def _arrives_through_every_api(self, table: Table, name: str, members: _Members) -> bool:
+    def _arrives_through_every_api(self, table: Table, name: str, value: Any) -> bool:
         """Some providers get Messages or Responses as they are. Where that would lose a parameter, choose Chat."""
-        if self._dialect == "bedrock":
-            # Claude gets Messages through InvokeModel, which has only the model's own fields.
-            return not is_claude(self._model.name) or members.keys() == {MODEL_FIELDS}
-        if self._dialect != "openai" or "chat" not in self._apis:
+        if name == "response_format" and self._dialect != "openai":
+            return self._changes_request("messages", {name: value})
+        if self._dialect != "openai" or "chat" not in self._apis or name in (*COMMON, "dimensions"):
             return True
-        if self._seller not in FORWARDED and (name in _SAME_IN_RESPONSES or "responses" not in self._apis):
+        is_translated = name in _IN_RESPONSES or (name == "thinking" and not self._destination.may_take(name))
+        if self._seller not in FORWARDED and (is_translated or "responses" not in self._apis):
             return True
         if "no_chat_tools" in traits_of(self._model.name, self._seller):
             return False
@@ -155,56 +163,40 @@ class Parameters:
         table.note(name, 'its provider gets responses = "chat", so that it arrives from every API')
         return True
 
-    def _in_own_form(self, name: str, value: Any) -> _Members:
-        """What a parameter adds to the provider's request."""
-        if self._model.kind == "ollama" and name not in _OF_OLLAMA:
-            return {}
-        if name == "thinking":
-            return self._thinking(value)
-        if name == "safety_settings":
-            return {"safetySettings": value} if self._dialect == "gemini" else {}
-        if name == "response_format" and ("json_schema" in value or self._dialect in ("anthropic", "bedrock")):
-            # A schema would be merged with the client's. Claude's JSON needs a change of the answer too.
-            return {}
+    def _arrives(self, name: str, value: Any) -> bool:
+        """Whether the model gets a parameter in a request of the API that the parameter comes from."""
+        if name == "safety_settings" or (self._model.kind == "ollama" and name not in _OF_OLLAMA):
+            return False
+        if name == "guardrailConfig":
+            # Claude gets Messages through InvokeModel, which has only the model's own fields.
+            return self._dialect == "bedrock" and not self._destination.is_claude_at_bedrock
+        if name in _OF_OTHER_SERVERS and (self._dialect != "openai" or "chat" not in self._apis):
+            return False
+        return self._changes_request("embeddings" if name == "dimensions" else "chat", {name: value})
+
+    def _changes_request(self, endpoint: str, parameters: _Members) -> bool:
+        codec = codec_of(self._dialect, endpoint, self._apis)
+        if codec is None:
+            return False
         try:
-            plain = self._request({})
-            changed = self._request({name: value})
+            return self._request(endpoint, codec, parameters) != self._request(endpoint, codec, {})
         except ApiError:
-            return {}
-        return {member: each for member, each in changed.items() if member not in plain}
+            return False
 
-    def _request(self, parameters: _Members) -> _Members:
-        body = {"model": self._model.name, "messages": [{"role": "user", "content": "Hello"}], **parameters}
-        codec = codec_of(self._dialect, "chat", self._apis)
-        assert codec is not None
-        outgoing = make_request(codec, body, orjson.dumps(body), self._model.name, stream=False)
-        if self._accepted is not None:
-            fit(outgoing, self._accepted)
-        request: _Members = orjson.loads(outgoing.content)
-        return request
+    def _request(self, endpoint: str, codec: Codec, parameters: _Members) -> bytes:
+        overrides = Overrides(parameters).at(self._destination)
+        body = overrides.of_client(endpoint, _HELLO[endpoint])
+        return overridden_request(overrides, endpoint, codec, body, self._write, self._accepted).content
 
-    def _thinking(self, thinking: _Members) -> _Members:
-        """Chat Completions has no `thinking`, so these are the forms that LiteLLM sends."""
-        kind = self._model.kind
-        if kind in ("anthropic", "openrouter"):
-            return {"thinking": thinking}
-        if kind == "bedrock" and is_claude(self._model.name):
-            return {MODEL_FIELDS: {"thinking": thinking}}
-        if kind == "deepseek":
-            return {"thinking": {"type": thinking["type"]}}
-        if kind == "gemini" and self._model.name.startswith("gemini-2.5") and "budget_tokens" in thinking:
-            config = {"thinkingBudget": thinking["budget_tokens"]}
-            if thinking["type"] == "enabled" and thinking["budget_tokens"]:
-                config["includeThoughts"] = True
-            return {"generationConfig": {"thinkingConfig": config}}
-        return {}
+    def _write(self, codec: Codec, body: _Members) -> Outgoing:
+        return make_request(codec, body, b"", self._model.name, stream=False)
 
     def _leave_room_after_thinking(self) -> None:
-        """Claude refuses a thinking budget that is not below the output limit."""
+        """Keep LiteLLM's limit, which is lower than the gateway's."""
         if self._dialect not in ("anthropic", "bedrock"):
             return
         members = merged(self._defaults, self._forced)
-        budget = nested(members.get(MODEL_FIELDS, members), "thinking", "budget_tokens")
+        budget = nested(members, "thinking", "budget_tokens")
         if isinstance(budget, int) and budget > 0:
             self._defaults.setdefault("max_tokens", budget + _TOKENS_AFTER_THINKING)
 

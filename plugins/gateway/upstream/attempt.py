@@ -19,12 +19,12 @@ import trio
 from host.api import Clocks, Timer, TrioTransport, clock_of
 from plugins.gateway.config.settings import ClockSettings
 from plugins.gateway.core.cache_markers import add_cache_markers
-from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.deployments import request_for
 from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCodec
-from plugins.gateway.core.dialects.relayed import CONTENT_TYPE, RelayedEvents, stream_of
+from plugins.gateway.core.dialects.relayed import RelayedEvents, stream_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock
 from plugins.gateway.core.fitting import fit
+from plugins.gateway.core.overridden_requests import overridden_request
 from plugins.gateway.core.reading import (
     Codec,
     Malformed,
@@ -43,6 +43,7 @@ from plugins.gateway.upstream.calls import RELAYED as RELAYED
 from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink, Unused
 from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
 from plugins.gateway.upstream.embedding_batches import batches_for, joined_embeddings
+from plugins.gateway.upstream.overriding import overridden_body, overrides_of
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response, first_way
@@ -72,9 +73,8 @@ class Upstreams:
         attempt = attempt or Attempt(target, trio.current_time(), trio.current_time())
         if batches := batches_for(call, target):
             return await self._embed(batches, attempt)
-        body = call.body
-        if call.route.overrides and _has_overrides(call, target):
-            body = call.route.overridden(target, call.endpoint, body)
+        body = overridden_body(call, target)
+        if body is not call.body:
             # A relayed call is not copied, because `_ask` sets its `expects_events`.
             call = call if call.endpoint in RELAYED else replace(call, body=body, raw=b"")
         if call.state is not None:
@@ -188,8 +188,8 @@ def rehearse(call: Call, target: Target) -> None:
     """Write the request as an attempt would, and send nothing. Raises `ApiError` if the target cannot take it."""
     if batches := batches_for(call, target):
         call = batches[0]
-    if _has_overrides(call, target):
-        call = replace(call, body=call.route.overridden(target, call.endpoint, call.body), raw=b"")
+    if (body := overridden_body(call, target)) is not call.body:
+        call = replace(call, body=body, raw=b"")
     codec, body = (target.codec(call.endpoint, call.body), call.body) if call.state is None else first_way(call, target)
     assert codec is not None, "the target serves the endpoint"
     _outgoing(call, target, codec, body, call.stream and codec.streams)
@@ -224,19 +224,22 @@ def _clocks_of(connect_s: float, silence_s: float | None) -> Clocks:
     return Clocks(connect_s=connect_s, write_s=silence_s, first_byte_s=silence_s, between_chunks_s=silence_s)
 
 
-def _has_overrides(call: Call, target: Target) -> bool:
-    is_form = call.endpoint in RELAYED and CONTENT_TYPE in call.body
-    return target.name in call.route.overrides and call.endpoint not in COUNTED and not is_form
+def _written(call: Call, target: Target, is_stream: bool, codec: Codec, body: dict[str, Any]) -> Outgoing:
+    raw = call.raw if body is call.body else b""
+    return request_for(codec, body, raw, target.model, target.published[1], stream=is_stream)
 
 
 def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], is_stream: bool) -> Outgoing:
     """The request as the target gets it. Raises `ApiError` when it cannot be written for this target."""
-    raw = call.raw if body is call.body else b""
-    outgoing = request_for(codec, body, raw, target.model, target.published[1], stream=is_stream)
-    if target.accepted is not None and call.endpoint not in RELAYED:
-        fit(outgoing, target.accepted)
-    if call.route.overrides and _has_overrides(call, target):
-        outgoing.content = call.route.overrides[target.name].of_provider(outgoing.content)
+    accepted = None if call.endpoint in RELAYED else target.accepted
+    overrides = overrides_of(call, target)
+    if overrides is not None:
+        write = partial(_written, call, target, is_stream)
+        outgoing = overridden_request(overrides, call.endpoint, codec, body, write, accepted)
+    else:
+        outgoing = _written(call, target, is_stream, codec, body)
+        if accepted is not None:
+            fit(outgoing, accepted)
     if target.provider.cache_markers and "claude" in target.traits and call.endpoint in READERS:
         add_cache_markers(outgoing, target.provider.cache_markers)
     if target.provider.vertex is not None:

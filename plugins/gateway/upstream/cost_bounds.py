@@ -5,6 +5,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Final, Literal, NamedTuple
 
+from plugins.gateway.core.compaction import COMPACT, has_trigger
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import (
@@ -38,6 +39,7 @@ from plugins.gateway.core.usage import (
 from plugins.gateway.providers.targets import Route, Target
 from plugins.gateway.providers.tariffs import MEDIA_IN, PRICE_STEP_S
 from plugins.gateway.upstream.calls import Call
+from plugins.gateway.upstream.overriding import overrides_of
 
 TEMPLATE_TOKENS: Final = 100
 """What a provider puts around any prompt."""
@@ -58,6 +60,7 @@ ADVISOR_USES: Final = 3
 SOUND_MARGIN: Final = 8
 """A recording at 16 kbit/s is so many times as long as its size suggests."""
 _PRICED_HINTS: Final = frozenset({"service_tier", "speed", "inference_geo"})
+_OF_PROMPT: Final = frozenset({"system", "instructions", "systemInstruction", "tools", "toolConfig", "response_format"})
 TOKENS_STEP: Final = 32
 BOUNDS_KEPT_MAX: Final = 256
 _PLAIN: Final = frozenset(
@@ -157,8 +160,9 @@ def _limit_of_claude(call: Call, target: Target, body: Mapping[str, Any], limit:
     claude = claude_of(target.published[1])
     if claude is None or target.provider.dialect in ("openai", "azure"):
         return limit
-    if call.endpoint == "messages":
-        # An advisor and a summary come here without a limit, and get no default.
+    is_summary = call.endpoint == COMPACT or (call.state is not None and has_trigger(call.state.items))
+    if call.endpoint == "messages" or is_summary:
+        # An advisor gets no default, and the request for a summary lacks the client's other members.
         return min(limit or OUTPUT_MAX, claude.tokens_max or limit or OUTPUT_MAX)
     members = {**body, "max_tokens": limit or body.get("max_tokens")}
     if target.provider.dialect == "bedrock":
@@ -233,7 +237,7 @@ def _units(call: Call, margin: int = 1) -> tuple[tuple[str, int], ...]:
 def _bound_of_pass(call: Call, target: Target, body: dict[str, Any], prompt: _Prompt) -> int:
     """The most that one model can charge for reading the prompt and answering once."""
     media = (*prompt.media, *call.stored_media)
-    tokens = _input_max(call, target, body, prompt.tokens, media)
+    tokens = _input_max(call, target, body, prompt.tokens + _tokens_of_overrides(call, target), media)
     cache = prompt.cache
     if body is not call.body and cache != "1h":
         cache = _cache_of(cache_markers(normal_form(body))) or cache
@@ -257,10 +261,22 @@ def _priced_body(call: Call, target: Target) -> dict[str, Any]:
     """The request with all overrides, and without the hints that the target did not get. A form has no overrides."""
     if not (call.route.overrides or call.shortened) or isinstance(call.body.get("lead"), bytes):
         return call.body
-    body, overrides = call.route.overridden(target, call.endpoint, call.body), call.route.overrides.get(target.name)
+    body = call.body
+    if (overrides := overrides_of(call, target)) is not None:
+        others = overrides.without(("thinking", *overrides.written_by_client(call.endpoint)))
+        body = others.with_own(overrides.of_client(call.endpoint, body))
     if target.name in call.shortened and (left_out := _PRICED_HINTS.intersection(call.shortened[target.name][0])):
         body = body | dict.fromkeys(left_out)
-    return body if overrides is None else overrides.with_own(body)
+    return body
+
+
+def _tokens_of_overrides(call: Call, target: Target) -> int:
+    """The most tokens that overrides add to the prompt: one for each byte."""
+    overrides = overrides_of(call, target)
+    if overrides is None:
+        return 0
+    added = {name: value for name, value in overrides.values.items() if name in _OF_PROMPT}
+    return len(normal_form(added)) if added else 0
 
 
 def _surcharge(target: Target, geo: object) -> float:

@@ -12,6 +12,7 @@ from plugins.gateway.core.usage import Usage, estimate_tokens
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import Call
 from plugins.gateway.upstream.cost_bounds import cost_of, output_max
+from plugins.gateway.upstream.overriding import overridden_body
 
 TOKENS_PER_S: Final = 100
 """How fast a model is taken to write, or to think, while nothing of that arrives."""
@@ -47,5 +48,5 @@ class LikelyCost:
 
     def _cost(self, target: Target, usage: Usage, output: int) -> int:
         call = self.call
-        most = output_max(call, target, call.route.overridden(target, call.endpoint, call.body))
+        most = output_max(call, target, overridden_body(call, target))
         return cost_of(call, target, usage._replace(output_tokens=min(output, most), cost_nano_usd=None))

@@ -81,7 +81,7 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     if system:
         request["system"] = _blocks(system, media)
     request |= {name: value for name in _OWN if (value := settings.pop(name, None))}
-    if "requestMetadata" not in request and _is_metadata(settings.get("metadata")):
+    if "requestMetadata" not in request and is_metadata(settings.get("metadata")):
         request["requestMetadata"] = settings.pop("metadata")
     output = {} if conversation.format is None else _text_format(conversation.format, conversation)
     if is_claude(model):
@@ -103,7 +103,7 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     return request
 
 
-def _is_metadata(given: Any) -> bool:
+def is_metadata(given: Any) -> bool:
     """Whether Converse takes this as `requestMetadata`."""
     if not isinstance(given, dict) or not 0 < len(given) <= METADATA_PAIRS_MAX:
         return False

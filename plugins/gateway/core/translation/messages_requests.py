@@ -72,7 +72,9 @@ def read_messages(body: dict[str, Any]) -> Conversation:
         made.is_parallel = False if choice.get("disable_parallel_tool_use") else None
     output = body.get("output_config") or {}
     if (form := made.settings.pop("output_format", None) or output.get("format")) is not None:
-        made.format = Format(form["schema"])
+        # An override may give a format the members that it has in Responses.
+        schema = None if form.get("type") == "json_object" else form["schema"]
+        made.format = Format(schema, form.get("name") or "", form.get("description") or "", form.get("strict"))
     made.reasoning = reasoning_of(body.get("thinking") or {}, output.get("effort"))
     return made
 

@@ -105,8 +105,13 @@ def put_settings(conversation: Conversation, request: dict[str, Any], api: Api) 
         (request.setdefault(holder, {}) if holder else request)[member] = value
 
 
+def asks_for_something(name: str, value: Any) -> bool:
+    """Whether a setting asks for more than the default behaviour."""
+    return bool(value) and value != _NOTHING.get(name)
+
+
 def _leave_out(conversation: Conversation, name: str, value: Any, api: Api) -> None:
-    if not value or value == _NOTHING.get(name):
+    if not asks_for_something(name, value):
         return
     if name in CHANGES_ANSWER:
         raise unsupported(conversation.name_of(name), api)

@@ -71,6 +71,21 @@ def test_a_hint_that_the_model_lacks_is_named_and_not_sent(tmp_path, model, name
     assert name not in settings
 
 
+@pytest.mark.parametrize(
+    ("model", "given", "expected"),
+    [
+        ("gemini-2.5-flash", "seed: 7, safety_settings: [{}]", {"seed": 7, "safetySettings": [{}]}),
+        ("claude-sonnet-4@20250514", "reasoning_effort: low, seed: 7", LOW | {"max_tokens": 5120}),
+        ("gemini-embedding-001", "dimensions: 8", {"dimensions": 8}),
+    ],
+)
+def test_a_deployment_at_vertex_has_the_parameters_of_its_models_maker(tmp_path, model, given, expected):
+    place = "vertex_project: my-project, vertex_location: global"
+    section = section_of(written(tmp_path, parameters=f"model: 'vertex_ai/{model}', {place}, {given}"))
+    [group] = section["models"].values()
+    assert group["targets"][0]["overrides"] == {"default": expected}
+
+
 def test_a_partial_price_spells_out_what_litellm_billed(tmp_path):
     prices = section_of(written(tmp_path, parameters="input_cost_per_token: 1.0e-6"))["prices"]
     assert prices == {"openai/gpt-4o": {"input": 1, "output": 0, "cached": 1.25}}
