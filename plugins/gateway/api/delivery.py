@@ -90,7 +90,7 @@ class Delivery:
     ) -> None:
         """Join the flight that is under way for equal requests, or begin one."""
         flight = self.flights.get(key) if single_flight else None
-        if flight is None or not flight.can_be_joined:
+        if flight is None or not flight.can_be_joined or not flight.can_be(stream=parsed.stream):
             exchange.cache = "miss"
             flight = Flight(key, call, self._entry_bytes_max, on_answer=self._store.keep, on_over=self._land)
             self.flights[key] = flight

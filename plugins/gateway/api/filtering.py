@@ -53,6 +53,8 @@ async def filter_request(exchange: Exchange, shared: SharedState, bytes_max: int
         reads_answers = endpoint not in WITHOUT_TEXT and guard.reads_answers()
         if earlier.has_media or own.has_media:
             guard.check_unseen("media")
+        if earlier.has_tokens or own.has_tokens:
+            guard.check_unseen("tokens")
         for kind in unseen_in(endpoint, body, reads_answers=reads_answers):
             guard.check_unseen(kind)
         texts = tuple(text for place in (*earlier.places, *own.places) for text in place.texts)

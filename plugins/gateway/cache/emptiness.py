@@ -5,12 +5,15 @@ from typing import Any, Final
 from pydantic_core import from_json
 
 from plugins.gateway.cache.entries import Entry
+from plugins.gateway.core.reading import has_content
 
 _HOLDERS: Final = frozenset(
     ("choices", "message", "delta", "content", "content_block", "response", "output", "item", "text", "refusal")
 )
 """The members on the way to the text, in the answers and the events of all APIs."""
-_PAYLOADS: Final = ("tool_calls", "function_call", "audio", "images", "data", "results")
+_PAYLOADS: Final = ("tool_calls", "function_call", "audio", "images")
+_OF_NUMBERS: Final = ("data", "results")
+"""Embeddings, moderations and rankings, in which a zero says something."""
 _ITEMS: Final = ("_call", "tool_use", "_request", "compaction")
 """The ends of the types of blocks and items that ask the client to act."""
 
@@ -33,6 +36,8 @@ def _says_something(value: Any) -> bool:
     kind = str(value.get("type"))
     if "reasoning" in kind or "thinking" in kind:
         return False
-    if kind.endswith(_ITEMS) or any(value.get(name) for name in _PAYLOADS):
+    if kind.endswith(_ITEMS) or any(has_content(value.get(name)) for name in _PAYLOADS):
+        return True
+    if any(map(value.get, _OF_NUMBERS)):
         return True
     return any(_says_something(member) for name, member in value.items() if name in _HOLDERS)

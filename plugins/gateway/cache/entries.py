@@ -16,6 +16,11 @@ ENTRY_OVERHEAD_BYTES: Final = 1024
 """Python's approximate memory overhead per entry."""
 
 
+def can_convert(endpoint: str, *, to_stream: bool) -> bool:
+    """Whether an answer can be given this form, if it came in the other."""
+    return endpoint in _CONVERTIBLE or (endpoint == "responses" and not to_stream)
+
+
 @dataclass(slots=True)
 class Entry:
     """One answer. It was given either as `frames` of a stream, or as a `body`; the other form is made when asked for.
@@ -46,9 +51,8 @@ class Entry:
 
     def can_be(self, *, stream: bool) -> bool:
         """Whether the answer can be served in this form."""
-        if stream:
-            return self.frames is not None or self.endpoint in _CONVERTIBLE
-        return self.body is not None or self.endpoint in (*_CONVERTIBLE, "responses")
+        has_form = (self.frames if stream else self.body) is not None
+        return has_form or can_convert(self.endpoint, to_stream=stream)
 
     def as_body(self) -> bytes:
         """The whole answer."""

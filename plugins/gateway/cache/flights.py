@@ -13,7 +13,7 @@ from typing import Final
 
 import trio
 
-from plugins.gateway.cache.entries import Entry
+from plugins.gateway.cache.entries import Entry, can_convert
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.upstream.calls import Call, FramesNow, Meta, Outcome, StreamInterrupted
@@ -86,6 +86,10 @@ class Flight:
     def can_be_joined(self) -> bool:
         """Whether one more reader would get all of the answer, as far as is known."""
         return self.is_whole and not (self.scope.cancel_called or self.failure)
+
+    def can_be(self, *, stream: bool) -> bool:
+        """Whether a reader can get the answer in this form."""
+        return stream == self.call.stream or can_convert(self.call.endpoint, to_stream=stream)
 
     def join(self) -> "Subscriber":
         """Become a reader of the answer, from its beginning."""

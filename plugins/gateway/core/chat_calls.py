@@ -6,7 +6,7 @@ from typing import Any
 from pydantic_core import to_json
 
 from plugins.gateway.core.chat_forms import NO_IDS, call_id_of, merge_delta
-from plugins.gateway.core.reading import Malformed, is_json
+from plugins.gateway.core.reading import Malformed, has_content, is_json
 
 
 @dataclass(slots=True, eq=False)
@@ -15,6 +15,11 @@ class _Call:
     id: str = ""
     name: str = ""
     first_arguments: str = ""
+
+
+def _is_custom(delta: dict[str, Any]) -> bool:
+    """Some providers write an empty `custom` beside each function."""
+    return has_content(delta.get("custom")) if delta.get("function") else bool(delta.get("custom"))
 
 
 class ToolCalls:
@@ -29,7 +34,7 @@ class ToolCalls:
 
     def regular(self, given: dict[str, Any]) -> tuple[dict[str, Any] | None, str]:
         """The delta for the client, if there is one yet, and the arguments that `given` adds. Raises `Malformed`."""
-        kind, member = ("custom", "input") if given.get("custom") else ("function", "arguments")
+        kind, member = ("custom", "input") if _is_custom(given) else ("function", "arguments")
         inner = dict(given.get(kind) or {})
         name, arguments = str(inner.pop("name", None) or ""), inner.get(member)
         if not isinstance(arguments, str):

@@ -9,7 +9,7 @@ from typing import Any, Final
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of, untranslatable
-from plugins.gateway.core.reading import Malformed, UpstreamError, raise_if_error
+from plugins.gateway.core.reading import Malformed, UpstreamError, has_content, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import Usage, nested, reported_by_openai
 
@@ -100,7 +100,8 @@ def regulate_whole(document: dict[str, Any], answer_id: str) -> tuple[bool, bool
     is_changed, is_final = False, True
     try:
         for choice in choices:
-            raise_if_error(choice)
+            if has_content(choice.get("error")):
+                raise_if_error(choice)
             given = choice.get("finish_reason")
             reason = finish_reason_of(given) if given else given
             if given and reason is None:
@@ -110,6 +111,7 @@ def regulate_whole(document: dict[str, Any], answer_id: str) -> tuple[bool, bool
             is_final &= bool(reason) and reason in CACHED_REASONS
             message = choice.get("message") or {}
             is_changed |= flatten_content(message)
+            is_changed |= _remove_empty_calls(message)
             for index, call in enumerate(message.get("tool_calls") or ()):
                 is_changed |= _regulate_call(call, call_id_of(answer_id, index))
     except UpstreamError as error:
@@ -141,11 +143,21 @@ def _text_of(part: dict[str, Any]) -> str:
     return part.get("text") or ""
 
 
+def _remove_empty_calls(message: dict[str, Any]) -> bool:
+    calls = message.get("tool_calls") or ()
+    if all(map(has_content, calls)):
+        return False
+    message["tool_calls"] = list(filter(has_content, calls)) or None
+    return True
+
+
 def _regulate_call(call: dict[str, Any], spare_id: str) -> bool:
     """Mistral may omit a call's id and type, and give its arguments as an object."""
     function, is_changed = call.get("function"), False
     if call.get("id") in NO_IDS:
         call["id"], is_changed = spare_id, True
+    if has_content(call.get("custom")) and not has_content(function):
+        return is_changed
     if function is not None and call.get("type") != "function":
         call["type"], is_changed = "function", True
     if function is not None and not isinstance(function.get("arguments"), str):

@@ -20,7 +20,7 @@ from plugins.gateway.core.chat_calls import ToolCalls
 from plugins.gateway.core.chat_forms import flatten_content
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, finish_reason_of, overrules
-from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, parse_object, raise_if_error
+from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, has_content, parse_object, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import served_as, usage_of_openai
 
@@ -289,7 +289,7 @@ def _error_in(of_groq: dict[str, Any], choices: Any) -> UpstreamError | None:
     for choice in choices if isinstance(choices, list) else ():
         if not isinstance(choice, dict):
             continue
-        if "error" in choice:
+        if has_content(choice.get("error")):
             try:
                 raise_if_error(choice)
             except UpstreamError as error:

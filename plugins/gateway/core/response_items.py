@@ -6,6 +6,7 @@ from typing import Any, Final
 from pydantic_core import from_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.usage import nested
 
 REFERENCE: Final = "item_reference"
 _NAMED_BY_PROVIDER: Final = frozenset(("message", "function_call", "custom_tool_call", "reasoning"))
@@ -34,16 +35,25 @@ def resolved(items: Iterable[dict[str, Any]], known: Mapping[str, dict[str, Any]
     return [known.get(str(item.get("id")), item) if _is_reference(item) else item for item in items]
 
 
-def repeated(output: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
-    """The output of an answer as input for any provider. What was thought is of no use without its signature."""
+def repeated(output: Iterable[dict[str, Any]], *, is_for_maker: bool = False) -> list[dict[str, Any]]:
+    """The output of an answer as input for any provider, or for the provider that made it."""
     made = []
     for item in output:
         kind = item.get("type")
         if kind == "reasoning" and not item.get("encrypted_content"):
+            made += [item] if is_for_maker and item.get("content") else _as_summary(item)
             continue
         dropped = ("id", "status") if kind in _NAMED_BY_PROVIDER else ()
         made.append({name: value for name, value in item.items() if name not in dropped})
     return made
+
+
+def _as_summary(thought: dict[str, Any]) -> list[dict[str, Any]]:
+    """Open models need their unsigned thoughts back. In this form, they reach no provider that verifies thoughts."""
+    parts = thought.get("summary") or thought.get("content")
+    texts = [nested(part, "text") for part in parts] if isinstance(parts, list) else []
+    summary = [{"type": "summary_text", "text": text} for text in texts if text]
+    return [{"type": "reasoning", "summary": summary}] if summary else []
 
 
 def response_in(frame: bytes) -> Any:

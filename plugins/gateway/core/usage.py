@@ -32,6 +32,13 @@ _MEDIA: Final = {f"{medium}_tokens": medium for medium in ("audio", "image", "vi
 _IN_TOTALS: Final = ("message", "fallback_message")
 _BESIDE_TOTALS: Final = ("advisor_message", "compaction")
 """The types of Claude's `iterations`."""
+_VERTEX_TIERS: Final = {
+    "ON_DEMAND": "standard",
+    "ON_DEMAND_FLEX": "flex",
+    "ON_DEMAND_PRIORITY": "priority",
+    "PROVISIONED_THROUGHPUT": "reserved",
+}
+"""By the `trafficType` of an answer."""
 ADVISOR: Final = "(advisor)"
 """Stands for the model of the request's advisor, until the answer names it."""
 
@@ -261,7 +268,7 @@ def usage_of_gemini(document: Any) -> Usage | None:
         _count(document.get("cachedContentTokenCount")),
         reasoning_tokens=thoughts,
         kinds=_media_kinds(*[_by_modality(each) if each else {} for each in details]),
-        tier=tier_of(document.get("serviceTier")),
+        tier=tier_of(document.get("serviceTier") or _VERTEX_TIERS.get(str(document.get("trafficType")))),
         unknown=unknown_counts(document, GEMINI),
     )
     return _with_hidden_output(usage, document.get("totalTokenCount"))

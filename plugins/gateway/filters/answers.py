@@ -7,7 +7,7 @@ from typing import Any, Final, get_args
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.reading import is_json
+from plugins.gateway.core.reading import has_content, is_json
 from plugins.gateway.core.sse import EventDecoder, frame
 from plugins.gateway.core.usage import nested
 from plugins.gateway.extension import Filter, ModelRequest, Role, Text
@@ -56,7 +56,7 @@ class AnswerFilter:
             return await self.end() + frame(data)
         event = _parsed(data)
         kind = str(event.get("type"))
-        if event.get("error") or kind in ("error", "response.failed"):
+        if has_content(event.get("error")) or kind in ("error", "response.failed"):
             self._flows.clear()
             if "response" not in event:
                 return frame(to_json(event), name.encode())
@@ -80,6 +80,8 @@ class AnswerFilter:
         found = Found(document, "assistant", skipped)
         if found.has_media:
             self._guard.check_unseen("media")
+        if found.has_tokens:
+            self._guard.check_unseen("tokens")
         return found.places
 
     async def _take(self, place: Place, event: str, ended: set[tuple[str, Role]]) -> None:
@@ -148,10 +150,11 @@ def texts_in(body: bytes, role: Role) -> tuple[Text, ...] | None:
     for data in [data for _, data in EventDecoder(len(body)).feed(body) if data != b"[DONE]"] if is_stream else [body]:
         try:
             document = _parsed(data)
+            skipped = _ECHOED if role == "assistant" and "output" in document else frozenset()
+            places = Found(document, role, skipped).places
         except ApiError:
             return None
-        skipped = _ECHOED if role == "assistant" and "output" in document else frozenset()
-        for place in Found(document, role, skipped).places:
+        for place in places:
             if place.role != "other" and (not is_stream or _is_piece(place, str(document.get("type")))):
                 found.setdefault((_flow_of(place) if is_stream else place, place.role), []).append(place.source)
     return tuple(Text("".join(pieces), each) for (_, each), pieces in found.items()) if body else None

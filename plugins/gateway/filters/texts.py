@@ -9,7 +9,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from plugins.gateway.core.compaction import encoded_summary, is_summary, summary_in
-from plugins.gateway.core.reading import is_json
+from plugins.gateway.core.reading import has_content, is_json
+from plugins.gateway.core.translation import own_parts
 from plugins.gateway.extension import Role, Text
 
 Trail = tuple[tuple[Any, Any], ...]
@@ -40,8 +41,10 @@ _PROTOCOL: Final = frozenset(
         *("type", "role", "object", "model", "status", "finish_reason", "stop_reason", "service_tier", "media_type"),
         *("id", "call_id", "tool_call_id", "tool_use_id", "item_id", "previous_response_id", "system_fingerprint"),
         *("signature", "thought_signature", "encrypted_content", "encrypted_index", "redactedContent", "obfuscation"),
+        *("thoughtSignature", "toolUseId"),
     }
 )
+_SIGNATURES: Final = ("signature", "encrypted_content")
 _IDENTIFIER: Final = re.compile(r"[\w.:/+=-]*", re.ASCII)
 _FREE_FORM: Final = frozenset({"metadata", "parameters", "input_schema", "schema", "input_examples", "arguments"})
 _MEDIA: Final = frozenset(
@@ -65,6 +68,8 @@ _DATA_URL: Final = re.compile(r"data:[\w/+.;=-]*;base64,")
 _ROLES: Final[Mapping[str, Role]] = {
     **dict.fromkeys(("system", "developer", "instructions"), "system"),
     **dict.fromkeys(("tool_calls", "function_call", "arguments", "partial_json"), "tool_call"),
+    **dict.fromkeys(("toolCall", "toolUse"), "tool_call"),
+    **dict.fromkeys(("toolResponse", "toolResult"), "tool_result"),
     **dict.fromkeys(("thinking", "reasoning", "reasoning_content", "reasoning_details"), "reasoning"),
     "tools": "other",
 }
@@ -135,12 +140,32 @@ class Place:
         return True
 
 
+class _OwnPartPlace(Place):
+    """A signature in which the gateway carries a provider's own part. It is only encoded, so its texts count."""
+
+    def __init__(self, trail: Trail) -> None:
+        super().__init__(trail, "other")
+        self._part = own_parts.unpack(self.source)
+        self.inside = Found(self._part.document, "assistant")
+        self.texts = [text for place in self.inside.places for text in place.texts]
+
+    def save(self) -> bool:
+        is_changed = self.inside.save()
+        if is_changed:
+            self.put(own_parts.pack(self._part))
+        return is_changed
+
+
 class Found:
-    """The places of a document's texts. `role` is that of a text outside any message."""
+    """The places of a document's texts. `role` is that of a text outside any message.
+
+    Raises `ApiError` 400 for a damaged signature of the gateway.
+    """
 
     def __init__(self, document: Any, role: Role, skipped: frozenset[str] = frozenset()) -> None:
         self.places: list[Place] = []
         self.has_media = False
+        self.has_tokens = False
         self._document, self._role, self._skipped = document, role, skipped
         self._visit(document, "", role, ())
 
@@ -165,12 +190,20 @@ class Found:
             for index, item in enumerate(value):
                 self._visit(item, name, role, (*trail, (value, index)))
         elif isinstance(value, dict):
-            if role == "tool_call" and name in ("input", "arguments"):
+            if role == "tool_call" and name in ("input", "arguments", "args"):
+                self.places.append(Place(trail, role))
+            elif role == "tool_result" and name in ("response", "json"):
                 self.places.append(Place(trail, role))
             elif name in _FREE_FORM:
                 self.places.append(Place(trail, "other"))
             else:
                 self._visit_members(value, name, role, trail)
+
+    def _visit_own_part(self, trail: Trail) -> None:
+        place = _OwnPartPlace(trail)
+        self.places.append(place)
+        self.has_media |= place.inside.has_media
+        self.has_tokens |= place.inside.has_tokens
 
     def _visit_members(self, holder: dict[str, Any], name: str, role: Role, trail: Trail) -> None:
         kind = str(holder.get("type"))
@@ -178,11 +211,18 @@ class Found:
         role = _SPEAKERS.get(str(holder.get("role")), role)
         for member, value in holder.items():
             is_encrypted = member == "data" and kind in ("redacted_thinking", "reasoning.encrypted")
-            if not value or is_encrypted or (not trail and member in self._skipped):
+            if not value or (not trail and member in self._skipped):
+                continue
+            if (is_encrypted or member in _SIGNATURES) and str(value).startswith(own_parts.MARK):
+                self._visit_own_part((*trail, (holder, member)))
+                continue
+            if is_encrypted:
                 continue
             is_attached = (name, member) in (("source", "url"), ("audio", "data"), ("audio", "id"))
-            if is_attached or member in _MEDIA or (kind, member) in _MEDIA_BY_TYPE:
-                self.has_media = True
+            if member == "bytes" and "logprob" in holder and isinstance(value, list):
+                self.has_tokens = True
+            elif is_attached or member in _MEDIA or (kind, member) in _MEDIA_BY_TYPE:
+                self.has_media |= has_content(value)
             elif member == "encrypted_content" and is_summary(holder):
                 self.places.append(Place((*trail, (holder, member)), "assistant"))
             else:

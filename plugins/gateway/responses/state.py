@@ -65,11 +65,13 @@ class ResponseState:
         """
         sources = (*self.earlier[-1:], *self.named)
         if not isinstance(codec, ResponsesCodec) or any(response.provider != provider for response in sources):
-            return self.whole(body)
+            return self.whole(body, provider)
         return body | {"input": readable(self.items)} if any(map(is_summary, self.items)) else body
 
-    def whole(self, body: dict[str, Any]) -> dict[str, Any]:
+    def whole(self, body: dict[str, Any], provider: str | None = None) -> dict[str, Any]:
         """The request body with the whole conversation in it: `body` itself if it has that already.
+
+        `provider` is the account that will get it.
 
         Raises:
             ApiError: 400, it is not known what came before.
@@ -79,11 +81,11 @@ class ResponseState:
         if self.previous is None and not self.named and not any(map(is_summary, self.items)):
             return body
         whole = {name: value for name, value in body.items() if name != "previous_response_id"}
-        return whole | {"input": readable(self.all_items())}
+        return whole | {"input": readable(self.all_items(provider))}
 
-    def all_items(self) -> list[dict[str, Any]]:
+    def all_items(self, provider: str | None = None) -> list[dict[str, Any]]:
         """The items of the whole conversation, as far as the gateway stores it."""
-        return self._before() + repeated(self.items)
+        return self._before(provider) + repeated(self.items)
 
     def stored(self, document: Any, provider: str) -> StoredResponse | None:
         """The answer to this request as it is kept; None for one without an id."""
@@ -100,7 +102,7 @@ class ResponseState:
         if stored is not None and await self.store.get(self.tenant, stored.id) is None:
             await self.store.keep(stored)
 
-    def _before(self) -> list[dict[str, Any]]:
+    def _before(self, provider: str | None = None) -> list[dict[str, Any]]:
         items: list[dict[str, Any]] = []
         for response in self.earlier:
             given = from_json(response.input)
@@ -109,7 +111,7 @@ class ResponseState:
                 items.clear()
             else:
                 items += repeated(given)
-            items += repeated(response.output())
+            items += repeated(response.output(), is_for_maker=response.provider == provider)
         return items
 
 

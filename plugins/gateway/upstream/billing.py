@@ -96,6 +96,8 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
     # A report of seconds alone says nothing about a model that is priced by tokens.
     if reported is not None and reported.kinds and not (target.price.unit or reported.total_tokens or reported.parts):
         reported = None
+    if reported is not None and call.endpoint in _TEXTS and _is_blank(reported):
+        reported = None
     if reported is not None and reported.output_tokens and call.endpoint in _ONLY_READ:
         reported = reported._replace(output_tokens=0, reasoning_tokens=0)
     if reported is not None and (reader is None or reader.is_done):
@@ -107,6 +109,11 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
         return _estimate(call, Unused(target, None, output_bytes=len(whole.body)))
     assert reader is not None
     return _estimate(call, Unused(target, reported, True, reader.output_bytes, opened.first_token_us / 1e6))
+
+
+def _is_blank(usage: Usage) -> bool:
+    """Every prompt has tokens, so a usage of only zeros reports nothing."""
+    return not (usage.total_tokens or usage.parts or usage.kinds or usage.unknown) and usage.cost_nano_usd is None
 
 
 def note_unused(

@@ -9,6 +9,7 @@ from typing import Any, Final
 import trio
 
 from plugins.gateway.core.compaction import COMPACT, CompactCodec, SummaryCodec, has_trigger
+from plugins.gateway.core.dialects.foreign_history import for_responses
 from plugins.gateway.core.dialects.openai import ResponsesCodec
 from plugins.gateway.core.dialects.table import codec_of
 from plugins.gateway.core.errors import ApiError, Failure
@@ -98,7 +99,7 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
         return counting, body
     compacts = is_native and provider.keeping == "stateful" and provider.known_as in (*_COMPACTING, "")
     if compacts and call.endpoint == COMPACT:
-        return CompactCodec(), body
+        return CompactCodec(), for_responses(body)
     if not compacts and (call.endpoint == COMPACT or has_trigger(state.items)):
         # The summary needs nothing that only Responses has, and nearly every model has Chat Completions.
         has_chat = is_native and (target.accepted is None or "chat" in target.accepted.apis)
@@ -115,7 +116,7 @@ def _body(body: dict[str, Any], state: ResponseState, provider: Provider, accoun
     keeping = provider.keeping if isinstance(codec, ResponsesCodec) else "stateless"
     if keeping == "stateful" or (keeping == "unknown" and state.is_foreign):
         return state.body_for(account, codec, body)
-    whole = state.whole(body)
+    whole = state.whole(body, account)
     # Some servers skip what they do not know, and would answer as if nothing had been said before.
     for missing in references_in(state.items):
         raise not_found(missing, "input")

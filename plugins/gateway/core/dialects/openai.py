@@ -25,6 +25,7 @@ from plugins.gateway.core.reading import (
     UpstreamError,
     Whole,
     WholeCodec,
+    has_content,
     parse_object,
     parse_with_list,
     raise_if_error,
@@ -121,7 +122,8 @@ class CompletionsReader(ReaderState):
             if not isinstance(choice, dict):
                 raise Malformed("a choice is not an object")
             index = choice.get("index", 0)
-            raise_if_error(choice)
+            if has_content(choice.get("error")):
+                raise_if_error(choice)
             given = choice.get("finish_reason")
             reason = finish_reason_of(given) if given else ""
             if reason is None:

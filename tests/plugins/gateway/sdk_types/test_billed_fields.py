@@ -44,7 +44,6 @@ UNBILLED = {
     "free": "web_fetch_requests",
     "a timing": "queue_time prompt_time completion_time total_time",
     "the counts show what it says": "type fallback_credit",
-    "only Vertex AI reports it": "trafficType",
 }
 ESTIMATED = {"ttl_12h_tokens": "the price list has no such price"}
 
@@ -121,6 +120,8 @@ def test_each_field_of_a_usage_is_billed_or_listed(api: str) -> None:
     read, least, shapes = USAGES[api]
     for path, kind in {leaf for shape in shapes for leaf in leaves(shape)}:
         samples = (kind(7), kind(9)) if kind in (int, float) else ("audio", "image")
+        if path == ("trafficType",):
+            samples = ("ON_DEMAND_FLEX", "ON_DEMAND_PRIORITY")
         one, other = (read(least | holding(path, value)) for value in samples)
         assert bool(one.unknown) == (path[-1] in ESTIMATED), path
         assert (one != other) == listed(UNBILLED).union(ESTIMATED).isdisjoint(path), path
