@@ -16,7 +16,7 @@ PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # Each step of `make release-check` is one call of make. Shared steps mostly wait, or use one core, so several run at
 # once, the longest first. They come before test-all, which uses the clients' etcd.
 SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades test-clients-sign-in test-clients-frontrow \
-  autobahn-short lint soak-storm audit
+  test-recordings autobahn-short lint soak-storm audit
 # test-all runs in parts, so that an interrupted check loses less. The clients' tests have their own steps.
 TESTS_OF_browser := tests/browser
 TESTS_OF_plugins := tests/plugins
@@ -26,7 +26,7 @@ RELEASE_STEPS := "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUAR
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster \
   "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
-.PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short
+.PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short test-recordings
 .PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
@@ -121,6 +121,10 @@ test-clients-frontrow: setup
 test-clients-sign-in: setup
 	@$(BIN)/python -m tests.browser.clients.sign_in_stack
 	@$(BIN)/python -m pytest tests/browser/clients
+
+## test-recordings: judge the gateway and the simulated providers by recordings of real providers; QUARTET_TEST_RECORDINGS names their folder
+test-recordings: setup
+	@$(BIN)/python -m tests.plugins.gateway.real_answers
 
 ## format: format Python and JavaScript, and sort the imports
 format: setup

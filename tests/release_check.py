@@ -23,6 +23,7 @@ FOLDER = Path(".cache/release-check")
 WRITTEN_BY_CHECKS = ("docs/reports/", "tests/durations.json")
 NOT_RUN = "NOT RUN: "
 SHARED_AT_ONCE = 3
+OF_RECORDINGS = "test-recordings"
 
 
 def _git(*arguments: str) -> str:
@@ -83,6 +84,9 @@ def main(*arguments: str) -> int:
     began, digest = time.monotonic(), _digest()
     record = FOLDER / f"passed-{digest[:16]}.json"
     passed = json.loads(record.read_text()) if record.exists() else {}
+    # The recordings are no files of the project, and may have arrived since.
+    if passed.get(OF_RECORDINGS, {}).get("not_run"):
+        del passed[OF_RECORDINGS]
     for step in steps:
         if step in passed:
             _report(step, passed[step], f" earlier, on {passed[step]['commit']},")

@@ -8,7 +8,7 @@ from tests import release_check
 from tests.checkouts import commit
 
 MAKEFILE = """
-first second third:
+first second third test-recordings:
 \t@echo $@$(WORD) >> .cache/ran; echo "NOT RUN: a part of $@"; test ! -e .cache/fail-$@
 report:
 \t@echo $@ >> .cache/ran; echo new >> docs/reports/soak.md
@@ -43,6 +43,11 @@ def test_second_call_repeats_only_the_failed_step_and_still_lists_what_did_not_r
     capsys.readouterr()
     assert check(*steps) == (0, [])
     assert capsys.readouterr().out.count("\nNOT RUN: a part of") == 3
+
+
+def test_second_call_looks_again_for_recordings_that_were_missing(check):
+    check("first", "test-recordings")
+    assert check("first", "test-recordings") == (0, ["test-recordings"])
 
 
 def test_shared_steps_run_at_the_same_time_and_before_the_others(check):

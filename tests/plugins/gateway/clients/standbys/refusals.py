@@ -19,7 +19,9 @@ Json = dict[str, Any]
 OUTPUT_MAX = {"gemini": 65_536, "nova-pro": 10_000}
 
 
-def refusals(target: Target, path: str, body: Json, *, is_own_client: bool = False, has_betas: bool = False) -> list[str]:
+def refusals(
+    target: Target, path: str, body: Json, *, is_own_client: bool = False, has_betas: bool = False
+) -> list[str]:
     """A client that was built for this API also sends fields that the maker's public types lack."""
     if "contents" in body:
         body = canonical(body)

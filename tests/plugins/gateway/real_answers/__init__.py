@@ -1,0 +1,4 @@
+"""Judges the gateway and the simulated providers by recordings of real providers. `make test-recordings` runs it.
+
+The recordings stay outside the project. The judges read them without the gateway's code, and call no provider.
+"""
