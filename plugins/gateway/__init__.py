@@ -30,6 +30,7 @@ from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.routes import BASE, AdminRoutes
 from plugins.gateway.admin.settle_routes import SettleRoutes
 from plugins.gateway.admin.spend_routes import SpendRoutes
+from plugins.gateway.api.http_only import http_only
 from plugins.gateway.api.model_service import ModelService
 from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
 from plugins.gateway.api.sdk_paths import with_sdk_paths
@@ -128,9 +129,10 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
         (FILES, state.keyed, FILE_OPERATIONS, upload_bytes_max),
         (BATCHES, state.keyed, BATCH_OPERATIONS, upload_bytes_max),
     ):
+        served = with_people(app, state.admission, state.keys)
         mount = Mount(
             path,
-            with_people(app, state.admission, state.keys),
+            served if app is state.realtime else http_only(served),
             operations,
             content_types=(),
             body_bytes_max=bytes_max,
@@ -145,7 +147,7 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
     if state.mcp is not None:
         yield Mount(
             "/mcp",
-            with_people(state.keyed, state.admission, state.keys),
+            http_only(with_people(state.keyed, state.admission, state.keys)),
             (replace(MCP_OPERATION, own_inputs=True),),
             own_sign_in=True,
             body_bytes_max=state.settings.body_bytes_max,

@@ -27,7 +27,7 @@ LOST = (OSError, trio.BrokenResourceError, trio.ClosedResourceError)
 def reason_of(error: BaseException) -> str:
     """The cause of an error of a wire in words: Trio itself says no more than that something failed."""
     cause = first_error(error.__cause__ or error)
-    return str(cause) or type(cause).__name__
+    return str(cause) or "the connection was closed"
 
 
 class RaggedEof(Exception):

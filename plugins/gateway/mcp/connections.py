@@ -61,7 +61,7 @@ class _Http(httpx2.AsyncClient):
                 if not response.headers.get("content-type", "").lower().startswith("text/event-stream"):
                     await response.aread()
         except (httpx2.RequestError, trio.TooSlowError) as error:
-            reason = str(error) or type(error).__name__
+            reason = str(error) or "the connection broke or gave no answer in time"
         else:
             delivery.was_accepted |= response.is_success
             delivery.was_rejected |= response.status_code in _REJECTED

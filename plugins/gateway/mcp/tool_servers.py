@@ -206,7 +206,7 @@ class ToolServer:
 
     def _reason_of(self, error: Exception) -> str:
         cause = first_error(error)
-        return self._redacted(str(cause) or type(cause).__name__)[:REASON_CHARS_MAX]
+        return self._redacted(str(cause) or "the connection broke or gave no answer in time")[:REASON_CHARS_MAX]
 
     async def _ask(self, act: Callable[[Client], Awaitable[_T]]) -> _T:
         self._last_deadline = trio.current_time() + self._settings.timeout

@@ -11,9 +11,9 @@ from urllib.parse import parse_qsl
 
 import trio
 
-from host.api import ASGIApp, Message, Receive, Scope, Send, WebSocket
+from host.api import ASGIApp, Receive, Scope, Send, WebSocket
 from plugins.gateway.api.exchange import Exchange, is_leaving
-from plugins.gateway.api.sending import send_error
+from plugins.gateway.api.http_only import refuse_handshake
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import Admission, Key
@@ -66,11 +66,7 @@ class Realtime:
             await self._serve(exchange)
         except ApiError as error:
             exchange.failed(error)
-
-            async def deny(message: Message) -> None:
-                await send({**message, "type": f"websocket.{message['type']}"})
-
-            await send_error(deny, error, "", request_id)
+            await refuse_handshake(scope, send, error)
         except BaseException as error:
             exchange.status = exchange.status or (499 if is_leaving(error) else 500)
             raise

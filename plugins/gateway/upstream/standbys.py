@@ -120,7 +120,7 @@ def _obstacle(call: Call, member: Member) -> Obstacle | None:
         # A message may quote the request. Only names of types and fields stay.
         reason = _QUOTED.sub(lambda found: found[0] if _API_WORD.fullmatch(found[0]) else "…", error.message)
         return Obstacle(f"`{parameter}`" if parameter in _PUBLIC_PARAMETERS else other, reason[:REASON_CHARS_MAX])
-    except Exception as error:
+    except Exception:
         # The client has its answer, and a fault here must not take it away.
-        return Obstacle("unsupported content", f"the translation raised {type(error).__name__}")
+        return Obstacle("unsupported content", "the gateway could not translate the request")
     return None
