@@ -14,6 +14,7 @@ from plugins.gateway.core.model_rules import Accepted as Accepted
 from plugins.gateway.core.model_rules import OpenAiApi as OpenAiApi
 from plugins.gateway.core.model_rules import Trait as Trait
 from plugins.gateway.core.needs import Need
+from plugins.gateway.core.translation.turns import STRICT_GEMINI
 
 _PENALTIES: Final = ("presence_penalty", "frequency_penalty")
 _SAMPLING: Final = ("temperature", "top_p", *_PENALTIES)
@@ -141,6 +142,8 @@ _FAMILIES: Final = (
     *_REASONERS,
     (r"gpt-oss", Accepted(efforts=_THREE, thinks=True)),
     *_GROKS,
+    # These ignore the sampling, and refuse the penalties.
+    (STRICT_GEMINI, Accepted(dropped=(*_SAMPLING, "top_k"), thinks=True)),
     (r"gemini-(2\.5|[3-9])", Accepted(thinks=True)),
 )
 """What a model demands wherever it is served."""

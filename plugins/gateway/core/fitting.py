@@ -26,6 +26,8 @@ _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*
 LONG_BYTES: Final = 2048
 """The prompt of a longer request is set aside, so that it is neither searched nor parsed again."""
 _PROMPT: Final = ("messages", "input", "system", "instructions", "tools")
+_SAMPLING_TABLES: Final = ("inferenceConfig", "additionalModelRequestFields", "generationConfig")
+"""Converse and Gemini have the sampling in tables of their own."""
 _CHAT_PATHS: Final = ("", "/chat/completions")
 _DEFAULTS: Final[Mapping[str, Any]] = {
     "modalities": ["text"],
@@ -112,8 +114,7 @@ def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str
     effort = body.get("reasoning_effort") or nested(body, "reasoning", "effort")
     if effort not in (None, "none"):
         dropped += accepted.dropped_thinking
-    # Converse has the sampling in tables of its own.
-    holders = (body, body.get("inferenceConfig") or {}, body.get("additionalModelRequestFields") or {})
+    holders = (body, *(body.get(name) or {} for name in _SAMPLING_TABLES))
     if accepted.one_of is not None and any(holder.get(accepted.one_of[0]) is not None for holder in holders):
         dropped += accepted.one_of[1:]
     for holder in holders:

@@ -19,11 +19,17 @@ Trait = Literal[
 """A fact about a model that its bill or its history depends on. The rows of `accepted` explain each."""
 _MARKS_OF_STRUCTURE: Final = (b'"type"', b'"tool_calls"', b'"developer"', b'"name"', b'"stop"', b"null")
 """A conversation of plain texts has none of these."""
+_CAMEL_CASE: Final = {
+    "top_p": "topP",
+    "top_k": "topK",
+    "presence_penalty": "presencePenalty",
+    "frequency_penalty": "frequencyPenalty",
+}
 
 
 def spellings_of(name: str) -> tuple[str, ...]:
     """The names of a parameter in the providers' APIs."""
-    return (name, "topP") if name == "top_p" else (name,)
+    return (name, _CAMEL_CASE[name]) if name in _CAMEL_CASE else (name,)
 
 
 @dataclass(frozen=True)

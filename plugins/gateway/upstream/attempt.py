@@ -119,6 +119,7 @@ class Upstreams:
         # Stored turns may have loaded tools.
         asked = call.body if call.state is None else call.body | {"input": body.get("input")}
         seed = Seed(f"chatcmpl-{unique}", int(time.time()), target.published[1], encoding, asked, outgoing.aliases)
+        seed.prompt_tokens = call.prompt_tokens
         reader = codec.reader(seed) if is_stream else None
         timeout_s = attempt_timeout_s(call, target, self._clocks)
         before_s = silences_of(call, target, self._clocks)[0] if is_stream or call.expects_events else timeout_s

@@ -130,6 +130,8 @@ class TranslatedReader:
     def __init__(self, source: AnswerReader, writer: _Writer, aliases: Mapping[str, str] | None = None) -> None:
         self._source = source
         self._writer = writer
+        if isinstance(writer, MessagesWriter):
+            writer.reported = lambda: source.usage
         self._listener = AliasWriter(writer, aliases) if aliases else writer
         self._shape = ChunkShape()
         self._write: Callable[[str], None] = self._listener.text

@@ -7,8 +7,10 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.dialects.bedrock_errors import raise_if_exception
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
-from plugins.gateway.core.reading import Malformed, parse_object
+from plugins.gateway.core.reading import Malformed, has_content, object_in, parse_object
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
+from plugins.gateway.core.translation.conversation import own_thought
+from plugins.gateway.core.translation.own_parts import is_of_bedrock
 from plugins.gateway.core.translation.signatures import thought_of_converse
 from plugins.gateway.core.usage import Usage, served_as, usage_of_converse
 
@@ -36,6 +38,8 @@ class ConverseAnswers:
         self._calls: dict[Any, tuple[int, bool]] = {}
         # The index of a content block to what it thinks: the pieces of each member.
         self._reasoning: dict[Any, dict[str, list[str]]] = {}
+        # The blocks of tools that Bedrock runs itself, by their indexes, as far as they have arrived.
+        self._own: dict[Any, dict[str, Any]] = {}
         self._begun: set[Any] = set()
         self._reason: str | None = None
 
@@ -59,6 +63,8 @@ class ConverseAnswers:
                     writer.thought(read.text)
                 if read.signature:
                     writer.signed(read)
+            if is_of_bedrock(block):
+                writer.signed(own_thought("amazon", block))
             use = block.get("toolUse")
             if _is_clients(use):
                 calls += 1
@@ -77,6 +83,8 @@ class ConverseAnswers:
         elif name == "contentBlockStart":
             _check_kind(event["start"])
             self._begun.add(event["contentBlockIndex"])
+            if is_of_bedrock(event["start"]):
+                self._own[event["contentBlockIndex"]] = event["start"]
             use = event["start"].get("toolUse")
             if _is_clients(use):
                 number = writer.call(str(use.get("toolUseId")), use.get("name") or "")
@@ -107,6 +115,8 @@ class ConverseAnswers:
     def _continue(self, block: Any, delta: dict[str, Any], writer: AnswerWriter) -> None:
         if delta.get("text"):
             writer.text(delta["text"])
+        elif block in self._own:
+            _add_piece(self._own[block], delta)
         elif thought := delta.get("reasoningContent"):
             known = self._reasoning.setdefault(block, {})
             for member, piece in thought.items():
@@ -129,6 +139,11 @@ class ConverseAnswers:
         if not has_arguments:
             # A call without arguments has no deltas, or empty ones, and clients parse what there is.
             writer.arguments(number, "{}")
+        own = self._own.pop(block, {})
+        if use := own.get("toolUse"):
+            use["input"] = object_in(use.get("input", "").encode())
+        if is_of_bedrock(own):
+            writer.signed(own_thought("amazon", own))
         pieces = self._reasoning.pop(block, {})
         if redacted := pieces.get("redactedContent"):
             # Pieces of bytes, each padded on its own.
@@ -138,15 +153,24 @@ class ConverseAnswers:
             writer.signed(thought_of_converse({"reasoningText": {"signature": "".join(pieces["signature"])}}))
 
 
+def _add_piece(own: dict[str, Any], delta: dict[str, Any]) -> None:
+    if use := delta.get("toolUse"):
+        own["toolUse"]["input"] = own["toolUse"].get("input", "") + use["input"]
+    elif "toolResult" in delta:
+        own["toolResult"].setdefault("content", []).extend(delta["toolResult"])
+    else:
+        _check_kind(delta)
+
+
 def _check_kind(block: dict[str, Any]) -> None:
     for kind in dict(block):
-        if kind not in _READ:
+        if kind not in _READ and has_content(block[kind]):
             raise untranslatable(kind)
 
 
 def _is_clients(use: Any) -> bool:
     """Whether a call is for the client: tools of the service's own are run there."""
-    return use is not None and use.get("type") != "server_tool_use"
+    return has_content(use) and use.get("type") != "server_tool_use"
 
 
 def _citation(own: dict[str, Any]) -> Citation:

@@ -150,7 +150,8 @@ class MessagesWriter:
         self._delta(self._blocks, {"type": "thinking_delta", "thinking": text})
 
     def signed(self, thought: Thought) -> None:
-        if thought.is_optional and not _expects_thoughts(self._seed):
+        if thought.is_optional:
+            # It would be the last block. Some versions of Claude Code then show no answer.
             return
         if thought.is_redacted and thought.maker == "anthropic" and thought.own is None:
             self._begin("redacted", thinking_block(thought))

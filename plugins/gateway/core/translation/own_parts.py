@@ -12,6 +12,7 @@ from typing import Any, Final
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.provider_state import files_in
 
 MARK: Final = "quartet-part:"
 GEMINI_TOOL_MEMBERS: Final = ("toolCall", "toolResponse")
@@ -38,7 +39,7 @@ def unpack(signature: str) -> OwnPart:
     """The inverse of `pack`. Raises `ApiError` 400 for anything that no answer can have had."""
     try:
         [(maker, document)] = from_json(json_in(signature)).items()
-        is_known = bool(document) and _KINDS[maker](document)
+        is_known = bool(document) and _KINDS[maker](document) and not _names_file(document)
     except (ValueError, LookupError, TypeError, AttributeError):
         is_known = False
     if not is_known:
@@ -59,6 +60,11 @@ def json_in(signature: str) -> str:
         raise _damaged() from None
 
 
+def _names_file(document: dict[str, Any]) -> bool:
+    """Whether a block of Anthropic or an item of OpenAI names a file. The check of its owner would not see it."""
+    return "type" in document and bool(files_in(document))
+
+
 def _damaged() -> ApiError:
     message = f"A signature that begins with {MARK!r} is damaged. Send it back unchanged, or leave it out."
     return ApiError(400, "invalid_encrypted_content", message, param="messages")
@@ -66,6 +72,8 @@ def _damaged() -> ApiError:
 
 def is_of_bedrock(block: dict[str, Any]) -> bool:
     """Whether a block of Converse is a call that Bedrock ran itself, or a result without pictures or files."""
+    if not all(block.values()):
+        return False
     if block.keys() == {"toolUse"}:
         return bool(block["toolUse"].get("type") == "server_tool_use")
     if block.keys() == {"toolResult"}:

@@ -151,20 +151,20 @@ def test_gemini_gets_the_same_from_all(endpoint: str) -> None:
                 "parts": [
                     {"text": "Let me look."},
                     {
-                        "functionCall": {"name": "look", "args": {"place": "Oslo"}},
+                        "functionCall": {"id": "c1", "name": "look", "args": {"place": "Oslo"}},
                         "thoughtSignature": "skip_thought_signature_validator",
                     },
-                    {"functionCall": {"name": "look", "args": {}}},
+                    {"functionCall": {"id": "c2", "name": "look", "args": {}}},
                 ],
             },
             {
                 "role": "user",
                 "parts": [
-                    {"functionResponse": {"name": "look", "response": {"result": "snow"}}},
-                    {"functionResponse": {"name": "look", "response": {"result": "sun"}}},
-                    {"text": "And now?"},
+                    {"functionResponse": {"id": "c1", "name": "look", "response": {"result": "snow"}}},
+                    {"functionResponse": {"id": "c2", "name": "look", "response": {"result": "sun"}}},
                 ],
             },
+            {"role": "user", "parts": [{"text": "And now?"}]},
         ],
         "generationConfig": {
             "maxOutputTokens": 30_000,
@@ -240,7 +240,7 @@ def test_what_was_thought_goes_back_to_its_maker_alone() -> None:
     assert sent("messages", "responses", asked(thinking))["input"][0]["type"] == "function_call"
     of_google = asked(thinking | {"signature": "google:s"})
     parts = sent("messages", "gemini", of_google)["contents"][0]["parts"]
-    assert parts == [{"functionCall": {"name": "look", "args": {}}, "thoughtSignature": "s"}]
+    assert parts == [{"functionCall": {"id": "c", "name": "look", "args": {}}, "thoughtSignature": "s"}]
     reasoning = {"type": "reasoning", "summary": [], "encrypted_content": "anthropic:s"}
     call = {"type": "function_call", "call_id": "c", "name": "look", "arguments": "{}"}
     back = sent("responses", "messages", {"input": [reasoning, call]})["messages"][0]["content"][0]
