@@ -20,7 +20,7 @@ from plugins.gateway.upstream.calls import AttemptFailed, Call
 from plugins.gateway.upstream.response import UpstreamResponse
 
 _BETA_NAME: Final = re.compile(r"[A-Za-z0-9._-]{1,100}")
-"""With other characters, a client could make a refusal seem to name a beta that others use."""
+"""The gateway remembers these names, and repeats them in a header."""
 _Ask = Callable[[], Awaitable[UpstreamResponse]]
 
 
@@ -98,5 +98,5 @@ def _betas_of(call: Call, target: Target) -> Betas:
 
 
 def _beta_key(call: Call, target: Target, beta: str) -> str:
-    """Counting tokens takes fewer betas than answering does."""
-    return f"{call.endpoint} {beta} {target.model}"
+    """Counting tokens takes fewer betas than answering does. An error can quote a request, so it counts for one key."""
+    return f"{call.tenant!r} {call.endpoint} {beta} {target.model}"

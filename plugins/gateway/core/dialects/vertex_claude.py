@@ -17,6 +17,7 @@ from plugins.gateway.core.vertex import Place
 
 BETA_HEADER: Final = b"anthropic-beta"
 _VERSION: Final = "vertex-2023-10-16"
+"""Vertex AI's name for the version of Messages that the codecs write and read."""
 _UNEXPECTED_BETAS: Final = re.compile(r"Unexpected value\(s\) (.+) for the `anthropic-beta` header")
 _CHANGING_TURNS: Final = ("advanced-tool-use", "tool-search", "inline-tools", "mid-conversation", "per-turn-control")
 """The betas whose features `plain_messages` writes in an older form."""

@@ -1,7 +1,7 @@
 """Rewrites a finished request of the Gemini API for Vertex AI. The answers of both have one form."""
 
 import mimetypes
-from pathlib import PurePosixPath
+from posixpath import splitext
 from typing import Any, Final
 from urllib.parse import urlsplit
 
@@ -120,7 +120,7 @@ def _type_at(url: str) -> str:
 
 
 def _type_by_ending(name: str) -> str:
-    found = _MEDIA_TYPES.get(PurePosixPath(name).suffix.lower(), "")
+    found = _MEDIA_TYPES.get(splitext(name)[1].lower(), "")
     return found if found.startswith(_READABLE) else ""
 
 
