@@ -18,6 +18,7 @@ import httpx
 import pytest
 
 from plugins.raft.process.local import LocalGroup
+from tests import without_google
 from tests.host.scratch import Scratch, make_scratch
 from tests.install.building import Built
 from tests.install.machine import network_variables
@@ -90,7 +91,7 @@ def running_in(folder: Path, scratch: Scratch) -> Iterator[tuple["subprocess.Pop
     command = [str(scratch.python.parent / "quartet"), "run", "--set", "server.port=0"]
     # The embedded servers are installed in the user's cache.
     environment = {name: os.environ[name] for name in ("HOME", "XDG_CACHE_HOME") if name in os.environ}
-    environment |= {"PATH": "/usr/bin:/bin", **network_variables()}
+    environment |= {"PATH": "/usr/bin:/bin", **network_variables(), **without_google.VARIABLES}
     with subprocess.Popen(
         command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment
     ) as process:

@@ -13,6 +13,7 @@ from pathlib import Path
 from unittest import mock
 
 from host.commands.command_line import carry_out
+from tests import without_google
 from tests.manual.left_out import LEFT_OUT
 from tests.manual.pages import commands, pages, read
 from tests.waiting import PATIENCE_S, wait_until
@@ -34,7 +35,7 @@ class Reader:
         self.values: dict[str, object] = {}
         self.started: list[subprocess.Popen[bytes]] = []
         path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-        self.environment = {"PATH": path, "CURL_HOME": str(folder)}
+        self.environment = {"PATH": path, "CURL_HOME": str(folder), **without_google.VARIABLES}
         # Plain curl exits with 0 after any status.
         (folder / ".curlrc").write_text('fail-with-body\nsilent\nshow-error\nnoproxy = "*"\n')
 
