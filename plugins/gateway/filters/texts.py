@@ -47,6 +47,7 @@ _PROTOCOL: Final = frozenset(
 _SIGNATURES: Final = ("signature", "encrypted_content")
 _IDENTIFIER: Final = re.compile(r"[\w.:/+=-]*", re.ASCII)
 _FREE_FORM: Final = frozenset({"metadata", "parameters", "input_schema", "schema", "input_examples", "arguments"})
+_JSON_OF_TOOLS: Final = {"tool_call": ("input", "arguments", "args"), "tool_result": ("response", "json")}
 _MEDIA: Final = frozenset(
     {
         *(
@@ -190,9 +191,7 @@ class Found:
             for index, item in enumerate(value):
                 self._visit(item, name, role, (*trail, (value, index)))
         elif isinstance(value, dict):
-            if role == "tool_call" and name in ("input", "arguments", "args"):
-                self.places.append(Place(trail, role))
-            elif role == "tool_result" and name in ("response", "json"):
+            if name in _JSON_OF_TOOLS.get(role, ()):
                 self.places.append(Place(trail, role))
             elif name in _FREE_FORM:
                 self.places.append(Place(trail, "other"))

@@ -117,7 +117,7 @@ def _usd(recording: Recording, works: list[_Work]) -> float:
         return reported["cost"]
     provider = _LISTED_AS.get(recording.provider, recording.provider)
     tiers = found_in(recording.answer, r"\.(service_tier|serviceTier(\.type)?|trafficType)$")
-    context = {"service_tier": tier.lower().removeprefix("on_demand_") for tier in tiers}
+    context = {"service_tier": tiers[0].lower().removeprefix("on_demand_")} if tiers else {}
     usd = 0
     for work in works:
         usage = genai_prices.Usage(**work.counts)

@@ -120,13 +120,14 @@ def _gemini(answer: Json) -> Meaning:
     candidate = answer["candidates"][0]
     parts = candidate.get("content", {}).get("parts", [])
     calls = [part["functionCall"] for part in parts if "functionCall" in part]
+    thoughts = [part for part in parts if part.get("thought")]
     grounding = candidate.get("groundingMetadata", {})
     cited = [at for each in grounding.get("groundingSupports", ()) for at in each.get("groundingChunkIndices", ())]
     urls = set(found_in([grounding["groundingChunks"][at] for at in cited], r"\.uri$"))
     return Meaning(
         ending=candidate.get("finishReason"),
         text=_joined([part for part in parts if not part.get("thought")], ".text"),
-        thoughts=_joined([part for part in parts if part.get("thought")], ".text"),
+        thoughts=_joined(thoughts, ".text"),
         calls=[_call(call, "args", call.get("id")) for call in calls],
         cited_urls=urls,
         cited_words=set(found_in(grounding, r"\.segment\.text$")) if urls else set(),

@@ -50,9 +50,9 @@ def translation(stage: Stage, first: Exchange) -> Iterator[Finding]:
         yield Finding("the deltas differ from the last event")
     if said.ending != truth.ending and truth.ending != "unnamed":
         yield Finding(f"the ending {truth.ending} became {said.ending}")
-    if first.api != recording.api and said.ending == "calls":
-        if {"stop", "end_turn"} & set(found_in(first.answer, r"\.(finish|stop)_reason$")):
-            yield Finding("the finish reason does not announce the calls")
+    ends_turn = {"stop", "end_turn"} & set(found_in(first.answer, r"\.(finish|stop)_reason$"))
+    if first.api != recording.api and said.calls and ends_turn:
+        yield Finding("the finish reason does not announce the calls")
 
 
 def cache(stage: Stage, first: Exchange) -> Iterator[Finding]:

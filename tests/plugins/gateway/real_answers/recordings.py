@@ -88,8 +88,10 @@ def load(folder: Path) -> list[Recording]:
 def _recording(row: Json) -> Recording:
     if "base64" in row:
         content = b64decode(row["base64"])
+    elif "text" in row:
+        content = row["text"].encode()
     else:
-        content = (row.get("text") or json.dumps(row["json"])).encode()
+        content = json.dumps(row["json"]).encode()
     provider = _PROVIDERS.get(api_of(row["path"])) or _PROVIDERS.get(row["host"], "other")
     return Recording(
         name=f"{row['name']}#{row['turn']}",
