@@ -36,6 +36,15 @@ class Citation:
     text: str = ""
     length: int | None = None
     own: dict[str, Any] = field(default_factory=dict)
+    start: int | None = None
+    """Where the cited words begin in the answer's whole text, if other words may have followed them."""
+
+    def span(self, letters: int, since: int, before: int = 0) -> tuple[int, int]:
+        """Its start and end in a part of the text that has so many `letters`, and follows `before` others."""
+        if self.length is None:
+            return since, letters
+        start = letters - self.length if self.start is None else self.start - before
+        return max(0, start), max(0, start + self.length)
 
 
 class AnswerWriter(Protocol):
@@ -126,7 +135,8 @@ class Collector:
             self.text("")
         said = next(part for part in reversed(self.parts) if isinstance(part, Said))
         end, since = len(said.text), said.citations[-1][1] if said.citations else 0
-        said.citations.append((since if citation.length is None else max(0, end - citation.length), end, citation))
+        before = sum(len(part.text) for part in self.parts if isinstance(part, Said) and part is not said)
+        said.citations.append((*citation.span(end, since, before), citation))
 
     def call(self, call_id: str, name: str) -> int:
         call = Call(call_id, name, "")

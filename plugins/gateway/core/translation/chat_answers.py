@@ -119,7 +119,8 @@ class ChatAnswers:
             if not has_content(own):
                 continue
             length = own["end_index"] - own["start_index"] if "end_index" in own else None
-            writer.citation(Citation(own.get("url") or "", own.get("title") or "", "", length, own))
+            start = own.get("start_index")
+            writer.citation(Citation(own.get("url") or "", own.get("title") or "", "", length, own, start))
         for call in delta.get("tool_calls") or ():
             self._call(call, writer)
         if older := delta.get("function_call"):

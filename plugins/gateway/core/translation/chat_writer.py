@@ -161,9 +161,9 @@ class ChatWriter:
         self._placed.append(PlacedThought(self._thoughts[-1], self._letters, self._calls))
 
     def citation(self, citation: Citation) -> None:
-        start = self._cited if citation.length is None else self._letters - citation.length
+        start, end = citation.span(self._letters, self._cited)
         self._cited = self._letters
-        self._say({"annotations": [_annotation(start, self._letters, citation)]})
+        self._say({"annotations": [_annotation(start, end, citation)]})
 
     def call(self, call_id: str, name: str) -> int:
         number = self._calls

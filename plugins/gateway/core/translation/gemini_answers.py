@@ -1,5 +1,6 @@
 """Answers of Gemini's generateContent, read for other APIs."""
 
+from dataclasses import replace
 from typing import Any, Final
 
 from pydantic_core import to_json
@@ -36,6 +37,7 @@ class GeminiAnswers:
         self._seed_id = seed_id
         self._has_begun = False
         self._calls = self._searches = 0
+        self._texts: list[str] = []
         # Signatures of texts wait for the text's end, so that they part it neither in two nor from its citations.
         self._text_signatures: list[str] = []
         self._stop: Stop | None = None
@@ -70,7 +72,8 @@ class GeminiAnswers:
         if candidate is None:
             return
         if queries := (candidate.get("groundingMetadata") or {}).get("webSearchQueries"):
-            # Gemini 2 charges for the prompt, and later models for each query.
+            # Gemini 2 charges for the prompt, and later models for each distinct query that is not empty.
+            queries = set(filter(None, queries))
             self._searches = 1 if str(document.get("modelVersion")).startswith("gemini-2") else len(queries)
         if (reason := candidate.get("finishReason")) and reason != "FINISH_REASON_UNSPECIFIED":
             if reason not in STOPS:
@@ -86,7 +89,14 @@ class GeminiAnswers:
         for part in (candidate.get("content") or {}).get("parts") or ():
             self._read_part(part, writer)
         for citation in _sources(candidate):
-            writer.citation(citation)
+            writer.citation(self._placed(citation))
+
+    def _placed(self, citation: Citation) -> Citation:
+        """Gemini sends all citations after the text, each with its words."""
+        start = "".join(self._texts).find(citation.text)
+        if not citation.text or start < 0:
+            return citation
+        return replace(citation, start=start, length=len(citation.text))
 
     def _read_part(self, part: dict[str, Any], writer: AnswerWriter) -> None:
         if has_content(part.get("functionCall")):
@@ -107,6 +117,8 @@ class GeminiAnswers:
     def _read_text(self, part: dict[str, Any], writer: AnswerWriter) -> None:
         if text := part.get("text"):
             (writer.thought if part.get("thought") else writer.text)(text)
+            if not part.get("thought"):
+                self._texts.append(text)
         elif not part.get("thought"):
             for name, value in part.items():
                 if name not in _NOTES and has_content(value):

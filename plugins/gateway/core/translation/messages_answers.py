@@ -100,8 +100,6 @@ class MessagesAnswers:
             self._calls[index] = writer.call(block["id"], block["name"])
         elif kind == "text" and block.get("text"):
             writer.text(block["text"])
-            for citation in block.get("citations") or ():
-                writer.citation(_citation(citation, len(block["text"])))
         elif kind == "thinking" and block.get("thinking"):
             writer.thought(block["thinking"])
         elif kind not in ("text", *_THOUGHTS, *CLAUDE_BLOCKS):
@@ -109,6 +107,11 @@ class MessagesAnswers:
 
     def _continue(self, index: Any, delta: dict[str, Any], writer: AnswerWriter) -> Delta | None:
         kind = delta.get("type")
+        if kind == "text_delta" and self._blocks.get(index, {}).get("citations") is not None:
+            # Claude sends citations before their words. They wait for the block's end, and need its length.
+            self._blocks[index]["text"] = (self._blocks[index].get("text") or "") + delta["text"]
+            writer.text(delta["text"])
+            return None
         if kind == "text_delta":
             return write_delta(delta, "text", writer.text)
         if kind == "input_json_delta" and delta.get("partial_json"):
@@ -123,11 +126,14 @@ class MessagesAnswers:
             block = self._blocks.setdefault(index, {"type": "thinking"})
             block["signature"] = (block.get("signature") or "") + delta["signature"]
         elif kind == "citations_delta":
-            writer.citation(_citation(delta["citation"], None))
+            block = self._blocks.setdefault(index, {"type": "text"})
+            block["citations"] = [*(block.get("citations") or ()), delta["citation"]]
         return None
 
     def _finish_block(self, index: Any, writer: AnswerWriter) -> None:
         block = self._blocks.pop(index, {})
+        for citation in block.get("citations") or ():
+            writer.citation(_citation(citation, len(block.get("text") or "") or None))
         if block.get("type") in _THOUGHTS and (signed := thought_of_block(block)).signature:
             writer.signed(signed)
         elif block.get("type") in CLAUDE_BLOCKS:

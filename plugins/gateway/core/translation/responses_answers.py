@@ -1,6 +1,7 @@
 """Answers of Responses, read for other APIs."""
 
 from collections import Counter, defaultdict
+from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
@@ -29,6 +30,8 @@ class ResponsesAnswers:
         self._calls: dict[str, tuple[int, bool]] = {}
         # By their type: the places, or else the ids, of the items that have begun to go out.
         self._begun: defaultdict[str, set[Any]] = defaultdict(set)
+        # The letters of the texts that came whole.
+        self._letters = 0
 
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
         self.usage = reported_by_openai(document)
@@ -80,7 +83,9 @@ class ResponsesAnswers:
                 continue
             writer.text(part["text"])
             for annotation in part.get("annotations") or ():
-                writer.citation(_citation(annotation))
+                start = self._letters + (annotation.get("start_index") or 0)
+                writer.citation(replace(_citation(annotation), start=start))
+            self._letters += len(part["text"])
 
     def _begin_item(self, item: dict[str, Any], place: int | None, writer: AnswerWriter) -> None:
         self._begun[item["type"]].add(_id_of(item) if place is None else place)
