@@ -8,6 +8,7 @@ has 400 chunks, 50 in a second. The loads are:
 
 - `full`: as many streams as take 60 % of a core in nginx, which is measured first and printed as `streams`;
 - `light`: 100 streams, with TLS to the provider;
+- `staggered`: the same with text, but the first streams begin slowly enough for every relay's handshakes;
 - `plain`, `few`: 100 and 50 streams of tool calls, without TLS;
 - `one`: one stream of text.
 
@@ -15,7 +16,9 @@ Prints a line for each turn, then one JSON object with the medians by relay, loa
 
 - `chunk_cpu_us`: the processor time of host, Postgres and Redis per chunk, with the starts and ends of streams;
 - `first_token_ms`: the median wait from connecting to the first token, which the provider sends at once;
-- `delay_p50_ms`, `delay_p99_ms`: a chunk's way from the provider's socket to the client's.
+- `delay_p50_ms`, `delay_p99_ms`: a chunk's way from the provider's socket to the client's;
+- `burst`: the chunks that the provider sends within one millisecond. A stream keeps the beat of its start, so streams
+  that a relay has passed on together stay together.
 
 The kind `worst` repeats, for each figure, the kind in which the gateway is furthest behind nginx. `broken` counts the
 gateway's streams that lacked a chunk or their end.
@@ -40,7 +43,7 @@ from benchmarks.gateway_rivals import KEY, NGINX, NGINX_CONFIG, RivalMissing
 from benchmarks.http_load import post
 from benchmarks.rounds import Rounds, rounds_at
 from benchmarks.servers import process_cpu_seconds, tree
-from benchmarks.stream_load import steady_streams
+from benchmarks.stream_load import STARTS_PER_S, steady_streams
 
 KINDS: Final = {
     "text": ("chat/completions", "openai", "text"),
@@ -50,8 +53,10 @@ KINDS: Final = {
     "translated": ("responses", "anthropic", "messages"),
 }
 """The client's endpoint, the kind of provider, and the shape of its stream."""
-LOADS: Final = ("full", "light", "plain", "few", "one")
+LOADS: Final = ("full", "light", "staggered", "plain", "few", "one")
 LIGHT_STREAMS: Final = 100
+STAGGERED_STARTS_PER_S: Final = 60
+"""Like `STARTS_PER_S`, this puts the first streams on six beats within the 20 ms between two chunks."""
 NGINX_SHARE: Final = 0.6
 STREAMS_USUAL: Final = 500
 STREAMS_MAX: Final = 1500
@@ -123,12 +128,14 @@ def start_relays(stack: ExitStack, *, has_release: bool) -> dict[str, Relay]:
     return relays
 
 
-def turn(relay: Relay, kind: str, scheme: str, count: int, seconds: float) -> dict[str, float]:
+def turn(
+    relay: Relay, kind: str, scheme: str, count: int, seconds: float, starts_per_s: int = STARTS_PER_S
+) -> dict[str, float]:
     """The figures of one load. It returns when the relay has cleared the streams away."""
     port, pid = relay[scheme]
     # A search for the processes during the load would hold up the clients.
     cpu_seconds = partial(process_cpu_seconds, tree(pid))
-    figures = steady_streams(port, partial(request, kind, scheme), count, seconds, cpu_seconds)
+    figures = steady_streams(port, partial(request, kind, scheme), count, seconds, cpu_seconds, starts_per_s)
     before_s = 0.0
     while (now_s := cpu_seconds()) - before_s > 0.02:
         before_s = now_s
@@ -178,13 +185,15 @@ def main() -> None:
             scheme, count, kinds = {
                 "full": ("http", full, options.kinds),
                 "light": ("https", LIGHT_STREAMS, options.light_kinds or options.kinds),
+                "staggered": ("https", LIGHT_STREAMS, ["text"]),
                 "plain": ("http", LIGHT_STREAMS, ["tools"]),
                 "few": ("http", LIGHT_STREAMS // 2, ["tools"]),
                 "one": ("http", 1, ["text"]),
             }[load]
+            starts_per_s = STAGGERED_STARTS_PER_S if load == "staggered" else STARTS_PER_S
             for kind in kinds:
                 for name in rounds.turns(relays, options.rounds):
-                    figures = turn(relays[name], kind, scheme, count, options.seconds)
+                    figures = turn(relays[name], kind, scheme, count, options.seconds, starts_per_s)
                     print(load, kind, name, {key: round(value, 2) for key, value in figures.items()}, flush=True)
                     broken += figures.pop("broken") * (name == "ours")
                     rounds.add_all(f"{name}.{load}.{kind}.", figures)

@@ -6,6 +6,7 @@ import re
 import select
 import socket
 import time
+from bisect import bisect
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -18,6 +19,7 @@ from benchmarks.stream_shapes import CHUNKS, INTERVAL_S
 STARTS_PER_S: Final = 300
 """The rate at which the first streams begin."""
 SETTLE_S: Final = 0.7
+_BURST_S: Final = 0.001
 _LENGTH_S: Final = CHUNKS * INTERVAL_S
 _STAMP: Final = re.compile(rb"~(\d+)~")
 _END: Final = re.compile(rb"data: \[DONE]|event: message_stop|event: response.completed")
@@ -55,15 +57,17 @@ class Stream:
 class Clients:
     """Streams begin on a fixed schedule, however late the relay is. So a slow relay cannot lighten its own load."""
 
-    def __init__(self, port: int, request: Callable[[int], bytes], count: int, seconds: float) -> None:
+    def __init__(
+        self, port: int, request: Callable[[int], bytes], count: int, seconds: float, starts_per_s: int = STARTS_PER_S
+    ) -> None:
         self._port, self._request = port, request
         self._epoll = select.epoll()
         self._open: dict[int, Stream] = {}
         self.streams: list[Stream] = []
-        now_s, ramp_s, gap_s = time.monotonic(), count / STARTS_PER_S, _LENGTH_S / count
+        now_s, ramp_s, gap_s = time.monotonic(), count / starts_per_s, _LENGTH_S / count
         self.steady_s = now_s + ramp_s + SETTLE_S
         # The first streams are shorter, so that one of them ends whenever a whole one begins.
-        first = [(at / STARTS_PER_S, ramp_s + (at + 1) * gap_s) for at in range(count)]
+        first = [(at / starts_per_s, ramp_s + (at + 1) * gap_s) for at in range(count)]
         self._starts = deque((now_s + at_s, min(CHUNKS, round((end_s - at_s) / INTERVAL_S))) for at_s, end_s in first)
         later = range(1, math.ceil((SETTLE_S + seconds) / gap_s) + 1)
         self._starts += ((now_s + ramp_s + at * gap_s, CHUNKS) for at in later)
@@ -98,11 +102,22 @@ class Clients:
         self.streams.append(stream)
 
 
+def _burst(sent: list[float]) -> float:
+    """How many chunks the provider sent in the millisecond around a chunk, as the median. The times are sorted."""
+    counts = [bisect(sent, at_s + _BURST_S / 2) - bisect(sent, at_s - _BURST_S / 2) for at_s in sent]
+    return median(counts or [0])
+
+
 def steady_streams(
-    port: int, request: Callable[[int], bytes], count: int, seconds: float, cpu_seconds: Callable[[], float]
+    port: int,
+    request: Callable[[int], bytes],
+    count: int,
+    seconds: float,
+    cpu_seconds: Callable[[], float],
+    starts_per_s: int = STARTS_PER_S,
 ) -> dict[str, float]:
     """The figures of `count` streams in a steady state. `request` asks for so many deltas. Raises `LoadError`."""
-    clients = Clients(port, request, count, seconds)
+    clients = Clients(port, request, count, seconds, starts_per_s)
     gc.disable()
     try:
         clients.run_until(clients.steady_s)
@@ -113,11 +128,13 @@ def steady_streams(
         gc.enable()
         clients.close()
     delays, firsts = [], []
+    sent: list[float] = []
     for stream in clients.streams:
         if stream.reads and not stream.reads[0][1].startswith(b"HTTP/1.1 200"):
             raise LoadError(f"a stream was refused: {stream.reads[0][1][:600]!r}")
         arrivals = stream.arrivals()
         delays += [at_s - sent_s for sent_s, at_s in arrivals.items() if at_s >= began_s]
+        sent += (sent_s for sent_s in arrivals if sent_s >= began_s)
         if stream.began_s >= began_s:
             # A stream that has no token yet has waited at least until the end.
             firsts.append(min(arrivals.values(), default=ended_s) - stream.began_s)
@@ -129,5 +146,6 @@ def steady_streams(
         "core_share": spent_s / (ended_s - began_s),
         "delay_p50_ms": median(delays) * 1e3,
         "delay_p99_ms": delays[int(len(delays) * 0.99)] * 1e3,
+        "burst": _burst(sorted(sent)),
         "broken": sum(stream.is_broken() for stream in clients.streams),
     } | ({"first_token_ms": median(firsts) * 1e3} if firsts else {})

@@ -135,24 +135,31 @@ GATEWAY: Final = (
         "Token streams",
         "Streams of 400 chunks, 50 per second, from a simulated provider. The full load is as many as take 60 % of a "
         "core in nginx. Its figures are for the one of five kinds of stream that is furthest behind nginx. The "
-        "gateway sends in batches only while it is short of processor time. Only the rows that say so use TLS.",
+        "gateway sends in batches only while it is short of processor time. Only the rows that say so use TLS. "
+        "The first streams begin at 300 per second. The gateway's TLS handshakes fall behind that rate, so its streams "
+        "start in groups, and the provider then sends their chunks in larger bursts than it sends to nginx. A burst "
+        "is the number of chunks within one millisecond. A staggered start has 60 streams per second.",
         (
             Measure("streams of the full load", "streams"),
             *_streams("first token at full load", "full", "first_token_ms", 10),
             *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms"),
             *_streams("processor time per chunk at full load", "full", "chunk_cpu_us", 2.2),
             replace(
-                _stream("a chunk's delay with 100 streams over TLS, median", "light.text.delay_p50_ms"),
+                _stream("a chunk's delay with 100 streams over TLS, median", "light.text.delay_p50_ms", 3),
                 phrase="Among 100 streams, a chunk's median delay is {}",
             ),
-            _stream("a chunk's delay with 100 streams over TLS, p99", "light.text.delay_p99_ms"),
+            _stream("a chunk's delay with 100 streams over TLS, p99", "light.text.delay_p99_ms", 4),
+            _cost("burst with 100 streams over TLS", "light.text.burst", _NGINX, unit="chunks"),
+            _stream("a chunk's delay over TLS after a staggered start, median", "staggered.text.delay_p50_ms"),
+            _stream("a chunk's delay over TLS after a staggered start, p99", "staggered.text.delay_p99_ms"),
+            _cost("burst over TLS after a staggered start", "staggered.text.burst", _NGINX, unit="chunks"),
             _stream("a chunk's delay with 100 streams of tool calls, median", "plain.tools.delay_p50_ms", 3),
             _stream("a chunk's delay with 100 streams of tool calls, p99", "plain.tools.delay_p99_ms", 4),
             _stream("a chunk's delay with 50 streams of tool calls, median", "few.tools.delay_p50_ms"),
             _stream("a chunk's delay with 50 streams of tool calls, p99", "few.tools.delay_p99_ms"),
             count("streams that lacked a chunk or their end", "broken", 0),
         ),
-        ("--loads", "full", "light", "plain", "few", "--light-kinds", "text", "--seconds", "1.5"),
+        ("--loads", "full", "light", "staggered", "plain", "few", "--light-kinds", "text", "--seconds", "1.5"),
         quick=("--rounds", "1", "--streams", "50"),
         limit_s=1200,
         brief=("--rounds", "1", "--no-release"),
