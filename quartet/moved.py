@@ -354,6 +354,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.providers.published_prices:TOKENS": "plugins.gateway.providers.tariffs:SAMPLE_TOKENS",
     "plugins.gateway.providers.published_prices:Tier": "plugins.gateway.core.usage",
     "plugins.gateway.providers.published_prices:published_cost published_ceiling": "quartet.former.gateway",
+    "plugins.gateway.core.translation.turns:has_lost_thoughts": "quartet.former.gateway",
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",
     "plugins.gateway.realtime.reservations:SessionReservations.renew": "quartet.former.gateway",
     "plugins.gateway.request_log.routes:OPERATIONS": "quartet.former.gateway:REQUEST_LOG_OPERATIONS",

@@ -11,6 +11,9 @@ from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.reading import Outgoing
+from plugins.gateway.core.translation.claude_rules import continues_without_thoughts
+from plugins.gateway.core.translation.conversation import Call as ToolCall
+from plugins.gateway.core.translation.conversation import Turn
 from plugins.gateway.core.usage import Price, Tier, Usage
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.litellm.model_grants import GroupedModel, ModelGrants
@@ -102,3 +105,10 @@ def _note_untaken(value: object) -> None:
             if key not in value.used:
                 value.note(key, "not carried over")
             _note_untaken(member)
+
+
+def has_lost_thoughts(turns: list[Turn]) -> bool:
+    """Whether the model's last turn has a call but no signed thoughts."""
+    last = [turn for turn in turns if turn.role == "assistant"][-1:]
+    has_call = any(isinstance(part, ToolCall) for turn in last for part in turn.parts)
+    return has_call and continues_without_thoughts(last)

@@ -7,6 +7,7 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from plugins.gateway.core.accepted import is_claude
+from plugins.gateway.core.dialects.claude_messages import settled_messages
 from plugins.gateway.core.dialects.foreign_history import for_claude, for_responses
 from plugins.gateway.core.media_tokens import MediaCounter
 from plugins.gateway.core.reading import (
@@ -57,6 +58,8 @@ class CountingCodec(WholeCodec):
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         if self._endpoint == self._api:
             own = for_responses(body) if self._api == "responses" else for_claude(body) if is_claude(model) else body
+            if self._api == "messages":
+                own = settled_messages(own, model, [])
             request = own | {"model": model}
         else:
             _, request = written_for(self._api, READERS[self._endpoint](body), model, stream=False)

@@ -77,7 +77,10 @@ def has_unseen_input(body: Mapping[str, Any], media: Media | None = None) -> boo
 
 def advisors_in(body: Mapping[str, Any]) -> list[dict[str, Any]]:
     """The tools with which Claude consults another model."""
-    named = [tool for tool in body.get("tools") or () if type(tool) is dict and "model" in tool]
+    tools = body.get("tools")
+    if not isinstance(tools, list):
+        return []
+    named = [tool for tool in tools if type(tool) is dict and "model" in tool]
     return [tool for tool in named if str(tool.get("type")).startswith("advisor")]
 
 

@@ -131,7 +131,7 @@ class PriceUpdates:
                     content = await _download(DEFAULT_UPDATE_URL if settings.url is None else settings.url.reveal())
         except (OSError, httpx.HTTPError, httpx.InvalidURL, trio.TooSlowError) as error:
             remedy = "Check plugins.gateway.price_updates, or load a file with `quartet gateway prices update --file`."
-            raise PriceListError(f"Cannot get {source}: {str(error) or type(error).__name__}. {remedy}") from None
+            raise PriceListError(f"Cannot get {source}: {str(error) or 'no answer in time'}. {remedy}") from None
         await self.load("fetched", source, content)
 
     async def load(self, kind: str, source: str, content: bytes) -> None:

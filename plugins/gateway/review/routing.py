@@ -9,6 +9,7 @@ from host.api import Remark, Secret, Surroundings, without_effect
 from plugins.gateway.config.providers import GroupSettings, OverrideSettings, ProviderSettings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.usage import nested
 from plugins.gateway.providers.proxies import proxy_of
 from plugins.gateway.review.known_models import KnownModels, suggestion
 
@@ -96,6 +97,10 @@ def _overrides(overrides: OverrideSettings, key: tuple[str | int, ...]) -> Itera
         # Two tables are merged.
         if parameter in compiled.forced and not isinstance(compiled.forced[parameter], dict):
             yield Remark((*key, "default"), f"{parameter} has no effect here, because `set` has it too")
+    thinking = compiled.defaults.get("thinking")
+    is_decided = nested(thinking, "budget_tokens") or nested(thinking, "type") == "disabled"
+    if is_decided and "reasoning_effort" in compiled.defaults:
+        yield Remark((*key, "default"), "reasoning_effort has no effect here, because the default `thinking` decides")
     for parameter in sorted(compiled.removed):
         if parameter in compiled.forced and not isinstance(compiled.forced[parameter], dict):
             yield Remark((*key, "remove"), f"{parameter} has no effect here, because `set` has it too")

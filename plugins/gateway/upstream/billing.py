@@ -23,6 +23,7 @@ from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Unused
 from plugins.gateway.upstream.cost_bounds import GEO_SURCHARGES, cost_max, cost_of, output_max, priced_model
 from plugins.gateway.upstream.likely_cost import TOKENS_PER_S, UNSEEN_TOKENS_MAX, LikelyCost
+from plugins.gateway.upstream.overriding import overridden_body
 from plugins.gateway.upstream.response import UpstreamResponse
 
 WHOLE_TOKENS_MIN: Final = 1000
@@ -175,7 +176,7 @@ def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_na
 
 def _is_exact(call: Call, target: Target, usage: Usage) -> bool:
     """Whether all charges have a count and a price. Gemini's searches have a free allowance."""
-    if target.provider.dialect == "gemini" and (
+    if target.dialect == "gemini" and (
         call.body.get("web_search_options") is not None
         or any(str(nested(tool, "type")).startswith("web_search") for tool in all_tools(call.body))
     ):
@@ -191,7 +192,7 @@ def _estimate(call: Call, cut: Unused) -> Usage:
     """The usage of an attempt without a final report. `cut.seconds` is the time in which no output arrived."""
     target, reported = cut.target, cut.reported
     # Messages streams report one token at their start, and the rest at their end.
-    is_messages = target.provider.dialect in ("anthropic", "bedrock") or (
+    is_messages = target.dialect in ("anthropic", "bedrock") or (
         call.endpoint == "messages" and target.provider.known_as in FORWARDED
     )
     if reported is not None and reported.output_tokens and not is_messages:
@@ -213,7 +214,7 @@ def _estimate(call: Call, cut: Unused) -> Usage:
 def _unseen_output(call: Call, cut: Unused, seen: int) -> int:
     """The tokens that a provider made, or will make, and that never arrived."""
     target, unseen = cut.target, int(cut.seconds * TOKENS_PER_S)
-    body = call.route.overridden(target, call.endpoint, call.body)
+    body = overridden_body(call, target)
     if not call.stream:
         # Without a stream, many providers do not notice that nobody waits, and finish the answer.
         unseen = output_limit(call.endpoint, body) or max(unseen, WHOLE_TOKENS_MIN)

@@ -7,11 +7,15 @@ verify reasoning, and refuse the whole request if it is not their own.
 import re
 from typing import Any, Final
 
+from plugins.gateway.core.tables import without_member
+from plugins.gateway.core.translation.chat_order import MEMBER
 from plugins.gateway.core.translation.conversation import unpack_signature
+from plugins.gateway.core.usage import nested
 
 _NOT_OF_IDS: Final = re.compile(r"[^a-zA-Z0-9_-]")
 _OUR_ITEM: Final = re.compile(r"rs_[0-9a-f]{24}_\d+")
 """The id that the gateway gives a translated reasoning item."""
+_ORDER: Final = ("extra_content", MEMBER)
 _IDS: Final = {"tool_use": "id", "tool_result": "tool_use_id"}
 
 
@@ -30,14 +34,33 @@ def for_claude(body: dict[str, Any]) -> dict[str, Any]:
         blocks = [own for block in blocks_of(message) if (own := _own_block(block)) is not None]
         if blocks or not blocks_of(message):
             kept.append(message | {"content": blocks} if blocks else message)
-    made = body | {"messages": kept}
-    last = next((blocks_of(message) for message in reversed(kept) if message.get("role") == "assistant"), [])
-    kinds = {block.get("type") for block in last}
-    is_budgeted = (body.get("thinking") or {}).get("type") == "enabled"
-    if is_budgeted and "tool_use" in kinds and not kinds & {"thinking", "redacted_thinking"}:
-        # With a budget, Claude refuses a call without the thoughts before it. Clearing thoughts needs `thinking`.
-        del made["thinking"]
-        made.pop("context_management", None)
+    return body | {"messages": kept}
+
+
+def for_chat(body: dict[str, Any]) -> dict[str, Any]:
+    """A Chat Completions request without the member in which the gateway keeps a turn. The same object without one."""
+    messages = body.get("messages")
+    if not isinstance(messages, list) or not any(map(_has_order, messages)):
+        return body
+    return body | {"messages": [_without_order(message) for message in messages]}
+
+
+def _has_order(holder: Any) -> bool:
+    """Whether a message, a call, or a call of the message has that member."""
+    if type(holder) is not dict:
+        return False
+    if "extra_content" in holder and nested(holder, *_ORDER):
+        return True
+    calls = holder.get("tool_calls")
+    return type(calls) is list and any(map(_has_order, calls))
+
+
+def _without_order(holder: Any) -> Any:
+    if not _has_order(holder):
+        return holder
+    made = without_member(holder, _ORDER)
+    if type(made.get("tool_calls")) is list:
+        return made | {"tool_calls": [_without_order(call) for call in made["tool_calls"]]}
     return made
 
 

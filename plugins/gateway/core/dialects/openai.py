@@ -12,7 +12,7 @@ from pydantic_core import to_json
 from plugins.gateway.core.chat_forms import regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.chunk_shape import ShapeReader
-from plugins.gateway.core.dialects.foreign_history import for_responses
+from plugins.gateway.core.dialects.foreign_history import for_chat, for_responses
 from plugins.gateway.core.embeddings import encode_embeddings
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, MODEL_ERROR, broken_off, finish_reason_of, overrules
 from plugins.gateway.core.normal_form import normal_form
@@ -61,15 +61,18 @@ class ChatCodec:
     path = "/chat/completions"
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
+        own = for_chat(body)
+        left_out = () if own is body else ("messages.extra_content",)
+        body = own
         if not stream:
             if body.get("stream"):
                 body = {name: value for name, value in body.items() if name not in ("stream", "stream_options")}
-            return passed_on(self.path, body, model)
+            return passed_on(self.path, body, model, left_out=left_out)
         options = body.get("stream_options")
         options = options if isinstance(options, dict) else {}
         if body.get("stream") is not True or options.get("include_usage") is not True:
             body = body | {"stream": True, "stream_options": options | {"include_usage": True}}
-        return passed_on(self.path, body, model)
+        return passed_on(self.path, body, model, left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)

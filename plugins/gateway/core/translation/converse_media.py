@@ -2,10 +2,11 @@
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.translation.conversation import Media
+from plugins.gateway.core.translation.conversation import Media, Part, Result, Text
 
 _IMAGES: Final = ("png", "jpeg", "gif", "webp")
 _DOCUMENTS: Final[Mapping[str, str]] = {
@@ -65,6 +66,25 @@ class MediaBlocks:
             name = f"{stem} {number}"
         self._names.add(name)
         return name
+
+
+def with_s3_documents_last(parts: list[Part]) -> list[Part]:
+    """Move documents in S3 out of tool results. Inside one, Nova refuses them, and Claude silently sees nothing."""
+    made: list[Part] = []
+    documents: list[Part] = []
+    for part in parts:
+        if isinstance(part, Result) and any(map(_is_s3_document, part.parts)):
+            documents += filter(_is_s3_document, part.parts)
+            inside = [Text("The document follows.") if _is_s3_document(each) else each for each in part.parts]
+            made.append(replace(part, parts=inside))
+        else:
+            made.append(part)
+    # Bedrock demands a text beside a document.
+    return [*made, Text("These are the tools' documents."), *documents] if documents else made
+
+
+def _is_s3_document(part: Part) -> bool:
+    return isinstance(part, Media) and part.kind == "file" and part.url.startswith("s3://")
 
 
 def _image(media: Media) -> dict[str, Any]:

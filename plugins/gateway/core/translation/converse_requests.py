@@ -28,7 +28,7 @@ from plugins.gateway.core.translation.conversation import (
     schema_of,
     unsupported,
 )
-from plugins.gateway.core.translation.converse_media import MediaBlocks
+from plugins.gateway.core.translation.converse_media import MediaBlocks, with_s3_documents_last
 from plugins.gateway.core.translation.efforts import THREE
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import converse_block
@@ -76,7 +76,9 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     settings = conversation.settings
     media = MediaBlocks()
     request: dict[str, Any] = {
-        "messages": [{"role": turn.role, "content": _blocks(turn.parts, media)} for turn in turns]
+        "messages": [
+            {"role": turn.role, "content": _blocks(with_s3_documents_last(turn.parts), media)} for turn in turns
+        ]
     }
     if system:
         request["system"] = _blocks(system, media)

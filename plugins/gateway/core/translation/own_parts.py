@@ -5,7 +5,6 @@ in order. A client can also invent one. So only the kinds listed here unpack, an
 """
 
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -32,32 +31,20 @@ class OwnPart:
 
 def pack(part: OwnPart) -> str:
     """The signature that holds a part."""
-    return signature_with(to_json({part.maker: part.document}).decode())
+    return MARK + b64encode(to_json({part.maker: part.document})).decode()
 
 
 def unpack(signature: str) -> OwnPart:
     """The inverse of `pack`. Raises `ApiError` 400 for anything that no answer can have had."""
     try:
-        [(maker, document)] = from_json(json_in(signature)).items()
-        is_known = bool(document) and _KINDS[maker](document) and not _names_file(document)
+        written = b64decode(signature.removeprefix(MARK), validate=True)
+        [(maker, document)] = from_json(written).items()
+        is_known = bool(document) and _is_of(maker, document) and not _names_file(document)
     except (ValueError, LookupError, TypeError, AttributeError):
         is_known = False
     if not is_known:
         raise _damaged()
     return OwnPart(maker, document)
-
-
-def signature_with(written: str) -> str:
-    """The signature that holds this JSON."""
-    return MARK + b64encode(written.encode()).decode()
-
-
-def json_in(signature: str) -> str:
-    """The inverse of `signature_with`. Raises `ApiError` 400."""
-    try:
-        return b64decode(signature.removeprefix(MARK), validate=True).decode()
-    except ValueError:
-        raise _damaged() from None
 
 
 def _names_file(document: dict[str, Any]) -> bool:
@@ -81,11 +68,14 @@ def is_of_bedrock(block: dict[str, Any]) -> bool:
     return False
 
 
-_KINDS: Final[Mapping[str, Callable[[dict[str, Any]], bool]]] = {
-    "google": lambda part: part.keys() <= {*GEMINI_TOOL_MEMBERS, "thoughtSignature"},
-    "anthropic": lambda block: block["type"] in CLAUDE_BLOCKS,
-    "amazon": is_of_bedrock,
-    # An id would name an item that OpenAI stores, perhaps for another key.
-    "openai": lambda item: item["type"] == "web_search_call" and "id" not in item,
-    CHAT_MAKER: lambda members: members.keys() <= set(CHAT_MEMBERS),
-}
+def _is_of(maker: str, document: dict[str, Any]) -> bool:
+    if maker == "google":
+        return document.keys() <= {*GEMINI_TOOL_MEMBERS, "thoughtSignature"}
+    if maker == "anthropic":
+        return document["type"] in CLAUDE_BLOCKS
+    if maker == "amazon":
+        return is_of_bedrock(document)
+    if maker == "openai":
+        # An id would name an item that OpenAI stores, perhaps for another key.
+        return document["type"] == "web_search_call" and "id" not in document
+    return maker == CHAT_MAKER and document.keys() <= set(CHAT_MEMBERS)

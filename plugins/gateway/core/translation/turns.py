@@ -66,13 +66,6 @@ def split_system(turns: list[Turn], maker: str, model: str = "") -> tuple[list[T
     return system, kept
 
 
-def has_lost_thoughts(turns: list[Turn]) -> bool:
-    """Whether the model's last turn, as `split_system` left it, has a call but no signed thoughts."""
-    said = next((turn.parts for turn in reversed(turns) if turn.role == "assistant"), [])
-    has_thoughts = any(isinstance(part, Thought) and part.own is None for part in said)
-    return any(isinstance(part, Call) for part in said) and not has_thoughts
-
-
 def _unpaired_own_calls(turns: list[Turn]) -> set[str]:
     """The ids of a provider's own calls that lack their call or their result, as in a shortened conversation.
 

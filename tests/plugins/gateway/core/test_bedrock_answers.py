@@ -80,7 +80,7 @@ def test_calls_carry_what_was_thought_before_them() -> None:
     assert choice["finish_reason"] == "tool_calls"
     assert (message["content"], message["reasoning_content"]) == (None, "hmunsigned")
     [call] = message["tool_calls"]
-    assert call["extra_content"] == {"amazon": {"reasoning": [THOUGHT, {"redactedContent": "AA=="}]}}
+    assert call["extra_content"]["amazon"] == {"reasoning": [THOUGHT, {"redactedContent": "AA=="}]}
     # The client returns it as it came, and so it goes back.
     request = request_of_chat({"tools": [LOOK], "messages": [*HI, message]}, CLAUDE)
     assert request["messages"][1]["content"] == [blocks[0], blocks[1], USE]

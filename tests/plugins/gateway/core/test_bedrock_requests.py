@@ -342,3 +342,13 @@ def test_what_has_no_equivalent_is_refused_by_name(name: str) -> None:
     with pytest.raises(ApiError) as raised:
         request_of_chat(body, LLAMA)
     assert (raised.value.status, raised.value.param) == (400, param)
+
+
+def test_a_document_in_s3_follows_the_result_that_had_it():
+    call = {"id": "c", "type": "function", "function": {"name": "look", "arguments": "{}"}}
+    document = {"type": "file", "file": {"file_data": "s3://reports/tides.pdf"}}
+    turns = [{"role": "assistant", "tool_calls": [call]}, {"role": "tool", "tool_call_id": "c", "content": [document]}]
+    request = request_of_chat({"tools": [LOOK], "messages": [*HI, *turns]}, "us.amazon.nova-2-lite-v1:0")
+    result, _, moved = request["messages"][-1]["content"]
+    assert "s3://" not in str(result)
+    assert moved["document"]["source"] == {"s3Location": {"uri": "s3://reports/tides.pdf"}}

@@ -171,7 +171,8 @@ def parts_of(source: str) -> dict[str, Any]:
     if api == "converse":
         kinds = {*bedrock().shape_for("ContentBlock").members, *bedrock().shape_for("ContentBlockDelta").members}
         return {
-            kind: {kind: {}} for kind in kinds - {"text", "toolUse", "reasoningContent", "citationsContent", "citation"}
+            kind: {kind: {"name": MARK}}
+            for kind in kinds - {"text", "toolUse", "reasoningContent", "citationsContent", "citation"}
         }
     if api == "generateContent":
         kinds = members(google.Part).keys() - ATTRIBUTES
