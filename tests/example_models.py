@@ -19,6 +19,7 @@ MODELS = (
     "openai/gpt-6-astra",
     "anthropic/claude-sonnet-5-5",
     "bedrock/eu.anthropic.claude-sonnet-5-5",
+    "gemini/gemini-3.5-flash",
     "groq/openai/gpt-oss-120b",
 )
 

@@ -54,7 +54,9 @@ class BaseLease(ABC):
         if not valid_s >= 0 or not all(re.fullmatch(r"[!-~]*", value) for value in values):
             raise ValueError("Credentials need valid_s >= 0, and ASCII values without spaces or line breaks")
         self.secrets.extend(Secret(value) for value in values if value)
-        self.current, self.signer, self._until_s = given, None, asked_s + valid_s
+        self.current = given
+        self.signer = None
+        self._until_s = asked_s + valid_s
         if signs:
             token = Secret(given.aws_session_token) if given.aws_session_token else None
             keys = Secret(given.aws_access_key_id), Secret(given.aws_secret_access_key)

@@ -156,8 +156,8 @@ def test_claude_thinks_with_a_budget_only_where_it_can() -> None:
     thinking = {"type": "enabled", "budget_tokens": 2000}
     messages = [HI, {"role": "assistant", "content": blocks}]
     assert ask("anthropic/claude-sonnet-4-5", "messages", messages=messages, thinking=thinking)[1] == (
-        "thinking",
         "messages.thinking",
+        "thinking",
     )
     assert ask("anthropic/another-makers-model", "messages", messages=messages)[0]["messages"] == messages
 
