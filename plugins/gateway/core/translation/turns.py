@@ -12,6 +12,7 @@ BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9])(?!\d)")
 """These models refuse their own thoughts once the instructions or the tools have changed."""
 STRICT_GEMINI: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|flash(-lite)?-latest)"
 """The models with the rules of Google's page "What's new in Gemini 3.6 Flash", and the aliases that lead to them."""
+_WITHOUT_OWN_PARTS: Final = ("gemini-1", "gemini-2.0", "gemma")
 _WITHOUT_PREFILL: Final = re.compile(rf"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)|{STRICT_GEMINI}")
 
 
@@ -51,6 +52,7 @@ def split_system(turns: list[Turn], maker: str, model: str = "") -> tuple[list[T
     unpaired = _unpaired_own_calls(turns[changed_at:])
     for at, turn in enumerate(turns):
         parts = [part for part in turn.parts if _is_kept(part, maker if at >= changed_at else "")]
+        parts = [part for part in parts if not _is_of_another_family(part, model)]
         if unpaired:
             parts = [part for part in parts if _own_call_id(part) not in unpaired]
         if turn.role == "system":
@@ -64,6 +66,15 @@ def split_system(turns: list[Turn], maker: str, model: str = "") -> tuple[list[T
     if kept and kept[-1].role == "assistant" and _WITHOUT_PREFILL.search(model):
         kept.append(Turn("user", [Text("Continue.")]))
     return system, kept
+
+
+def _is_of_another_family(part: Part, model: str) -> bool:
+    """Whether an own part is foreign to this model, although its provider serves both."""
+    if not isinstance(part, Thought) or part.own is None:
+        return False
+    if part.maker == "amazon":
+        return "nova" not in model
+    return part.maker == "google" and model.startswith(_WITHOUT_OWN_PARTS)
 
 
 def _unpaired_own_calls(turns: list[Turn]) -> set[str]:

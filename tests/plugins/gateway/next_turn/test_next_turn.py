@@ -6,6 +6,7 @@ import pytest
 
 from plugins.gateway.core.accepted import accepted_by
 from plugins.gateway.core.dialects.table import codec_of
+from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.reading import UpstreamError
 from tests.plugins.gateway.core.kit import sent
@@ -93,6 +94,33 @@ def test_the_sampling_that_a_gemini_ignores_or_refuses_is_left_out_by_name(model
     fit(outgoing, accepted_by("gemini", f"gemini-{model}"))
     assert outgoing.left_out == left_out
     assert len(json.loads(outgoing.content)["generationConfig"]) == 3 - len(left_out)
+
+
+def test_another_family_at_the_same_provider_gets_no_own_part():
+    of_nova = after("chat", *TURNS["Nova searches and calls"])
+    assert "own1" not in json.dumps(sent("chat", "converse", of_nova, "us.anthropic.claude-sonnet-5-5"))
+    of_gemini = after("chat", GEMINI, [turns.GEMINI_TEXT])
+    assert GEMINI.returned(sent("chat", "gemini", of_gemini, "gemma-3-27b-it")) == [{"text": "High at noon."}]
+    assert GEMINI.returned(sent("chat", "gemini", of_gemini, "gemini-2.5-pro")) == [turns.GEMINI_TEXT]
+
+
+def test_a_waiting_search_is_left_out_once_the_user_has_spoken():
+    body = after("chat", CLAUDE, [turns.CLAUDE_SEARCH, turns.CLAUDE_CALL])
+    body["messages"].append(THANKS)
+    assert CLAUDE.returned(sent("chat", "messages", body)) == [turns.CLAUDE_CALL]
+
+
+def test_a_count_has_no_thinking_budget_after_another_models_call():
+    body = after("messages", GEMINI, [turns.GEMINI_CALL]) | {"thinking": {"type": "enabled", "budget_tokens": 2000}}
+    outgoing = codec_of("anthropic", "messages/count_tokens").request(body, b"", "claude-sonnet-4-5", stream=False)
+    assert "thinking" not in json.loads(outgoing.content)
+
+
+def test_a_turn_in_chat_has_at_most_a_thousand_signatures():
+    searches = turns.GEMINI_SEARCH * 500
+    assert GEMINI.returned(sent("chat", "gemini", after("chat", GEMINI, searches), GEMINI.model)) == searches
+    with pytest.raises(ApiError, match="more than 1000"):
+        sent("chat", "gemini", after("chat", GEMINI, [*searches, turns.GEMINI_TEXT]), GEMINI.model)
 
 
 @pytest.mark.parametrize("half", [turns.CLAUDE_SEARCH, turns.CLAUDE_FOUND])
