@@ -14,8 +14,8 @@ from quartet_raft.network.directory import Directory
 from quartet_raft.network.members import Members
 from quartet_raft.runner import NodeRunner
 
-VERSIONS: Final = {"etcdserver": "3.4.31", "etcdcluster": "3.4.0"}
-"""The release of etcd whose answers we give. Kubernetes trusts a watch's progress only from 3.4.31 on."""
+VERSIONS: Final = {"etcdserver": "3.5.24", "etcdcluster": "3.5.0"}
+"""The release of etcd whose answers we give. kubeadm refuses an older one."""
 LEADERLESS_TIMEOUTS_MAX: Final = 3
 """A stream that requires a leader ends after this many election timeouts without one, as in etcd."""
 
