@@ -2,6 +2,7 @@
 
 from collections.abc import MutableMapping
 from contextlib import suppress
+from time import monotonic
 from typing import Any, Final
 
 import trio
@@ -10,6 +11,7 @@ from host.api import ASGIApp, HttpProblem, Receive, Response, Scope, Send, probl
 from plugins.raft.process.etcd.errors import UNAVAILABLE, EtcdError
 from plugins.raft.process.etcd.gateway import is_for_gateway
 from plugins.raft.process.etcd.grpc import is_grpc
+from plugins.raft.process.etcd.meters import new_meters
 from quartet_raft.health import POLL_S
 from quartet_raft.replica import Replica
 from quartet_raft.requests import NotTaken
@@ -45,6 +47,7 @@ class Gate:
         """The requests that may last, each with its grace."""
         self._has_caught_up = False
         self.stopping = trio.Event()
+        self.meters = new_meters()
 
     def is_ready(self) -> bool:
         """Whether the node has caught up since its start, and its state does not differ."""
@@ -76,7 +79,14 @@ class Gate:
                 request.cancel(reason=REFUSAL)
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Serve or refuse one request."""
+        """Serve or refuse one request, and count it if it is a gRPC call."""
+        meter = self.meters.get(scope.get("path", ""))
+        if meter is not None and is_grpc(scope):
+            await meter.serve(self._serve, monotonic(), scope, receive, send)
+        else:
+            await self._serve(scope, receive, send)
+
+    async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
         path, has_begun = scope.get("path", ""), False
         is_for_operators = not path or (path.startswith(FOR_OPERATORS) and not path.endswith(_BACKUPS))
         if is_for_operators or (path.startswith(_SHORT) and not self._is_closed):

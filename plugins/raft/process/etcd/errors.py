@@ -10,6 +10,7 @@ from quartet_raft.core.store.transactions import COMPARED_KEYS_MAX
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeStopped
 
+CANCELED: Final = 1
 UNKNOWN: Final = 2
 INVALID_ARGUMENT: Final = 3
 NOT_FOUND: Final = 5

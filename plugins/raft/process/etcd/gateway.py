@@ -14,6 +14,7 @@ from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX, parse, parse
 from plugins.raft.process.etcd.grpc import is_grpc, serve_grpc
 from plugins.raft.process.etcd.member import VERSIONS, Member
 from plugins.raft.process.etcd.messages import BODY_BYTES_MAX, OPEN_BODY_BYTES_MAX, parse_transaction
+from plugins.raft.process.etcd.meters import Meter
 from plugins.raft.process.etcd.room import Hold, hold_body
 from plugins.raft.process.etcd.service import Service
 from plugins.raft.process.login import Login
@@ -47,11 +48,12 @@ class Gateway:
         health: Health,
         login: Login | None,
         more_calls: Mapping[str, Call] | None = None,
+        meters: dict[str, Meter] | None = None,
     ) -> None:
         self._client = client
         self._member = member
         self._health = health
-        self.service = Service(client, feed, member, health, login)
+        self.service = Service(client, feed, member, health, login, meters)
         self.service.calls.update(more_calls or {})
         calls = self.service.calls.copy()
         calls |= {f"kv/lease/{name}": calls[f"lease/{name}"] for name in ("revoke", "timetolive", "leases")}

@@ -12,6 +12,7 @@ from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.locks import Locks
 from plugins.raft.process.etcd.maintenance import Maintenance
 from plugins.raft.process.etcd.member import Member
+from plugins.raft.process.etcd.meters import Meter, new_meters
 from plugins.raft.process.etcd.watching import WatchStream
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
@@ -30,10 +31,19 @@ _REFERENCE_BYTES: Final = 16
 class Service:
     """`calls` has each call under its path in the JSON API. `run` first."""
 
-    def __init__(self, client: StoreClient, feed: Feed, member: Member, health: Health, login: Login | None) -> None:
+    def __init__(
+        self,
+        client: StoreClient,
+        feed: Feed,
+        member: Member,
+        health: Health,
+        login: Login | None,
+        meters: dict[str, Meter] | None = None,
+    ) -> None:
         self.member = member
         self._idle = IdleWatches(client.store, feed)
         self.client = client
+        self.meters = meters or new_meters()
         self.requests = room.Room(room.REQUESTS_BYTES_MAX, TOO_MANY_REQUESTS[1])
         self.answers = room.Room(room.ANSWERS_BYTES_MAX, _NO_ROOM)
         self._feed = feed
