@@ -32,6 +32,7 @@ Without pauses, each step of a request waits for one part, and the snapshot occu
 """
 BACKLOG_BYTES_MIN: Final = 32 * 1024 * 1024
 """While a snapshot is written, the log may grow by the size that starts a snapshot, and always by this much."""
+RENEW_POLL_S: Final = 0.02
 
 
 class Frozen(NamedTuple):
@@ -70,6 +71,7 @@ class Snapshotter:
         self.damages: list[str] = []
         """What was wrong with each snapshot that was replaced for its damage."""
         self._asked = 0
+        self._renew_to = 0
         self._frozen: Frozen | None = None
         self._wake = trio.Event()
 
@@ -90,7 +92,8 @@ class Snapshotter:
             return
         is_large = self._bytes_max > 0 and self._node.log.bytes_between(since, applied) >= self._due_bytes()
         damage = damage_of(self._node.snapshot) if since == self._node.snapshot.index else ""
-        if not (is_large or damage) and applied - since < self._due_entries():
+        is_renewed = since < self._renew_to
+        if not (is_large or damage or is_renewed) and applied - since < self._due_entries():
             return
         if self._in_background:
             self._asked = applied
@@ -109,15 +112,26 @@ class Snapshotter:
             self._asked = applied
             self._taken(SnapshotTaken(applied, self._machine.snapshot()))
 
+    async def renew(self) -> None:
+        """Wait until the node has a snapshot of all that is applied now. After a cancellation, it is still taken."""
+        wanted = self._renew_to = self._machine.applied_index
+        while self._node.snapshot.index < wanted:
+            self.start_if_due()
+            await trio.sleep(RENEW_POLL_S)
+
     async def run(self) -> None:
         """Write the snapshots that start in the background. Raises StorageFailed, MachineError."""
         while True:
             while self._frozen is None:
                 self._wake = trio.Event()
                 await self._wake.wait()
-            taken = await store(self._frozen, self._storage, self._threads, lambda: self._backlog() >= 1 / 4)
+            taken = await store(self._frozen, self._storage, self._threads, self._is_urgent)
             self._frozen = None
             self._taken(taken)
+
+    def _is_urgent(self) -> bool:
+        """Whether the log grows fast, or a caller of `renew` waits."""
+        return self._backlog() >= 1 / 4 or self._node.snapshot.index < self._renew_to
 
     def _due_entries(self) -> int:
         if self._entries_max != SNAPSHOT_EVERY:

@@ -1,6 +1,6 @@
 """`/metrics` of one node, for Prometheus."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
@@ -90,11 +90,18 @@ class _Node(Collector):
 
 
 def add_metrics(
-    router: Router, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health | None = None
+    router: Router,
+    runner: NodeRunner,
+    store: Store,
+    transport: TcpTransport,
+    health: Health | None = None,
+    collectors: Sequence[Collector] = (),
 ) -> None:
-    """Add `GET /metrics`."""
+    """Add `GET /metrics`, with the node's own metrics and those of `collectors`."""
     registry = CollectorRegistry()
     registry.register(_Node(runner, store, transport, health))
+    for collector in collectors:
+        registry.register(collector)
 
     @router.get("/metrics")
     async def metrics(request: Request) -> Response:

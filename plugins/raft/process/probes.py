@@ -1,9 +1,14 @@
 """What monitoring asks of a node: `/status`, `/livez`, `/readyz` and `/metrics`."""
 
+from collections.abc import Sequence
 from typing import Any, Final
 
-from host.api import HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
+from prometheus_client.registry import Collector
+
+from host.api import HttpProblem, Operation, OutcomeUnknown, Request, Response, Router, json_response
 from plugins.raft.lab.view.state_document import ROLES
+from plugins.raft.process.etcd.checks import EXCLUDE, LIVE_CHECKS, READY_CHECKS, VERBOSE, checks_response, excluded_in
+from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX
 from plugins.raft.process.metrics import add_metrics
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.store import Store
@@ -17,39 +22,85 @@ READY_TIMEOUT_S: Final = 0.9
 
 
 def add_probes(
-    router: Router, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health | None = None
+    router: Router,
+    runner: NodeRunner,
+    store: Store,
+    transport: TcpTransport,
+    health: Health | None = None,
+    collectors: Sequence[Collector] = (),
 ) -> None:
-    """Add all of them to a router."""
-    add_metrics(router, runner, store, transport, health)
+    """Add all of them to a router. `collectors` have further metrics."""
+    add_metrics(router, runner, store, transport, health, collectors)
+    add_liveness(router, number_of(runner.id))
 
     @router.get("/status")
     async def status(request: Request) -> Response:
         return json_response(status_of(runner, transport.connected(), health))
 
-    @router.get("/livez")
-    async def livez(request: Request) -> Response:
-        return json_response({"id": number_of(runner.id)})
-
-    @router.get("/readyz")
+    @Operation("GET", "/readyz", "Whether the node is ready", parameters=(EXCLUDE, VERBOSE))
+    @Operation("GET", "/readyz/{check}", "One check of readiness", parameters=(VERBOSE,))
     async def readyz(request: Request) -> Response:
-        node = runner.node
+        problems = {name: await _find_problem(name, runner, health) for name in _chosen(request, READY_CHECKS)}
+        if _asks_for_checks(request):
+            return checks_response(request, problems)
+        for problem in problems.values():
+            if problem:
+                raise HttpProblem(503, problem, type="not-ready", headers={"Retry-After": "1"})
+        return json_response({"id": number_of(runner.id), "leader": number_of(runner.node.leader)})
+
+    router.include(readyz)
+
+
+def add_liveness(router: Router, number: int) -> None:
+    """Add `/livez` of this node. The store is in memory, so a node that answers can also read its own copy."""
+
+    @Operation("GET", "/livez", "Whether the node runs", parameters=(EXCLUDE, VERBOSE))
+    @Operation("GET", "/livez/{check}", "One check of liveness", parameters=(VERBOSE,))
+    async def livez(request: Request) -> Response:
+        if _asks_for_checks(request):
+            return checks_response(request, dict.fromkeys(_chosen(request, LIVE_CHECKS), ""))
+        return json_response({"id": number})
+
+    router.include(livez)
+
+
+def _asks_for_checks(request: Request) -> bool:
+    """Whether a request names or lists etcd's checks. It then gets etcd's text instead of JSON."""
+    return "check" in request.params or "exclude" in request.query or "verbose" in request.query
+
+
+def _chosen(request: Request, names: Sequence[str]) -> list[str]:
+    """The checks to run. Raises HttpProblem for a path that names none."""
+    wanted = request.params.get("check")
+    if wanted is None:
+        excluded = excluded_in(request)
+        return [name for name in names if name not in excluded]
+    if wanted not in names:
+        raise HttpProblem(404, f"there is no check {wanted[:QUOTED_CHARACTERS_MAX]!r}: use {', '.join(names)}")
+    return [wanted]
+
+
+async def _find_problem(check: str, runner: NodeRunner, health: Health | None) -> str:
+    """Why the node fails one of `READY_CHECKS`, or ""."""
+    if check == "data_corruption" and health and runner.id in health.differences():
+        return health.difference or "its state differs"
+    if check == "linearizable_read":
         # Reads go on while disks hang, so only `health` knows of that.
-        problem = health.problem if health and health.problem else await _try_read(runner)
-        if health and problem and health.problem == problem != health.difference:
-            problem = f"this node cannot commit: {problem}"
-        if problem:
-            raise HttpProblem(503, problem, type="not-ready", headers={"Retry-After": "1"})
-        return json_response({"id": number_of(runner.id), "leader": number_of(node.leader)})
+        if health and health.stall:
+            return f"this node cannot commit: {health.stall}"
+        return await _try_read(runner)
+    if check == "non_learner" and runner.id not in runner.node.configuration.voters:
+        return "this node has no vote yet"
+    return ""
 
 
 async def _try_read(runner: NodeRunner) -> str:
-    """Why the node is not ready, or "". A linearizable read shows that a majority answers and that it has caught up."""
-    node = runner.node
+    """Why a linearizable read fails, or "". It shows that a majority answers and that the node has caught up."""
     try:
         await runner.read(b"", READY_TIMEOUT_S)
     except (NotTaken, OutcomeUnknown, NodeStopped):
-        return "this node is behind, or no majority answers" if node.leader else "no leader is known"
-    return "" if node.id in node.configuration.voters else "this node has no vote yet"
+        return "this node is behind, or no majority answers" if runner.node.leader else "no leader is known"
+    return ""
 
 
 def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health | None = None) -> dict[str, Any]:

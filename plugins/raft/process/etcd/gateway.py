@@ -1,6 +1,7 @@
 """The routes of etcd's API: gRPC, `/version`, `/health`, and the calls in JSON under `/v3`."""
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Final
 
 import trio
@@ -9,9 +10,11 @@ from host.api import HttpProblem, Receive, Request, Response, Scope, Send, json_
 from plugins.raft.process.etcd import answers
 from plugins.raft.process.etcd.answers import Stream
 from plugins.raft.process.etcd.calls import Asked, Call
+from plugins.raft.process.etcd.checks import health_app
 from plugins.raft.process.etcd.errors import FAILURES, NOT_FOUND, NOT_STARTED, UNIMPLEMENTED, EtcdError, translate
 from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX, parse, parse_stream
 from plugins.raft.process.etcd.grpc import is_grpc, serve_grpc
+from plugins.raft.process.etcd.maintenance import raised_alarms
 from plugins.raft.process.etcd.member import VERSIONS, Member
 from plugins.raft.process.etcd.messages import BODY_BYTES_MAX, OPEN_BODY_BYTES_MAX, parse_transaction
 from plugins.raft.process.etcd.meters import Meter
@@ -26,6 +29,8 @@ from quartet_raft.health import Health
 PREFIXES: Final = ("/v3/", "/v3beta/")
 PROBES: Final = ("/version", "/health")
 HEALTH_TIMEOUT_S: Final = 1.0
+_READING: Final = ("GET", "HEAD")
+_NO_LEADER: Final = "RAFT NO LEADER"
 _NEEDS_LEADER: Final = (b"grpc-metadata-hasleader", b"true")
 _WATCH_DENIED: Final = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
@@ -53,6 +58,7 @@ class Gateway:
         self._client = client
         self._member = member
         self._health = health
+        self._health_app = health_app(self._why_unhealthy)
         self.service = Service(client, feed, member, health, login, meters)
         self.service.calls.update(more_calls or {})
         calls = self.service.calls.copy()
@@ -67,6 +73,9 @@ class Gateway:
         """Serve one HTTP request."""
         if is_grpc(scope):
             await serve_grpc(self.service, scope, receive, send)
+            return
+        if scope["path"] == "/health" and scope["method"] in _READING:
+            await self._health_app(scope, receive, send)
             return
         call = self._calls.get(scope["path"])
         if call is None or scope["method"] != "POST":
@@ -111,11 +120,9 @@ class Gateway:
         return answers.write_operation(self._member.header(answer.revision), answer)
 
     async def _answer_other(self, scope: Scope) -> Response:
-        path, is_get = scope["path"], scope["method"] in ("GET", "HEAD")
+        path, is_get = scope["path"], scope["method"] in _READING
         if path == "/version" and is_get:
             return json_response(VERSIONS)
-        if path == "/health" and is_get:
-            return _health_response(is_healthy=await self._is_healthy())
         if path in self._calls or path in PROBES:
             allowed = "POST" if path in self._calls else "GET"
             answer = EtcdError(UNIMPLEMENTED, f"{path} takes only {allowed}", 405).response()
@@ -123,14 +130,17 @@ class Gateway:
             return answer
         return EtcdError(NOT_FOUND, f"the call {path[:QUOTED_CHARACTERS_MAX]} is not supported").response()
 
-    async def _is_healthy(self) -> bool:
-        with trio.move_on_after(HEALTH_TIMEOUT_S):
-            try:
-                await self._client.execute(Range(b"health", count_only=True))
-            except FAILURES:
-                return False
-            return not self._health.problem
-        return False
+    async def _why_unhealthy(self, excluded: frozenset[str], is_serializable: bool) -> str:
+        """The reasons begin as etcd's do. Another member's alarm does not count, because this node serves on."""
+        for member, alarm in raised_alarms(self._member, self._client.store, self._health):
+            if member == self._member.number and alarm.name not in excluded:
+                return f"ALARM {alarm.name}"
+        if is_serializable:
+            return ""
+        with trio.move_on_after(HEALTH_TIMEOUT_S), suppress(*FAILURES):
+            await self._client.execute(Range(b"health", count_only=True))
+            return self._health.stall
+        return "RANGE ERROR:etcdserver: request timed out" if self._member.has_leader else _NO_LEADER
 
 
 async def serve_starting(scope: Scope, receive: Receive, send: Send) -> None:
@@ -138,15 +148,20 @@ async def serve_starting(scope: Scope, receive: Receive, send: Send) -> None:
     if is_grpc(scope):
         await serve_grpc(None, scope, receive, send)
         return
+    if scope["path"] == "/health":
+        await _STARTING_HEALTH(scope, receive, send)
+        return
     if scope["path"] == "/version":
         answer = json_response(VERSIONS)
-    elif scope["path"] == "/health":
-        answer = _health_response(is_healthy=False)
     else:
         is_stream = scope["path"].endswith(("/watch", "/keepalive", "/observe"))
         answer = EtcdError(*NOT_STARTED).response(is_stream=is_stream)
     await answer.send(send, head=scope["method"] == "HEAD")
 
 
-def _health_response(*, is_healthy: bool) -> Response:
-    return json_response({"health": "true"}) if is_healthy else json_response({"health": "false"}, 503)
+async def _why_starting_is_unhealthy(excluded: frozenset[str], is_serializable: bool) -> str:
+    """A liveness probe must not restart a node that waits for its group."""
+    return "" if is_serializable else _NO_LEADER
+
+
+_STARTING_HEALTH: Final = health_app(_why_starting_is_unhealthy)

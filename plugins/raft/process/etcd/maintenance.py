@@ -2,7 +2,7 @@
 
 import struct
 from enum import IntEnum
-from typing import Final
+from typing import Final, NamedTuple
 from zlib import crc32
 
 import trio
@@ -14,6 +14,7 @@ from plugins.raft.process.etcd.fields import described, enum
 from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.store_client import StoreClient
 from quartet_raft.core.configuration import number_of
+from quartet_raft.core.store import Store
 from quartet_raft.core.store.ranges import STEP_BYTES, STEP_KEYS, check_revision
 from quartet_raft.core.store.records import FROM_KEY, Range
 from quartet_raft.health import Health
@@ -24,6 +25,21 @@ _ACTION: Final = enum(GET=_GET, ACTIVATE=_ACTIVATE, DEACTIVATE=_DEACTIVATE)
 _ALARM: Final = described("AlarmRequest", "AskAlarms", action=_ACTION, alarm=enum(**Alarm.__members__))
 _HASH: Final = described("HashRequest", "Revision")
 _HASHED_NUMBERS: Final = struct.Struct("<6q")
+
+
+class Raised(NamedTuple):
+    """An alarm, and the number of the member that has its cause."""
+
+    member: int
+    alarm: Alarm
+
+
+def raised_alarms(member: Member, store: Store, health: Health) -> list[Raised]:
+    """The alarms whose cause this node knows of now."""
+    raised = [Raised(number_of(other), Alarm.CORRUPT) for other in sorted(health.differences())]
+    if not store.has_room_for(min(messages.WRITE_BYTES_MAX, store.limits.quota_bytes // 10)):
+        raised.append(Raised(member.number, Alarm.NOSPACE))
+    return raised
 
 
 class Maintenance:
@@ -44,7 +60,10 @@ class Maintenance:
     async def status(self, asked: Asked) -> Fields:
         """Describe this node."""
         messages.STATUS.read(asked.document)
-        return self._member.status(self._health.problem or self._health.difference)
+        status = self._member.status(self._health.problem or self._health.difference)
+        for member, alarm in raised_alarms(self._member, self._store, self._health):
+            status["errors"].append(f"memberID:{member} alarm:{alarm.name} ")
+        return status
 
     async def hash(self, asked: Asked) -> Fields:
         """A checksum of all keys as they were at a revision, with their values, revisions and leases."""
@@ -67,9 +86,7 @@ class Maintenance:
         """List the alarms. Each lasts as long as its cause, so a client can neither raise nor clear one."""
         fields, health = _ALARM.read(asked.document), self._health
         action, kind = fields.get("action", _GET), fields.get("alarm", Alarm.NONE)
-        raised = [(number_of(member), Alarm.CORRUPT) for member in sorted(health.differences())]
-        if not self._store.has_room_for(min(messages.WRITE_BYTES_MAX, self._store.limits.quota_bytes // 10)):
-            raised.append((self._member.number, Alarm.NOSPACE))
+        raised = raised_alarms(self._member, self._store, health)
         alarms = [{"memberID": number, "alarm": alarm} for number, alarm in raised if kind in (Alarm.NONE, alarm)]
         if action == _ACTIVATE:
             raise EtcdError(UNIMPLEMENTED, "only the store raises alarms")

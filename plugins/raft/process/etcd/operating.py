@@ -1,4 +1,4 @@
-"""The calls with which etcd's tools operate a node: backups, moving the leader, the login's state and gRPC's health."""
+"""The calls with which etcd's tools operate a node: backups, defragmenting, moving the leader, login and health."""
 
 from contextlib import suppress
 from enum import IntEnum
@@ -17,7 +17,7 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.health import POLL_S
 from quartet_raft.replica import Replica
 from quartet_raft.requests import NotTaken
-from quartet_raft.snapshot_task import freeze
+from quartet_raft.snapshot_task import RENEW_POLL_S, freeze
 
 _Serving = IntEnum("_Serving", ("SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"))
 _MOVE: Final = described("MoveLeaderRequest", "MoveLeader")
@@ -36,6 +36,7 @@ class Operating:
         self._has_login = has_login
         self.calls = {
             "maintenance/snapshot": Call(self._snapshot, is_stream=True, admit=self._admit),
+            "maintenance/defragment": Call(self._defragment),
             "maintenance/transfer-leadership": Call(self._move_leader, admit=self._admit),
             "auth/status": Call(self._auth_status, is_open=True),
             "health/check": Call(self._check_health, is_open=True),
@@ -52,6 +53,16 @@ class Operating:
         for part in sealed(backup_parts(freeze(self._runner.node, self._runner.machine))):
             await channel.answer({"blob": part})
             await trio.lowlevel.checkpoint()
+
+    async def _defragment(self, asked: Asked) -> Fields:
+        """Replace this node's snapshot and its log by a new snapshot, which lacks what was deleted or compacted."""
+        _NOTHING.read(asked.document)
+        await self._runner.snapshots.renew()
+        # The write that refers to the new snapshot deletes the old files.
+        token = self._runner.node.token
+        while self._runner.persisted < token:  # noqa: ASYNC110 - rare; an event would cost every write
+            await trio.sleep(RENEW_POLL_S)
+        return {}
 
     async def _move_leader(self, asked: Asked) -> Fields:
         target, timeout_s = _MOVE.read(asked.document).get("targetID", 0), self._replica.options.timeout_s

@@ -89,6 +89,7 @@ METHODS: Final = {
     "/etcdserverpb.Maintenance/Hash": ("maintenance/hash", "Nothing", "Hash"),
     "/etcdserverpb.Maintenance/HashKV": ("maintenance/hashkv", "Revision", "KeysHash"),
     "/etcdserverpb.Maintenance/Alarm": ("maintenance/alarm", "AskAlarms", "Alarms"),
+    "/etcdserverpb.Maintenance/Defragment": ("maintenance/defragment", "Nothing", "Done"),
     "/etcdserverpb.Maintenance/Snapshot": ("maintenance/snapshot", "Nothing", "Blob"),
     "/etcdserverpb.Maintenance/MoveLeader": ("maintenance/transfer-leadership", "MoveLeader", "Done"),
     "/etcdserverpb.Auth/AuthStatus": ("auth/status", "Nothing", "LoginStatus"),

@@ -132,7 +132,7 @@ async def test_a_request_beyond_a_limit_fails_alone(tmp_path: Path) -> None:
 async def test_a_node_that_waits_for_its_group_sends_clients_elsewhere(tmp_path: Path) -> None:
     async with served(tmp_path, 2, started=1) as group:
         assert (await group.client.get(group.url("/version"))).json()["etcdcluster"] == "3.5.0"
-        assert (await group.client.get(group.url("/health"))).json() == {"health": "false"}
+        assert (await group.client.get(group.url("/health"))).json() == {"health": "false", "reason": "RAFT NO LEADER"}
         status, answer = await group.ask("kv/put", {"key": A})
         assert (status, answer["code"]) == (503, 14)
         while not group.nodes[1].waits_for:  # noqa: ASYNC110
