@@ -127,6 +127,7 @@ if TYPE_CHECKING:
     from host.http.pages.cached_document import CachedDocument as CachedDocument
     from host.http.pages.cached_document import KeptDocument as KeptDocument
     from host.http.pages.template_cache import TemplateCache as TemplateCache
+    from host.http.server.client_certificates import read_authority as read_authority
     from host.http.server.native.http2_unary import UnaryCall as UnaryCall
     from host.http.server.serve import serve as serve
     from host.services.asyncio_thread import AsyncioThread as AsyncioThread
@@ -170,6 +171,7 @@ _LATE = {
     "run_embedded_redis": ".services.embedded.redis",
     "TemplateCache": ".http.pages.template_cache",
     "UnaryCall": ".http.server.native.http2_unary",
+    "read_authority": ".http.server.client_certificates",
     "serve": ".http.server.serve",
 }
 

@@ -34,9 +34,9 @@ from quartet_raft.network.directory import (
     new_member,
     numbers_in,
 )
+from quartet_raft.network.folder import NodeRemoved, open_folder, refuse_unfinished
 from quartet_raft.network.folder import NotThisGroup as NotThisGroup
 from quartet_raft.network.folder import configuration_of as configuration_of
-from quartet_raft.network.folder import open_folder, refuse_unfinished
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.joining import begin, find_group_conflict, is_outdated
 from quartet_raft.network.members import Members
@@ -347,7 +347,7 @@ class Replica(Peering):
 
     def _removed(self, reason: str) -> None:
         """The others no longer count this node: it ends, and says why."""
-        self._end = NotThisGroup(reason)
+        self._end = NodeRemoved(reason)
         self._ended.set()
 
     @_on_its_loop

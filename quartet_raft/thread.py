@@ -26,8 +26,9 @@ class ReplicaStopped(NotTaken, NodeStopped):
     """The node has stopped, so nothing happened, and it will take no further call."""
 
     def __init__(self, why: str) -> None:
-        super().__init__("no-leader", 0)
-        self.args = (why,)
+        NodeStopped.__init__(self, why)
+        self.reason = "stopped"
+        self.leader = 0
 
 
 def sole_error(error: BaseException) -> BaseException:

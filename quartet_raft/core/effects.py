@@ -27,6 +27,7 @@ Reason = Literal[
     "invalid-target",
     "stepped-down",
     "old-member",
+    "stopped",
 ]
 """Why a request was refused. "stepped-down" alone leaves open what became of it."""
 

@@ -15,6 +15,10 @@ class NotThisGroup(HostError):
     """The node cannot take part in the group that it was started for."""
 
 
+class NodeRemoved(NotThisGroup):
+    """The group has removed this node, so another start on its folder cannot help."""
+
+
 def configuration_of(durable: Durable) -> Configuration:
     """The newest configuration on a disk."""
     for entry in reversed(durable.entries):

@@ -2,7 +2,8 @@
 
 Both engines hand `Certificates.context` to their listeners. The certificate itself comes from another context, chosen
 in each handshake by the name that the client asks for (SNI, RFC 6066 §3). So a renewal is one assignment, and clients
-resume their sessions across it: the tickets belong to the context of the listener.
+resume their sessions across it: the tickets belong to the context of the listener. A listener that checks client
+certificates resumes no session.
 """
 
 import ssl
@@ -14,6 +15,7 @@ import structlog
 import trio
 
 from host.base.errors import HostError
+from host.http.server.client_certificates import CheckingListener, read_authority
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
@@ -30,12 +32,14 @@ class TLS:
     `others` are for further names. A client that asks for none of their names gets this one.
     `expiries` is kept up to date by the engine that serves them. It has, for each `certfile`, the earliest expiry in
     the chain that clients get now, in Unix seconds.
+    With `client_ca`, every client must show a certificate of an authority in that file, whichever name it asks for.
     """
 
     certfile: Path
     keyfile: Path
     keyfile_password: str | None = None
     others: tuple["TLS", ...] = ()
+    client_ca: Path | None = field(default=None, kw_only=True)
     expiries: dict[Path, float] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     def check(self) -> None:
@@ -51,7 +55,7 @@ class Certificates:
         self._tls = tls
         self._protocols = protocols
         self._seen = self._signature()
-        self.context = _load(tls, protocols)
+        self.context = _load(tls, protocols, ssl.SSLContext if tls.client_ca is None else CheckingListener)
         """For every handshake of a listener. `protocols` are offered by ALPN, the most wanted first."""
         self.context.sni_callback = self._choose
         self._default, self._by_name = self._load_all()
@@ -84,8 +88,11 @@ class Certificates:
     def _load_all(self) -> tuple[ssl.SSLContext, dict[str, ssl.SSLContext]]:
         by_name: dict[str, ssl.SSLContext] = {}
         expiries: dict[Path, float] = {}
+        authority = None if self._tls.client_ca is None else read_authority(self._tls.client_ca)
         for one in (self._tls, *self._tls.others):
             context = _load(one, self._protocols)
+            if authority is not None:
+                context.load_verify_locations(cadata=authority)
             for name in _names(one.certfile):
                 by_name.setdefault(name, context)
             expiries[one.certfile] = chain_expiry(one.certfile)
@@ -96,11 +103,14 @@ class Certificates:
 
     def _signature(self) -> list[tuple[int, ...]]:
         """A signature per file that changes with its content; a missing file has none."""
-        return [_stamp(path) for one in (self._tls, *self._tls.others) for path in (one.certfile, one.keyfile)]
+        paths = [path for one in (self._tls, *self._tls.others) for path in (one.certfile, one.keyfile)]
+        if self._tls.client_ca is not None:
+            paths.append(self._tls.client_ca)
+        return [_stamp(path) for path in paths]
 
 
-def _load(tls: TLS, protocols: Iterable[str]) -> ssl.SSLContext:
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+def _load(tls: TLS, protocols: Iterable[str], kind: type[ssl.SSLContext] = ssl.SSLContext) -> ssl.SSLContext:
+    context = kind(ssl.PROTOCOL_TLS_SERVER)
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     context.options |= ssl.OP_NO_RENEGOTIATION
     context.set_ciphers(_CIPHERS)

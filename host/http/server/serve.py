@@ -8,6 +8,7 @@ from pathlib import Path
 
 import trio
 
+from host.base.errors import HostError
 from host.descriptors import ASGIApp
 from host.http.server.certificates import TLS
 from host.http.server.limits import Limits
@@ -27,6 +28,8 @@ async def serve(
     drain: trio.Event | None = None,
     certfile: Path | None = None,
     keyfile: Path | None = None,
+    client_ca: Path | None = None,
+    connections_max: int | None = None,
     grpc: bool = False,
     unary: UnaryRouter | None = None,
     is_ready: Callable[[], bool] | None = None,
@@ -40,7 +43,10 @@ async def serve(
     token, no body limits but the engine's own.
 
     With `certfile`, it speaks TLS and picks up renewed files. `keyfile` has the private key, unless `certfile` has it.
-    Raises HostError if they cannot be used.
+    Raises HostError if they cannot be used. With `client_ca` too, the handshake refuses each client without a
+    certificate of an authority in that file. The log names each refused address and reason once.
+
+    `connections_max` replaces the default limit on open connections.
 
     With `grpc`, it also speaks HTTP/2 without TLS, allows 32,768 streams per connection, and offers ASGI's trailers
     over HTTP/2. The last part of a body then waits for its trailers, which must come in one message. The app
@@ -52,9 +58,13 @@ async def serve(
     `unary(scope)` may return a `handler(call, message)`, which then gets a connection's small calls with those headers
     as a `UnaryCall`, in place of the app. An exception of either function ends the connection.
     """
-    tls = None if certfile is None else TLS(certfile, keyfile or certfile)
+    if client_ca is not None and certfile is None:
+        raise HostError("client_ca needs TLS: give certfile too")
+    tls = None if certfile is None else TLS(certfile, keyfile or certfile, client_ca=client_ca)
     engine = NativeEngine(tls=tls, serves_grpc=grpc, is_ready=is_ready, unary=unary)
     limits = Limits(http2_streams_max=_GRPC_STREAMS_MAX) if grpc else Limits()
+    if connections_max is not None:
+        limits = replace(limits, connections_max=connections_max)
     if 0 < (descriptors := os.sysconf("SC_OPEN_MAX")) < limits.connections_max + _SPARE_DESCRIPTORS:
         limits = replace(limits, connections_max=max(descriptors // 2, descriptors - _SPARE_DESCRIPTORS))
     await engine.serve(app, sockets, limits, drain=trio.Event() if drain is None else drain, task_status=task_status)

@@ -12,6 +12,7 @@ import httpx
 import trio
 
 from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder
+from plugins.raft.process.client_tls import explain_handshake, explain_refusal, show_certificate
 from plugins.raft.process.command import peers_of, users_of
 from plugins.raft.process.member_commands import (
     HOPS_MAX,
@@ -20,6 +21,7 @@ from plugins.raft.process.member_commands import (
     add_node_options,
     authority_of,
     document_of,
+    load_certificate,
     number,
     open_node_client,
 )
@@ -36,6 +38,8 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
     from quartet_raft.storage import StorageError  # only this command needs it
     from quartet_raft.storage.snapshot_files import read_file
 
+    if not load_certificate(given):
+        return 2
     temporary = given.file.with_name(given.file.name + ".part")
     url = given.url.rstrip("/") + "/backup"
     try:
@@ -62,7 +66,7 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
         await trio.Path(temporary).rename(given.file)
         await trio.to_thread.run_sync(sync_folder, given.file.parent)
     except (httpx.RequestError, httpx.InvalidURL, OSError, StorageError) as error:
-        sys.stderr.write(f"no backup was made: {error}\n")
+        sys.stderr.write(f"no backup was made: {explain_refusal(error) or error}\n")
         return 1
     print_result({"file": str(given.file), "index": snapshot.index, "bytes": len(snapshot.data)}, indent=None)
     return 0
@@ -84,6 +88,7 @@ def _restore_arguments(parser: ArgumentParser) -> None:
 async def _restore(ctx: PluginContext, given: Namespace) -> int:
     """Make a node's folder from a backup. Exit code 1 when the file or the folder cannot be used."""
     from plugins.raft.process.backup import restore  # only this command needs it
+    from plugins.raft.process.starting import start_command
     from quartet_raft.storage import StorageError
 
     if given.id not in given.peers:
@@ -96,6 +101,10 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
+    command = start_command(given.id, given.peers, given.data_dir, given.group)
+    sys.stderr.write(
+        f"A backup holds no secret, certificates or users. Add your options for them, and start the node:\n{command}\n"
+    )
     print_result({"id": given.id, "index": index}, indent=None)
     return 0
 
@@ -122,11 +131,7 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
 
     url = given.url if "://" in given.url else f"{'https' if given.cacert or given.cert else 'http'}://{given.url}"
     trust, login = given.cacert or ssl.create_default_context(), next(iter(given.users_file.items()), None)
-    try:
-        if given.cert or given.key:
-            trust.load_cert_chain(given.cert or given.key, given.key)
-    except OSError as error:
-        sys.stderr.write(f"--cert and --key cannot be used: {error}\n")
+    if not show_certificate(trust, given, url):
         return 2
     try:
         transport = httpx.HTTPTransport(verify=trust, http1=False, http2=True)
@@ -135,14 +140,32 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
                 import_etcd, client, login, given.data_dir, given.peers, given.group, given.bump_revision
             )
     except (httpx.HTTPError, httpx.InvalidURL, HostError, OSError, ValueError) as error:
-        sys.stderr.write(f"the etcd at {url} was not imported: {error}\n")
-        if isinstance(error, httpx.HTTPError | httpx.InvalidURL):
+        refusal = explain_handshake(error, "--cacert")
+        sys.stderr.write(f"the etcd at {url} was not imported: {refusal or error}\n")
+        if not refusal and isinstance(error, httpx.HTTPError | httpx.InvalidURL):
             sys.stderr.write("give one client URL. With TLS, check https://, --cacert, --cert and --key\n")
         return 1
     if missed := report["missed"]:
         sys.stderr.write(f"the copy lacks etcd's last {missed:,} revisions: stop its writers, repeat in a new folder\n")
+    else:
+        sys.stderr.write(_steps_after_import(given, url))
     print_result(report, indent=None)
     return 1 if missed else 0
+
+
+def _steps_after_import(given: Namespace, url: str) -> str:
+    """The start commands, after a warning if etcd was better protected than they are."""
+    from plugins.raft.process.starting import SECURITY_OPTIONS, start_command  # only this command needs it
+
+    text = ""
+    if given.users_file or url.lower().startswith("https://"):
+        text += "The new store has no login, no client certificates and no TLS yet: "
+        text += "anybody who reaches it can read and write every key.\n"
+        text += f"To protect it as etcd was, add these to each command (docs/raft/certificates.md):\n{SECURITY_OPTIONS}"
+    text += "Move each folder to its member's machine, and start the node there:\n"
+    for member in given.peers:
+        text += start_command(member, given.peers, given.data_dir / f"n{member}", given.group) + "\n"
+    return text
 
 
 IMPORT: Final = Command("import", "Create a new group from a running etcd.", _import, _import_arguments)

@@ -1,15 +1,22 @@
-"""The options of a node's client port, and the login in front of its routes."""
+"""The options of a node's client port, and who reaches which of its routes."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
 from host.api import ASGIApp, HttpProblem, Receive, Scope, Send, send_problem
 from plugins.raft.process.login import TOKEN_TTL_S, Login
+from quartet_raft.network.directory import Address
 
 OPEN_PATHS: Final = frozenset(("/livez", "/readyz", "/status", "/metrics", "/members"))
 """Anybody may read these. Every other request needs the login, so a new route is closed by default."""
+PROBE_PATHS: Final = ("/livez", "/readyz", "/health", "/metrics", "/version")
+"""The only paths of the port for probes, which asks for no certificate."""
+_SINGLE_CHECKS: Final = ("/livez/", "/readyz/")
+"""Below these, etcd's probes have a path for each check. They are as open as the probes."""
+PROBE_CONNECTIONS_MAX: Final = 128
+"""Half of the file descriptors that the client port leaves to the node."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,13 +28,38 @@ class ClientPort:
     users: Mapping[bytes, bytes] = field(default_factory=dict, repr=False)
     """The password of each name."""
     token_ttl_s: int = TOKEN_TTL_S
+    client_ca: Path | None = None
+    """Every client must show a certificate of an authority in this PEM file."""
+    probes: Address | None = None
+    """A second port, in plain HTTP, for `PROBE_PATHS`."""
+
+
+def _reads_one_of(scope: Scope, paths: Collection[str]) -> bool:
+    if scope.get("method") not in ("GET", "HEAD"):
+        return False
+    return scope["path"] in paths or scope["path"].startswith(_SINGLE_CHECKS)
+
+
+def only_probes(app: ASGIApp) -> ASGIApp:
+    """The probes and metrics of an app. Every other request gets 404."""
+
+    async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
+        if scope["type"] != "http":
+            await send({"type": "websocket.close"})
+        elif _reads_one_of(scope, PROBE_PATHS):
+            await app(scope, receive, send)
+        else:
+            detail = f"this port serves only GET {', '.join(PROBE_PATHS)}: use the node's --http address"
+            await send_problem(send, HttpProblem(404, detail))
+
+    return guarded
 
 
 def behind_login(app: ASGIApp, login: Login) -> ASGIApp:
     """The same app, which answers strangers with 401."""
 
     async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
-        if scope.get("method") not in ("GET", "HEAD") or scope["path"] not in OPEN_PATHS:
+        if not _reads_one_of(scope, OPEN_PATHS):
             try:
                 login.admit(scope)
             except HttpProblem as problem:

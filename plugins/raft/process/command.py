@@ -112,6 +112,7 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--data-dir", type=Path, required=True, help="this node's own folder, kept over restarts")
     parser.add_argument("--http", type=address, default=None, help="serve the store here (host:port)")
     parser.add_argument("--join", action="store_true", help="join an existing group; never form a new one")
+    parser.add_argument("--require-data", action="store_true", help="refuse to start on a missing or empty folder")
     parser.add_argument("--listen", type=address, default=None, help="listen for peers here, not as in --peers")
     parser.add_argument("--http-url", default="", help="how clients reach --http from elsewhere, for redirects")
     parser.add_argument("--group", default="", help="a name for the group, the same on all nodes")
@@ -121,6 +122,12 @@ def _arguments(parser: ArgumentParser) -> None:
         parser.add_argument(f"--tls-{name}", type=Path, default=None, help=f"TLS between nodes: {text} (PEM)")
     parser.add_argument("--http-cert", type=Path, default=None, help="TLS for clients: the certificate chain (PEM)")
     parser.add_argument("--http-key", type=Path, default=None, help="TLS for clients: its key (PEM)")
+    parser.add_argument(
+        "--http-client-ca", type=Path, default=None, help="require a client certificate of this authority (PEM)"
+    )
+    parser.add_argument(
+        "--probes-http", type=address, default=None, help="also serve probes and metrics here, without TLS (host:port)"
+    )
     parser.add_argument("--users-file", type=users_of, default={}, help="require a login: lines of name:password")
     parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long an idle login lasts; default 3600")
     parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
@@ -165,12 +172,29 @@ def _client_port(given: Namespace) -> "ClientPort":
     if given.http_cert:
         # A function, because without a password OpenSSL would ask the terminal.
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(given.http_cert, given.http_key, lambda: "")
-    return ClientPort(given.http_cert, given.http_key, given.users_file, given.token_ttl_s or TOKEN_TTL_S)
+    token_ttl_s = given.token_ttl_s or TOKEN_TTL_S
+    return ClientPort(
+        given.http_cert, given.http_key, given.users_file, token_ttl_s, given.http_client_ca, given.probes_http
+    )
+
+
+def _why_no_client_check(given: Namespace) -> str:
+    """Why `--http-client-ca` cannot take effect; "" if it can."""
+    from host.api import read_authority  # as above
+
+    if not given.http or not given.http_cert:
+        return "--http-client-ca needs --http, --http-cert and --http-key"
+    try:
+        read_authority(given.http_client_ca)
+    except HostError as error:
+        return f"--http-client-ca: {error}"
+    return ""
 
 
 async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     """Run the node until SIGTERM or SIGINT, which exit with 0. Prints one JSON line once it listens."""
-    from quartet_raft.core.store import Limits  # as above
+    from plugins.raft.process.starting import why_no_data  # as above
+    from quartet_raft.core.store import Limits
     from quartet_raft.network.directory import FILE
     from quartet_raft.network.options import PROCESS_SETTINGS, SNAPSHOT_BYTES, NodeOptions
 
@@ -183,6 +207,8 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     inner = arguments.data_dir / f"n{arguments.id}"  # as `import` names it
     if os.access(inner / FILE, os.F_OK) and not os.access(arguments.data_dir / FILE, os.F_OK):
         problems.append(f"this node's data is one folder further down: give --data-dir {inner}")
+    elif arguments.require_data and (problem := why_no_data(arguments.data_dir)):
+        problems.append(problem)
     if arguments.snapshot_every < 1:
         problems.append("--snapshot-every must be at least 1")
     tls_server = tls_client = None
@@ -194,6 +220,8 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         port = _client_port(arguments)
     except (ValueError, OSError) as error:
         problems.append(f"--http-cert and --http-key cannot be used: {error}")
+    if arguments.http_client_ca and (problem := _why_no_client_check(arguments)):
+        problems.append(problem)
     if problems:
         sys.stderr.write("".join(f"{problem}\n" for problem in problems))
         return 2
@@ -213,8 +241,9 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         tls_client=tls_client,
         snapshot_bytes=arguments.snapshot_bytes or SNAPSHOT_BYTES,
     )
-    if port.users and not options.secret and tls_server is None:
-        ctx.log.warning("clients need a login, but the peer port is open to anybody: set --secret-file")
+    if (port.users or port.client_ca) and not options.secret and tls_server is None:
+        needed = "a login" if port.users else "a certificate"
+        ctx.log.warning(f"clients need {needed}, but the peer port is open to anybody: set --secret-file")
     usual = Limits()
     limits = Limits(arguments.quota_bytes or usual.quota_bytes, arguments.history_bytes or usual.history_bytes)
     return await run_node(options, ctx, port, limits)
@@ -223,8 +252,12 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
 async def run_node(
     options: "NodeOptions", ctx: PluginContext, port: "ClientPort | None" = None, limits: "Limits | None" = None
 ) -> int:
-    """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1."""
+    """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1.
+
+    A node that its group has removed says so and exits with 0, as etcd does, so that systemd does not restart it.
+    """
     from plugins.raft.process.node import NodeProcess  # as above
+    from quartet_raft.network.folder import NodeRemoved
 
     process = NodeProcess(options, ctx.log.warning, port, limits)
     gc.set_threshold(*GC_THRESHOLDS)
@@ -245,7 +278,7 @@ async def run_node(
             helpers.cancel_scope.cancel(reason="the node has ended")
     if failure is not None:
         sys.stderr.write(f"{failure}\n")
-        return 1
+        return 0 if isinstance(failure, NodeRemoved) else 1
     return 0
 
 

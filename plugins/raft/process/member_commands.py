@@ -12,6 +12,7 @@ import httpx
 import trio
 
 from host.api import Command, PluginContext, open_client, print_result
+from plugins.raft.process.client_tls import explain_refusal, show_certificate
 from plugins.raft.process.command import address, secret_of, users_of
 from quartet_raft.core.store.history import BUMP
 
@@ -47,6 +48,16 @@ def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> No
     parser.add_argument("--secret-file", type=secret_of, default=secret, help="the group's secret, if it has one")
     parser.add_argument("--users-file", type=users_of, default=nothing, help="log in as its first name:password")
     parser.add_argument("--http-ca", type=authority_of, default=nothing, help="trust this authority for https (PEM)")
+    parser.add_argument("--cert", type=Path, default=nothing, help="show this client certificate (PEM)")
+    parser.add_argument("--key", type=Path, default=nothing, help="its key (PEM)")
+
+
+def load_certificate(given: Namespace) -> bool:
+    """Make `open_node_client` show `--cert`. Returns False after it has printed an error."""
+    if not given.cert and not given.key:
+        return True
+    given.http_ca = given.http_ca or httpx.create_ssl_context()
+    return show_certificate(given.http_ca, given, given.url)
 
 
 def open_node_client(given: Namespace) -> httpx.AsyncClient:
@@ -82,6 +93,8 @@ async def _ask_leader(client: httpx.AsyncClient, method: str, url: str, body: An
         try:
             answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
         except httpx.TransportError as error:
+            if explain_refusal(error):
+                raise
             return 503, {"type": "unknown", "detail": f"the leader does not answer at {url}: {error}"}
     return 503 if answer.status_code == 307 else answer.status_code, document_of(answer)
 
@@ -111,6 +124,8 @@ def _arguments(parser: ArgumentParser) -> None:
 
 async def _member(ctx: PluginContext, given: Namespace) -> int:
     """Do it, and print the members. Exit code 1, with the reason, when the group refuses or nothing answers."""
+    if not load_certificate(given):
+        return 2
     try:
         if given.order == "remove":
             status, document = await ask(given, "DELETE", f"/members/{given.id}")
@@ -121,7 +136,8 @@ async def _member(ctx: PluginContext, given: Namespace) -> int:
             if status == 202:
                 status, document = await _until_voter(given)
     except (httpx.TransportError, httpx.InvalidURL) as error:
-        sys.stderr.write(f"nothing answers at {given.url}: {error}. Set --url to the HTTP address of a running node\n")
+        silence = f"nothing answers at {given.url}: {error}. Set --url to the HTTP address of a running node"
+        sys.stderr.write(f"{explain_refusal(error) or silence}\n")
         return 1
     if status >= 400:
         sys.stderr.write(f"{document.get('detail', status)}\n")
@@ -184,6 +200,9 @@ async def _recover(ctx: PluginContext, given: Namespace) -> int:
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
+    sys.stderr.write(
+        f"Start node {given.id} with its earlier options. Name only this node in --peers, and add --require-data.\n"
+    )
     print_result({"id": given.id, "last": last}, indent=None)
     return 0
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 import trio
 
 from host.api import ASGIApp, ClientDisconnected, HttpProblem, Receive, Scope, Send, send_problem, serve
-from plugins.raft.process.client_port import ClientPort, behind_login
+from plugins.raft.process.client_port import PROBE_CONNECTIONS_MAX, ClientPort, behind_login, only_probes
 from plugins.raft.process.etcd.errors import EtcdError
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
 from plugins.raft.process.etcd.grpc import route_unary
@@ -84,7 +84,18 @@ class NodeProcess(Replica):
             raise
         if http is not None:
             await nursery.start(self._serve_clients, http)
-        return where | {"http": self.http_url}
+        where["http"] = self.http_url
+        if self._port.probes is not None:
+            where["probes"] = await self._listen_for_probes(nursery, self._port.probes)
+        return where
+
+    async def _listen_for_probes(self, nursery: trio.Nursery, address: Address) -> str:
+        """Serve the probes until the node ends, also during its drain. Returns their URL."""
+        listener = listen(address)
+        url = f"http://{Address(address.host, listener.getsockname()[1])}"
+        app = only_probes(self._serve_http)
+        await nursery.start(partial(serve, app, [listener], connections_max=PROBE_CONNECTIONS_MAX))
+        return url
 
     async def _serve_clients(self, listener: socket.socket, *, task_status: trio.TaskStatus[None]) -> None:
         self._drained = trio.Event()
@@ -94,6 +105,7 @@ class NodeProcess(Replica):
             drain=self._gate.stopping,
             certfile=self._port.cert,
             keyfile=self._port.key,
+            client_ca=self._port.client_ca,
             grpc=True,
             unary=lambda scope: (
                 route_unary(self._gateway.service, scope) if isinstance(self._gateway, Gateway) else None

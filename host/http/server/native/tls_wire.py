@@ -12,6 +12,7 @@ from contextlib import suppress
 
 import trio
 
+from host.http.server.client_certificates import CheckingListener
 from host.http.server.limits import KIB
 from host.http.server.native.wire import Wire
 from host.http.watched_socket import RECEIVE_BYTES_MAX
@@ -36,6 +37,7 @@ class TlsWire(Wire):
         super().__init__(sock, on_lost, write_stall_s)
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
+        self._refusals = context.refusals if isinstance(context, CheckingListener) else None
         # The first in line is what was encrypted already.
         self._is_first_encrypted = False
         # We said that nothing more comes; what the peer still sends is not decrypted any more.
@@ -57,6 +59,7 @@ class TlsWire(Wire):
             except ssl.SSLWantReadError:
                 self._send_encrypted()
             except ssl.SSLError as error:
+                self._note_refusal(error)
                 self._has_said_end = True
                 self._send_encrypted()
                 if error.reason == "HTTP_REQUEST":
@@ -66,6 +69,15 @@ class TlsWire(Wire):
             if not data:
                 return False
             self._incoming.write(data)
+
+    def _note_refusal(self, error: ssl.SSLError) -> None:
+        if self._refusals is None:
+            return
+        try:
+            name = self.sock.getpeername()
+        except OSError:
+            name = None  # The client has reset the connection.
+        self._refusals.note(name[0] if isinstance(name, tuple) else "unknown", error)
 
     async def receive(self) -> bytes:
         data = b""

@@ -1,0 +1,57 @@
+"""`--require-data`, and the start commands with it that `import` and `restore` print."""
+
+import os
+import shlex
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+
+from quartet_raft.network.directory import Address, holds_a_log
+
+FIRST_HTTP_PORT: Final = 8101
+SECURITY_OPTIONS: Final = """  --http-cert and --http-key for TLS
+  --http-client-ca for client certificates
+  --users-file for a login
+  --secret-file for the peer port, which is otherwise open to anybody
+"""
+
+
+def why_no_data(folder: Path) -> str:
+    """Why `--require-data` refuses a folder, and what to do; "" if the folder holds a node's log. Writes nothing."""
+    try:
+        os.listdir(folder)
+        problem = "" if holds_a_log(folder) else "holds no data of a node"
+    except FileNotFoundError:
+        problem = "does not exist"
+    except OSError as error:
+        return f"--require-data: {folder.absolute()} cannot be read: {error.strerror}. Check --data-dir"
+    if not problem:
+        return ""
+    return (
+        f"--require-data: {folder.absolute()} {problem}. Check --data-dir, and that its disk is mounted. "
+        "If this node has lost its disk, start it once with --join in place of --require-data"
+    )
+
+
+def start_command(number: int, peers: Mapping[int, Address], folder: Path, group: str) -> str:
+    """The shell command that starts a member on the folder that was made for it."""
+    listed = ",".join(f"{other}={address}" for other, address in peers.items())
+    words = ["quartet", "raft", "node", "--id", str(number), "--peers", listed]
+    words += ["--data-dir", str(folder.absolute()), "--require-data"]
+    words += ["--http", str(_client_addresses(peers)[number])]
+    if group:
+        words.append(f"--group={group}")
+    return shlex.join(words)
+
+
+def _client_addresses(peers: Mapping[int, Address]) -> dict[int, Address]:
+    """For each member, the first port from `FIRST_HTTP_PORT` on that no other member takes on its host."""
+    taken = set(peers.values())
+    chosen = {}
+    for number in sorted(peers):
+        address = Address(peers[number].host, FIRST_HTTP_PORT)
+        while address in taken:
+            address = Address(address.host, address.port + 1)
+        taken.add(address)
+        chosen[number] = address
+    return chosen
