@@ -18,7 +18,7 @@ class Machines:
         self.first_command = ""
         self.options = ""
         for number in (*FIRST_MEMBERS, 4, 9):
-            for port in (7100, 8100):
+            for port in (7100, 8100, 9100):
                 names = (f"10.0.0.{number}:{port + 1}", f"127.0.0.1:{port + number}")
                 reader.addresses |= dict.fromkeys(names, f"127.0.0.1:{free_port()}")
 
@@ -38,6 +38,8 @@ class Machines:
         for number in machines_for(command):
             self._start(number, command)
         site = "--cacert ca.pem https" if "--http-cert" in command else "http"
+        if "--http-client-ca" in command:
+            site = f"--cert client.pem --key client.key {site}"
         for number in machines_for(command):
             self.reader.wait_for(f"curl {site}://10.0.0.{number}:8101/readyz")
 

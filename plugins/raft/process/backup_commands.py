@@ -12,7 +12,7 @@ import httpx
 import trio
 
 from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder
-from plugins.raft.process.client_tls import explain_handshake, explain_refusal, show_certificate
+from plugins.raft.process.client_tls import explain_handshake, explain_refusal, is_https, show_certificate
 from plugins.raft.process.command import peers_of, users_of
 from plugins.raft.process.member_commands import (
     HOPS_MAX,
@@ -24,6 +24,13 @@ from plugins.raft.process.member_commands import (
     load_certificate,
     number,
     open_node_client,
+)
+
+_HANG_UPS: Final = (httpx.WriteError, httpx.ReadError, httpx.RemoteProtocolError)
+"""etcd closes the connection right after its TLS alert, so the alert is often lost."""
+_HUNG_UP: Final = (
+    "etcd closed the connection, as it does without a valid client certificate. "
+    "Give --cert and --key, with a certificate of etcd's --trusted-ca-file. etcd's log has the reason\n"
 )
 
 
@@ -142,7 +149,9 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
     except (httpx.HTTPError, httpx.InvalidURL, HostError, OSError, ValueError) as error:
         refusal = explain_handshake(error, "--cacert")
         sys.stderr.write(f"the etcd at {url} was not imported: {refusal or error}\n")
-        if not refusal and isinstance(error, httpx.HTTPError | httpx.InvalidURL):
+        if not refusal and is_https(url) and isinstance(error, _HANG_UPS):
+            sys.stderr.write(_HUNG_UP)
+        elif not refusal and isinstance(error, httpx.HTTPError | httpx.InvalidURL):
             sys.stderr.write("give one client URL. With TLS, check https://, --cacert, --cert and --key\n")
         return 1
     if missed := report["missed"]:
@@ -158,7 +167,7 @@ def _steps_after_import(given: Namespace, url: str) -> str:
     from plugins.raft.process.starting import SECURITY_OPTIONS, start_command  # only this command needs it
 
     text = ""
-    if given.users_file or url.lower().startswith("https://"):
+    if given.users_file or is_https(url):
         text += "The new store has no login, no client certificates and no TLS yet: "
         text += "anybody who reaches it can read and write every key.\n"
         text += f"To protect it as etcd was, add these to each command (docs/raft/certificates.md):\n{SECURITY_OPTIONS}"

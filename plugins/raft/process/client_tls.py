@@ -21,6 +21,11 @@ _BY_ALERT: Final = {
 }
 
 
+def is_https(url: str) -> bool:
+    """Whether a URL asks for TLS."""
+    return url.lower().startswith("https://")
+
+
 def show_certificate(context: ssl.SSLContext, given: Namespace, url: str) -> bool:
     """Load `--cert` and `--key`, if given. One file may hold both. Returns False after it has printed an error."""
     if not given.cert and not given.key:
@@ -30,7 +35,7 @@ def show_certificate(context: ssl.SSLContext, given: Namespace, url: str) -> boo
     except OSError as error:
         sys.stderr.write(f"--cert and --key cannot be used: {error}. Give a certificate and its key, both in PEM\n")
         return False
-    if not url.lower().startswith("https://"):
+    if not is_https(url):
         sys.stderr.write(f"--cert and --key are ignored for {url}, which does not begin with https://\n")
     return True
 

@@ -1,10 +1,11 @@
 """The HTTP API of a node: store, members, backup and health."""
 
 import socket
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TypeVar
 
 import trio
+from prometheus_client.registry import Collector
 from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import HostError, HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
@@ -14,7 +15,7 @@ from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.process.backup import send_backup
 from plugins.raft.process.login import knows_secret
-from plugins.raft.process.probes import add_probes
+from plugins.raft.process.probes import add_liveness, add_probes
 from plugins.raft.process.store_routes import StoreRoutes
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.kv import Operation, encode_operation
@@ -107,12 +108,13 @@ def make_app(
     transport: TcpTransport,
     options: NodeOptions,
     health: Health | None = None,
+    collectors: Sequence[Collector] = (),
 ) -> Router:
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
     router = Router(checks_inputs=True)
     store = ProcessStore(runner, directory, options.timeout_s)
     StoreRoutes(store, machine, feed, members.all_upgraded, members.all_current).add_to(router)
-    add_probes(router, runner, machine, transport, health)
+    add_probes(router, runner, machine, transport, health, collectors)
 
     def admit(request: Request) -> None:
         """Where there is a secret, only those who know it change the members or take a backup."""
@@ -161,9 +163,7 @@ def waiting_app(number: int, reason: Callable[[], str] = str) -> Router:
     def problem() -> str:
         return f"node {number} has not started yet" + (f": {why}" if (why := reason()) else "")
 
-    @router.get("/livez")
-    async def livez(request: Request) -> Response:
-        return json_response({"id": number})
+    add_liveness(router, number)
 
     @router.get("/status")
     async def status(request: Request) -> Response:

@@ -14,6 +14,7 @@ from plugins.raft.process.etcd.errors import EtcdError
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
 from plugins.raft.process.etcd.grpc import route_unary
 from plugins.raft.process.etcd.member import Member
+from plugins.raft.process.etcd.metrics import EtcdMetrics
 from plugins.raft.process.etcd.operating import Operating
 from plugins.raft.process.etcd.room import Room, hold_body
 from plugins.raft.process.gate import CALL_GRACE_S, Gate
@@ -125,13 +126,16 @@ class NodeProcess(Replica):
         assert self.health is not None
         port, options = self._port, self.options
         login = Login(port.users, self.directory.group, options.secret, port.token_ttl_s) if port.users else None
-        app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
         member = Member(runner, self.directory, members, self._store)
         calls = Operating(self, member, has_login=login is not None).calls
-        self._gateway = gateway = Gateway(StoreClient(self, self._store), self._feed, member, self.health, login, calls)
+        client = StoreClient(self, self._store)
+        self._gateway = gateway = Gateway(client, self._feed, member, self.health, login, calls, self._gate.meters)
+        etcd_metrics = EtcdMetrics(self, gateway.service)
+        app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
         limited = partial(_serve_within, gateway.service.requests, gateway.service.answers, app)
         self._app = limited if login is None else behind_login(limited, login)
         nursery.start_soon(gateway.run)
+        nursery.start_soon(etcd_metrics.run)
         nursery.start_soon(self._feed.run)
         nursery.start_soon(self._gate.run)
         nursery.start_soon(run_upkeep, runner, self._store, members, self._limits, self.health)

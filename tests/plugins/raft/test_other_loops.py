@@ -63,8 +63,10 @@ async def test_tasks_and_threads_share_a_replica_that_opens_again(tmp_path):
             assert sorted(map(int, results)) == list(range(before + 1, before + 202))
         assert [leads async for leads in changes] == [False]
         assert not replica.is_leader
-        with pytest.raises(ReplicaStopped):
+        with pytest.raises(ReplicaStopped, match="the node has stopped") as stopped:
             await replica.read(b"")
+        assert stopped.value.reason == "stopped"
+        assert stopped.value.leader == 0
 
 
 @on_asyncio

@@ -27,7 +27,7 @@ def raft(new: LocalGroup, *words: object) -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.parametrize("is_secured", [False, True])
 def test_an_imported_group_has_etcds_keys_and_leases(tmp_path: Path, tmp_path_factory: Any, is_secured: bool) -> None:
-    new = LocalGroup(tmp_path_factory.mktemp("new"), 3, ETCD_TIMING)
+    new = LocalGroup(tmp_path_factory.mktemp("new"), 3, (*ETCD_TIMING, "--require-data"))
     with store("etcd", tmp_path, trustme.CA() if is_secured else None) as etcd:
         old = Etcdctl(etcd)
         lease, _ = (old.run("lease grant 600").split()[1] for _ in range(2))
@@ -42,7 +42,9 @@ def test_an_imported_group_has_etcds_keys_and_leases(tmp_path: Path, tmp_path_fa
             assert "etcd refuses" in raft(new, *words).stderr
             words.append(f"--users-file={tmp_path}/users")
         done = raft(new, *words)
-        assert (done.stderr, json.loads(done.stdout or "{}").get("keys")) == ("", 1126)
+        assert json.loads(done.stdout or "{}").get("keys") == 1126, done.stderr
+        assert ("The new store has no login" in done.stderr) == is_secured
+        assert done.stderr.count("--require-data") == 3
         old.run(f"snapshot save {tmp_path}/etcd.db")
         assert "is a snapshot of etcd" in raft(new, "restore", tmp_path / "etcd.db", "--id=1", "--data-dir=x").stderr
     with new:
@@ -70,6 +72,6 @@ def test_etcdctl_moves_the_leader_and_saves_a_backup_with_the_secret(tmp_path: P
             assert "needs the group's secret" in etcdctl.run(words)
             assert "exit" not in etcdctl.run(f"{words} --auth-jwt-token={secret}")
         assert group.leader() == leader % 3 + 1
-    assert raft(new, "restore", tmp_path / "saved", "--id=1", "--data-dir=n1").stderr == ""
+    assert raft(new, "restore", tmp_path / "saved", "--id=1", "--data-dir=n1").returncode == 0
     with new:
         assert Etcdctl(new).run("get colour") == "colour\nred\n"

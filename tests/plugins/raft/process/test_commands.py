@@ -1,13 +1,12 @@
 """The operator's commands: they wait out an election, and explain a mistake in one line."""
 
-from argparse import ArgumentParser, ArgumentTypeError
+from argparse import ArgumentTypeError
 from pathlib import Path
 from zlib import crc32
 
 import httpx
 import pytest
 
-from host.api import Command
 from plugins.raft.process import backup_commands
 from plugins.raft.process.backup_commands import BACKUP, IMPORT, RESTORE
 from plugins.raft.process.command import secret_of
@@ -15,15 +14,10 @@ from plugins.raft.process.etcd import copying
 from plugins.raft.process.member_commands import MEMBER
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head
 from tests.closed_port import CLOSED
+from tests.plugins.raft.process.kit import run
 from tests.plugins.raft.process.nodes import nodes_in
 
 EMPTY_BACKUP = encode_head(1, 1, b"") + encode_crc(crc32(encode_head(1, 1, b"")))
-
-
-async def run(command: Command, *words: object) -> int:
-    parser = ArgumentParser()
-    command.arguments(parser)
-    return await command.run(None, parser.parse_args([str(word) for word in words]))
 
 
 async def test_leader_that_just_died_is_removed(tmp_path: Path) -> None:
@@ -90,7 +84,10 @@ async def test_only_its_owner_reads_a_backup(
 
 @pytest.mark.parametrize(("missed", "code"), [(0, 0), (2, 1)])
 async def test_import_fails_if_it_missed_writes(
-    missed: int, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    missed: int, code: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(copying, "import_etcd", lambda *_: {"missed": missed})
     assert await run(IMPORT, CLOSED, "--peers", f"1={CLOSED}", "--data-dir", tmp_path) == code
+    printed = capsys.readouterr().err
+    assert ("--require-data" in printed) == (not missed)
+    assert "no login" not in printed

@@ -1,0 +1,11 @@
+"""Runs an operator's command in the loop of the test."""
+
+from argparse import ArgumentParser
+
+from host.api import Command
+
+
+async def run(command: Command, *words: object) -> int:
+    parser = ArgumentParser()
+    command.arguments(parser)
+    return await command.run(None, parser.parse_args([str(word) for word in words]))
