@@ -390,6 +390,7 @@ MOVED_NAMES: Final = {
     "plugins.raft.process.chaos:STALL_TIMEOUT_S": "plugins.raft.process.judge.trial",
     "plugins.raft.process.chaos:WRITES_PER_KILL_MIN": "plugins.raft.process.judge.faults:WRITES_PER_FAULT_MIN",
     "plugins.raft.process.etcd.answers:write_lease write_leases write_time_to_live": "quartet.former.etcd",
+    "plugins.raft.process.etcd.idle:ROUNDS": "quartet.former.raft",
     "plugins.raft.process.etcd.member:Member.write_members Member.write_status": "quartet.former.etcd",
     "plugins.raft.process.etcd.messages:read_txn": "quartet.former.etcd",
     "plugins.raft.process.etcd.watching:LEADERLESS_TIMEOUTS_MAX": "plugins.raft.process.etcd.member",

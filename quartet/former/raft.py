@@ -27,6 +27,7 @@ from quartet_raft.network.handshake import Welcome
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.requests import Applied
 
+ROUNDS: Final = 4
 KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
 MESSAGE, TICK, SYNCED, CLIENT, FAULT, END = range(6)
 

@@ -15,7 +15,7 @@ _COMMAND: Final = struct.Struct("<qq")
 _ITEM: Final = struct.Struct("<qqI")
 _VERSION: Final = b"version"
 _VERSION_CLIENT: Final = -1
-"""A snapshot holds a group's version above 1 as the sequence of this client, which no session can be."""
+"""No session can be this client. In a snapshot, its sequence is the group's version, and its result the annex."""
 
 COMMAND_HEAD_BYTES: Final = _COMMAND.size
 REGISTERED: Final = b"="
@@ -31,6 +31,9 @@ class Machine(Protocol):
     It may also have `freeze() -> Iterator[bytes]`: the snapshot of this moment in parts, which are made when they are
     asked for, while commands go on. A machine of many megabytes needs it, or its node stops while it takes a snapshot.
     docs/raft/differences.md describes `canonical_state`, `machine_version` and `version_needed`, also optional.
+
+    The store also has `snapshot_annex() -> bytes` and `restore_annex(data)`. An annex travels with a snapshot, but
+    replicas do not compare it, and older releases skip it. So a machine must be correct without it.
     """
 
     def apply(self, command: bytes) -> bytes:
@@ -139,7 +142,11 @@ class Sessions:
         return parts()
 
     def _head(self) -> bytes:
-        clients = self.clients | ({_VERSION_CLIENT: (self.group_version, b"")} if self.group_version > 1 else {})
+        annex = self._snapshot_annex()
+        clients = self.clients
+        if annex or self.group_version > 1:
+            # A release that takes this for a session must drop it before any real one.
+            clients = {_VERSION_CLIENT: (self.group_version, annex)} | clients
         parts = [struct.pack("<qI", self.applied_index, len(clients))]
         for client, (sequence, result) in clients.items():
             parts += [_ITEM.pack(client, sequence, len(result)), result]
@@ -166,8 +173,11 @@ class Sessions:
             at += size
         # The index comes first, because a machine may ask for it while it restores.
         self.applied_index, self.clients = applied_index, clients
-        self._require_version(clients.pop(_VERSION_CLIENT, (1, b""))[0])
+        version, annex = clients.pop(_VERSION_CLIENT, (1, b""))
+        self._require_version(version)
         self._restore_machine(data[at:])
+        if annex and (restore_annex := getattr(self.machine, "restore_annex", None)):
+            restore_annex(annex)
 
     # --- The calls of the machine, which `quartet_raft.machine` checks
 
@@ -179,6 +189,10 @@ class Sessions:
 
     def _snapshot_machine(self) -> bytes:
         return self.machine.snapshot()
+
+    def _snapshot_annex(self) -> bytes:
+        snapshot_annex: Callable[[], bytes] | None = getattr(self.machine, "snapshot_annex", None)
+        return b"" if snapshot_annex is None else snapshot_annex()
 
     def _freeze_machine(self, freeze: Callable[[], Iterator[bytes]]) -> Iterator[bytes]:
         return freeze()

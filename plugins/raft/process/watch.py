@@ -16,7 +16,7 @@ STEPS_MAX: Final = 200
 TURNS_MAX: Final = 16
 """The watchers that work between two looks at the node's sockets and timers."""
 FRESH_SHARE: Final = 3 / 8
-"""A client that knows no place in this newest part of the history's room is told one, from which it can resume."""
+"""A client of `/watch` that knows no place in this newest part of the history's room is told one to resume from."""
 LINGER_S: Final = 0.5
 """Running watches get a forgotten change for at least so long, and at most twice as long."""
 

@@ -11,6 +11,7 @@ from typing import Final
 from quartet_raft.core.store.records import FROM_KEY, Event, Record
 from quartet_raft.core.store.stretch import Change as Change
 from quartet_raft.core.store.stretch import Stretch
+from quartet_raft.core.store.traces import Trace, Traces, trace_of
 
 STAMP: Final = struct.Struct("<qqqq")
 """The store keeps these before each value: create revision, mod revision, version and lease."""
@@ -27,6 +28,8 @@ STRETCH_SIZES: Final = (8192, 1024, 128)
 """Each divides the one before. A stretch begins at a multiple of its size, so all readers share it."""
 
 _FORGOTTEN: Final[Change] = (0, 0, b"", b"", b"")
+_MOD_REVISION: Final = slice(8, 16)
+"""Its place in a stamped value."""
 
 
 def record_of(key: bytes, stamped: bytes) -> Record:
@@ -50,7 +53,8 @@ class History:
     """Holds every change from revision `compacted` on, and every change after the log entry `forgotten_index`.
 
     While it `lingers`, running watchers still get forgotten changes until the second call of `release`. That belongs to
-    one node, like `requested_compaction`; only the forgetting is replicated.
+    one node; only the forgetting is replicated. Nodes may also differ in their `traces` and `requested_compaction`,
+    because the snapshots of older releases lack them.
     """
 
     def __init__(self) -> None:
@@ -71,6 +75,7 @@ class History:
         """The number of the first change that does not fade, and the size of all before it."""
         self.compacted = self.held_from = compacted
         self.requested_compaction = 0
+        self.traces = Traces(compacted)
         self.forgotten_index = forgotten_index
         self.size_bytes = self.forgotten_bytes = 0
 
@@ -87,7 +92,8 @@ class History:
     def trim(self, bytes_max: int) -> None:
         """Forget the oldest changes beyond a size. The latest revision stays whole, for the watchers that wait."""
         changes, first, size_bytes = self._changes, self._first, self.size_bytes
-        # A full history runs this for every write, so it calls no method.
+        traced: list[Trace] = []
+        # A full history runs this for every write, so it calls no method for a put.
         while size_bytes > bytes_max or (first < len(changes) and 0 < changes[first][0] < self.compacted):
             revision, index, key, after, before = changes[first]
             # Changes from before the upgrade have no revision, and go one by one.
@@ -95,9 +101,16 @@ class History:
                 if revision >= changes[-1][0]:
                     break
                 self.compacted = revision + 1
+            elif before and after[_MOD_REVISION] == before[_MOD_REVISION] and revision >= max(self.traces.since, 1):
+                # The revision has put this key twice, and the key shows only the second put.
+                traced.append(trace_of(key, deleted=0, put=revision))
+            if not after and revision >= max(self.traces.since, 1):
+                traced.append(trace_of(key, deleted=revision, put=STAMP.unpack_from(before)[1]))
             size_bytes -= CHANGE_OVERHEAD_BYTES + len(key) + len(after) + len(before)
             self.forgotten_index = index
             first += 1
+        if traced:
+            self.traces.add(traced)
         self.forgotten_bytes += self.size_bytes - size_bytes
         self._first, self.size_bytes = first, size_bytes
         if not self.lingers:
@@ -119,8 +132,10 @@ class History:
         self._held, self.held_from = held, max(self.held_from, revision)
 
     def compact(self, revision: int) -> None:
-        """Forget the changes before a revision."""
-        self.compacted = self.requested_compaction = revision
+        """Forget the changes before a revision, and their traces. The changes may have been dropped already."""
+        self.compacted = max(self.compacted, revision)
+        self.requested_compaction = revision
+        self.traces.forget_before(revision)
         self.trim(self.size_bytes)
         self.on_compaction()
 
@@ -144,6 +159,23 @@ class History:
     def stretches_from(self, revision: int) -> list[Stretch]:
         """All changes from a revision on, indexed."""
         return list(self._stretches_in(self._place_of(revision), len(self._changes)))
+
+    def index_a_stretch(self) -> bool:
+        """Index one of the longest stretches, which takes about 5 ms. False means that none was left."""
+        size = STRETCH_SIZES[0]
+        skipped = -(self._dropped + self._first) % size
+        for place in range(self._first + skipped, len(self._changes) - size + 1, size):
+            if (self._dropped + place, size) not in self._stretches:
+                next(self._stretches_in(place, place + size))
+                return True
+        return False
+
+    def first_change_of(self, key: bytes, end: bytes) -> int:
+        """The first revision from `compacted` on that changed a range; 0 if there is none."""
+        for stretch in self._stretches_in(self._first, len(self._changes)):
+            if places := stretch.places_in(key, end):
+                return stretch.changes[places[0]][0]
+        return 0
 
     def _stretches_in(self, place: int, end: int) -> Iterator[Stretch]:
         while place < end:

@@ -44,7 +44,7 @@ class Store(Keyspace):
 
     @property
     def compacted(self) -> int:
-        """The oldest revision that can be read and watched; -1 before the first compaction."""
+        """The oldest revision at which every key can be read and watched; -1 while the history is whole."""
         return self.history.compacted
 
     @property
@@ -132,6 +132,11 @@ class Store(Keyspace):
             result, output = self._run(command, is_wanted=tell is not None), OK
         except StoreError as error:
             result, output = error.with_traceback(None), FULL if error.reason == "no-space" else REFUSED
+            if isinstance(command, Compact) and self.history.traces.since < command.revision <= self.compacted:
+                # No client knows that the store has dropped this revision by itself, so the compaction succeeds.
+                # Only the traces change. They may differ between nodes, so the replicated output stays a refusal.
+                self.history.compact(command.revision)
+                result = Done(self.revision)
         if tell is not None:
             tell(result)
         return output
@@ -190,6 +195,14 @@ class Store(Keyspace):
     def canonical_state(self) -> Iterator[bytes]:
         """What replicas compare. Equal stores have snapshots with equal bytes."""
         return self.freeze()
+
+    def snapshot_annex(self) -> bytes:
+        """What a snapshot holds beside the compared state: the traces of the dropped history."""
+        return snapshots.annex_of(self)
+
+    def restore_annex(self, data: bytes) -> None:
+        """Take the annex of the snapshot that was just restored. Raises ValueError for any other bytes."""
+        snapshots.restore_annex(self, data)
 
     def restore(self, data: bytes) -> None:
         """Become the store that a snapshot was made of. Raises ValueError for any other bytes."""

@@ -5,6 +5,9 @@ stands in it as a key with the prefix LIFETIMES.
 
 After the upgrade it is MAGIC and a head, then items: timers, keys, and the history. An item is its kind (1 byte), the
 lengths of its name and its body (4 bytes each), its name and its body.
+
+The annex (see `sessions.Machine`) is a head of its own, then the traces of the dropped history. A store that is
+restored without it knows nothing about the revisions before its history.
 """
 
 import struct
@@ -32,6 +35,8 @@ _HEAD: Final = struct.Struct("<9q")
 _ITEM: Final = struct.Struct("<BII")
 _CHANGE: Final = struct.Struct("<qqI")
 """The body of a change begins with its revision, its log index, and the length of the stamped value after it."""
+_ANNEX_HEAD: Final = struct.Struct("<4q")
+"""The store's revision, the start of its history, the start of its traces, and the last compaction by a client."""
 _KEY, _TIMER, _HISTORY = range(3)
 
 Item = tuple[int, bytes, bytes]
@@ -108,6 +113,29 @@ def restore(keys: Keyspace, data: bytes) -> None:
         (_restore if data.startswith(MAGIC) else _restore_old)(keys, data)
     except struct.error:
         raise ValueError("a snapshot of the store is cut short") from None
+
+
+def annex_of(keys: Keyspace) -> bytes:
+    """The annex of this moment; b"" if it would add nothing to the snapshot."""
+    history = keys.history
+    if history.traces.since == history.compacted and not history.requested_compaction:
+        return b""
+    head = _ANNEX_HEAD.pack(keys.revision, history.compacted, history.traces.since, history.requested_compaction)
+    return head + history.traces.encode()
+
+
+def restore_annex(keys: Keyspace, data: bytes) -> None:
+    """Add an annex to a store that was just restored. Raises ValueError for any other bytes."""
+    history = keys.history
+    try:
+        revision, compacted, since, requested_compaction = _ANNEX_HEAD.unpack_from(data)
+        # Early releases take an annex for a session, and copy it into their later snapshots.
+        if revision == keys.revision and compacted == history.compacted:
+            history.traces.load(data[_ANNEX_HEAD.size :])
+            history.traces.since = since
+            history.requested_compaction = requested_compaction
+    except struct.error:
+        raise ValueError("the annex of a snapshot of the store is cut short") from None
 
 
 def _read_items(data: bytes, at: int, head: struct.Struct) -> Iterator[Item]:

@@ -2,16 +2,12 @@
 
 from bisect import bisect_left
 from collections.abc import Callable, Collection
-from typing import Final
 
 import trio
 
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, Watcher
-from quartet_raft.core.store.records import FROM_KEY, StoreError
-
-ROUNDS: Final = 4
-"""All sleepers wake so often while the history fills once, and at a compaction, to see if a client's place fades."""
+from quartet_raft.core.store.records import FROM_KEY
 
 KeyRange = tuple[bytes, bytes]
 Wake = Callable[[], None]
@@ -25,13 +21,12 @@ class IdleWatches:
         self._feed = feed
         self._checked = 0
         """Up to this revision, every change has woken its sleepers."""
-        self._round = self._compaction = 0
         self._by_key: dict[KeyRange, set[Wake]] = {}
         self._by_range: dict[KeyRange, set[Wake]] = {}
         self._needed = trio.Event()
 
     def add(self, keys: KeyRange, wake: Wake) -> None:
-        """Call `wake` at each change in a range after the store's present revision, and now and then without one."""
+        """Call `wake` at each change in a range after the store's present revision, and when changes are lost."""
         if not self._by_key and not self._by_range:
             self._checked = self._store.revision
             self._needed.set()
@@ -72,7 +67,7 @@ class IdleWatches:
             if not self._by_key and not self._by_range:
                 self._needed = trio.Event()
                 await self._needed.wait()
-            elif self._checked >= self._store.revision and self._compaction == self._store.history.requested_compaction:
+            elif self._checked >= self._store.revision:
                 await self._feed.wait()
             else:
                 self._check()
@@ -80,7 +75,7 @@ class IdleWatches:
 
     def _check(self) -> None:
         store = self._store
-        try:
+        if self._checked + 1 >= store.history.held_from:
             watcher = Watcher(store, FROM_KEY, FROM_KEY, self._checked + 1)
             changed = sorted({key for _, _, key, _, _ in watcher.take_changes()})
             touched = [self._by_key[key, b""] for key in changed if (key, b"") in self._by_key]
@@ -89,14 +84,9 @@ class IdleWatches:
                 if place < len(changed) and (end == FROM_KEY or changed[place] < end):
                     touched.append(sleepers)
             checked = watcher.next_revision - 1
-        except StoreError:
-            # The changes are gone. Every watch finds that out by itself, and tells its client.
+        else:
+            # The changes are gone. Every watch finds out by itself whether it has lost any.
             touched, checked = [*self._by_key.values(), *self._by_range.values()], store.revision
-        history, before = store.history, (self._round, self._compaction)
-        self._round = ROUNDS * (history.forgotten_bytes + history.size_bytes) // max(store.limits.history_bytes, 1)
-        self._compaction = history.requested_compaction
-        if (self._round, self._compaction) != before and any(self._feed.fading()):
-            touched = [*self._by_key.values(), *self._by_range.values()]
         for sleepers in touched:
             for wake in list(sleepers):
                 wake()

@@ -4,6 +4,7 @@ import math
 from bisect import bisect_right
 from collections import OrderedDict
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from typing import Any, Final
@@ -16,9 +17,10 @@ from plugins.raft.process.etcd.member import LeaderGuard, Member
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT, WatchCancel, WatchCreate, WatchRequest, read_watches
 from plugins.raft.process.watch import STEPS_MAX, Feed
 from quartet_raft.core.store import Store, Watcher
+from quartet_raft.core.store.gaps import Interest
 from quartet_raft.core.store.history import STAMP, Change, event_of
 from quartet_raft.core.store.keyspace import is_in_range
-from quartet_raft.core.store.records import FROM_KEY, Event
+from quartet_raft.core.store.records import FROM_KEY, Event, StoreError
 
 PROGRESS_S: Final = 10.0
 """The time between progress notifications of an idle watch. etcd's ten minutes outlast the patience of proxies."""
@@ -40,12 +42,12 @@ class _Watch:
     id: int
     request: WatchCreate
     next_revision: int
-    told: int
-    """The client would resume after this revision."""
     is_too_late: bool = False
     """Whether it began behind a compaction. The changes that linger are only for watches that were running."""
     wake: Wake | None = None
     """Set while the watch sleeps."""
+    crossing: Watcher | None = None
+    """Set while the watch searches for changes that the store has dropped."""
 
 
 def _size_of(request: WatchCreate) -> int:
@@ -133,8 +135,8 @@ class WatchStream:
         promised, watches = self._store.revision, self._watches.values()
         while behind := [watch for watch in watches if watch.next_revision <= promised]:
             await self._advance_each(behind, promised)
-        # A client that comes from a node further ahead would go back, and get events twice. It can ask again.
-        if not (self._stream.is_duplex and any(watch.request.start_revision > promised + 1 for watch in watches)):
+        # As in etcd, a client whose watch begins in the future gets no answer. It would go back, and get events twice.
+        if watches and all(watch.request.start_revision <= promised for watch in watches):
             for _ in range(times):
                 await self._send(promised, NO_WATCH)
 
@@ -144,7 +146,9 @@ class WatchStream:
             await self._feed.catch_up()
         revision, watch_id = self._store.revision, request.watch_id
         refusal = ""
-        if request.range_end not in (b"", FROM_KEY) and request.key >= request.range_end:
+        if request.start_revision < 0:
+            refusal = "etcdserver: mvcc: required revision has been compacted"
+        elif request.range_end not in (b"", FROM_KEY) and request.key >= request.range_end:
             refusal = "mvcc: watcher range is empty"
         elif watch_id and watch_id in self._watches:
             refusal = "mvcc: duplicate watch ID provided on the WatchStream"
@@ -158,9 +162,10 @@ class WatchStream:
                 self._next_id += 1
             watch_id = self._next_id
             self._next_id += 1
-        first = max(1, request.start_revision) if request.start_revision else revision + 1
-        watch = self._watches[watch_id] = self._awake[watch_id] = _Watch(watch_id, request, first, first - 1)
-        watch.is_too_late = first < self._store.compacted
+        first = request.start_revision or revision + 1
+        watch = _Watch(watch_id, request, first)
+        watch.is_too_late = first < self._store.history.traces.since
+        self._watches[watch_id] = self._awake[watch_id] = watch
         self._size_bytes += _size_of(request)
         self._note_message(watch)
         await self._send(revision, watch_id, created=True)
@@ -193,27 +198,49 @@ class WatchStream:
         """Send a watch its next events up to a revision, its progress or its end. It sleeps once it has caught up."""
         request, store = watch.request, self._store
         self._wake(watch)
-        if watch.is_too_late or watch.next_revision < store.history.held_from:
+        watcher = watch.crossing or self._watcher_of(watch, watch.next_revision)
+        try:
+            changes = None if watch.is_too_late else watcher.take_changes()
+        except StoreError:
+            changes = None
+        if changes is None:
             self._remove(watch)
-            await self._send(0, watch.id, canceled=True, compact_revision=store.compacted)
+            await self._send(0, watch.id, canceled=True, compact_revision=await self._compact_revision(watch))
             return
-        watcher = Watcher(store, request.key, request.range_end, watch.next_revision)
-        changes = watcher.take_changes()
+        watch.crossing = watcher if watcher.is_crossing else None
         served = min(last_revision, watcher.next_revision - 1)
         del changes[bisect_right(changes, served, key=lambda change: change[0]) :]
         watch.next_revision = max(watch.next_revision, served + 1)
-        if watch.next_revision > store.revision:
+        has_caught_up = watch.next_revision > store.revision
+        if has_caught_up:
             watch.wake = partial(self._wake, self._awake.pop(watch.id))
             self._idle.add((request.key, request.range_end), watch.wake)
         if await self._send_events(watch, changes, served):
             self._note_message(watch)
-        # gRPC clients resume by themselves, from the last revision that they were told.
-        is_fading = self._stream.is_duplex and watch.told < self._feed.fading()[0] <= served
-        if is_fading or self._progress_at.get(watch.id, math.inf) <= trio.current_time():
-            if request.start_revision <= served + 1:
-                watch.told = served
+        if self._progress_at.get(watch.id, math.inf) <= trio.current_time():
+            if has_caught_up and request.start_revision <= served + 1:
                 await self._send(served, watch.id)
             self._note_message(watch)
+
+    def _watcher_of(self, watch: _Watch, revision: int) -> Watcher:
+        request = watch.request
+        # As in etcd, nobody learns the values from before a client's compaction.
+        wants_previous = request.prev_kv and revision != self._store.history.requested_compaction
+        interest = Interest(NOPUT not in request.filters, NODELETE not in request.filters, wants_previous)
+        return Watcher(self._store, request.key, request.range_end, revision, interest)
+
+    async def _compact_revision(self, watch: _Watch) -> int:
+        """Where a watch that has ended can begin again. As in etcd, that is the client's compaction, if it will do."""
+        compaction = self._store.history.traces.since
+        if watch.next_revision < compaction:
+            watcher = self._watcher_of(watch, compaction)
+            with suppress(StoreError):
+                watcher.take_changes()
+                while watcher.is_crossing:
+                    await self._feed.take_turn()
+                    watcher.take_changes()
+                return compaction
+        return self._store.compacted
 
     async def _send_events(self, watch: _Watch, changes: list[Change], served: int) -> bool:
         """Send whole revisions, and say whether there were any events.
@@ -246,7 +273,6 @@ class WatchStream:
             written.append(event)
             size, last_revision = size + len(event), revision
         if written:
-            watch.told = last_revision
             await self._send_written(watch, served, written, is_fragment=False)
         return bool(written)
 

@@ -50,12 +50,21 @@ class Applied(NamedTuple):
     lease_count: int
 
 
+class Annex(NamedTuple):
+    """The annex of a snapshot, and its node's `Server.blind_before`."""
+
+    data: bytes
+    blind_before: int
+
+
 class Judge:
     """The model's state after each entry. All checks raise Violation."""
 
     def __init__(self, lease_time: LeaseTime, counts: Counter[str]) -> None:
         self.states = [State()]
         self.events: list[r.Event] = []
+        self.annexes: dict[int, Annex] = {}
+        """By the index of their snapshot."""
         self._lease_time = lease_time
         self._counts = counts
         self._applied = [Applied(b"", (), (), 0, -1, 0, 0)]
@@ -67,6 +76,16 @@ class Judge:
     def sent(self, data: bytes, meaning: Meaning) -> None:
         """Note what a command means, and when it was first sent."""
         self._sent.setdefault(data, (meaning, self._lease_time.counted_us()))
+
+    def unblinded(self, index: int, data: bytes, applied: Applied, blind_before: int) -> Applied:
+        """What a node would have done if it knew all dropped revisions. It refuses to compact the unknown ones."""
+        meaning, _ = self._sent.get(data, (None, 0))
+        if not isinstance(meaning, r.Compact) or not applied.told:
+            return applied
+        if not self.states[index - 1].requested < meaning.revision <= blind_before:
+            return applied
+        _expect(f"the result of {meaning} at {index}", applied.told, ("compacted",))
+        return applied._replace(told=(r.Done(applied.revision),))
 
     def applied(self, node: int, index: int, data: bytes, applied: Applied, store: Store) -> None:
         """Check what a node did with the entry at `index`."""
@@ -122,7 +141,10 @@ class Judge:
         else:
             _expect(f"the number of results at {state.index}", len(applied.told), 1)
             self._check_result(what, state, meaning, applied.told[0], sent_us)
-            _expect(what, applied.output == kv.OK, not isinstance(applied.told[0], str))
+            # A compaction of dropped revisions changes nothing that is replicated, and its output says so.
+            is_late = isinstance(meaning, r.Compact) and meaning.revision <= before.compacted
+            self._counts["compactions of dropped revisions"] += is_late and state.requested > before.requested
+            _expect(what, applied.output == kv.OK, not isinstance(applied.told[0], str) and not is_late)
         return state
 
     def _check_result(self, what: str, state: State, request: r.Request, got: r.Result | str, sent_us: int = 0) -> None:

@@ -48,6 +48,8 @@ class State:
         self.index = 0
         self.revision = 0
         self.compacted = -1
+        self.requested = -1
+        """Clients have compacted the revisions before this one. `compacted` adds what the store has dropped."""
         self.keys: dict[bytes, Record] = {}
         self.lifetimes: dict[int | bytes, Lifetime] = {}
         """By the id of a lease, or by key."""
@@ -61,6 +63,7 @@ class State:
         """A copy, to which the next entry is applied."""
         state = State()
         state.index, state.revision, state.compacted = self.index + 1, self.revision, self.compacted
+        state.requested = self.requested
         state.keys, state.lifetimes, state.past = dict(self.keys), dict(self.lifetimes), self.past
         self.past[self.revision] = self.keys
         return state
@@ -106,6 +109,7 @@ class State:
         """Begin to count revisions. Keys that are there already have no history."""
         if not self.revision:
             self.revision, self.compacted = (2, 2) if self.keys else (1, -1)
+            self.requested = self.compacted
 
     # --- The released commands
 
@@ -159,11 +163,12 @@ class State:
                 raise Refusal(*reasons)
             return self._carry_out(request, path)
         if isinstance(request, r.Compact):
-            if request.revision <= self.compacted:
+            if request.revision <= self.requested:
                 raise Refusal("compacted")
             if request.revision > self.revision:
                 raise Refusal("future-revision")
-            self.compacted = request.revision
+            self.requested = request.revision
+            self.compacted = max(self.compacted, request.revision)
             return r.Done(self.revision)
         if isinstance(request, r.ListLeases):
             return r.LeaseList(self.revision, self.leases)

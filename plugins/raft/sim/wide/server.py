@@ -9,7 +9,7 @@ from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.wide.clients import TICKET
 from plugins.raft.sim.wide.environment import WideEnvironment
 from plugins.raft.sim.wide.groups import Groups
-from plugins.raft.sim.wide.judge import Applied, Meaning, Tick
+from plugins.raft.sim.wide.judge import Annex, Applied, Meaning, Tick
 from quartet_raft.core.effects import Answer, ReadReady
 from quartet_raft.core.inputs import AUTO, ChangeMembership, Propose, Read, SnapshotTaken
 from quartet_raft.core.messages import Entry, Snapshot
@@ -20,6 +20,15 @@ from quartet_raft.core.store.records import Result
 
 SNAPSHOT_MS_MAX: Final = 40
 """The longest time between freezing a store and reading its parts."""
+ANNEX_LOST_EVERY: Final = 4
+"""A snapshot whose index is a multiple of this has no annex, as if release 0.2.0 had written it."""
+
+
+class _Sessions(Sessions):
+    """The annex travels beside the snapshot. Its bytes would change the runs that released links name."""
+
+    def _snapshot_annex(self) -> bytes:
+        return b""
 
 
 class Server:
@@ -28,10 +37,12 @@ class Server:
     def __init__(self, world: WideEnvironment, machine: Machine, groups: Groups) -> None:
         self.machine = machine
         self.store = world.store_class(self)
-        self.sessions = Sessions(self.store)
+        self.sessions = _Sessions(self.store)
         self.store.index = lambda: self.sessions.applied_index
         self.store.waiting[TICKET] = self._tell
         self.restores = 0
+        self.blind_before = -1
+        """The store knows nothing about earlier revisions, because it stems from a snapshot without annex."""
         self._world = world
         self._groups = groups
         self._incarnation = machine.incarnation
@@ -76,6 +87,7 @@ class Server:
         output = self.sessions.apply(entry)
         figures = (store.revision, store.compacted, store.size_bytes, store.lease_count)
         applied = Applied(output, tuple(self._told), tuple(self._heard), *figures)
+        applied = self._world.judge.unblinded(entry.index, entry.data, applied, self.blind_before)
         self._world.judge.applied(self.machine.id, entry.index, entry.data, applied, store)
         return output
 
@@ -84,6 +96,10 @@ class Server:
     def restore(self, snapshot: Snapshot) -> None:
         """Replace the store by a snapshot. Raises Violation."""
         self.sessions.restore(snapshot.data[:])
+        annex = self._world.judge.annexes.get(snapshot.index) or Annex(b"", self.store.compacted)
+        self.blind_before = annex.blind_before
+        if annex.data:
+            self.store.restore_annex(annex.data)
         self._world.counts["stores restored from a snapshot"] += 1
         self._world.judge.check_restored(self.machine.id, snapshot.index, self.store)
 
@@ -93,6 +109,8 @@ class Server:
         if index and not self._is_frozen:
             self._is_frozen = True
             parts = self.sessions.freeze()
+            if index % ANNEX_LOST_EVERY:
+                self._world.judge.annexes[index] = Annex(self.store.snapshot_annex(), self.blind_before)
             if self._world.prng.chance(300):
                 self._world.judge.check_snapshot(self.machine.id, index, self.sessions.snapshot())
             self._later(self._world.prng.below(SNAPSHOT_MS_MAX * MS), lambda: self._finish_snapshot(index, parts))

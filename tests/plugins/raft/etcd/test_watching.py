@@ -1,7 +1,6 @@
 """Watches of etcd's API."""
 
 import random
-import re
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +12,7 @@ from quartet_raft.core.store import Limits, Watcher
 from quartet_raft.core.store.records import DeleteRange, Put
 from tests.plugins.raft.core.store_kit import ask
 from tests.plugins.raft.etcd.grpc_kit import connected
-from tests.plugins.raft.etcd.served import Messages, b64, first_of, served
+from tests.plugins.raft.etcd.served import Messages, b64, served
 
 pytestmark = pytest.mark.trio
 
@@ -157,51 +156,6 @@ async def test_a_watch_that_requires_a_leader_ends_without_one(tmp_path: Path, i
         assert (status, answer["error"]) == (503, "etcdserver: no leader")
         assert (await group.ask("kv/range", {"key": A, "serializable": True}, kept))[0] == 200
         assert (await group.client.get(group.url("/health", kept))).status_code == 503
-
-
-async def test_a_quiet_watch_is_told_places_from_which_it_can_resume(tmp_path: Path) -> None:
-    async with served(tmp_path, limits=Limits(history_bytes=100_000)) as group:
-        with connected(group.nodes[1].http_url) as client:
-            watch = client.start("Watch", create_request={"key": b"a"})
-            await watch.next()
-            async with await trio.open_tcp_stream("127.0.0.1", int(group.nodes[1].http_url.split(":")[2])) as stream:
-                await stream.send_all(b"GET /watch?prefix=a HTTP/1.1\r\nHost: a\r\n\r\n")
-                await (events := Messages(stream)).line()
-                for _ in range(40):
-                    await group.put("b", "x" * 3000)
-                last = await group.put("a")
-                ids = []
-                while "data" not in (line := (await events.line()).decode()):
-                    ids += re.findall(r"^id: (\d+)", line)
-            told = []
-            while not (message := await watch.next()).events:
-                told.append(message.header.revision)
-            assert 0 < len(told) < 8
-            resumed = client.start("Watch", create_request={"key": b"a", "start_revision": told[-1] + 1})
-            await resumed.next()
-            assert [event.kv.mod_revision for event in (await resumed.next()).events] == [last]
-        assert "changes" in await first_of(group.url("/"), f"GET /watch?prefix=a&after={ids[-1]}", None, "event:")
-
-
-async def test_a_quiet_watch_is_told_a_place_after_each_compaction(tmp_path: Path) -> None:
-    async with served(tmp_path) as group:
-        with connected(group.nodes[1].http_url) as client:
-            watch = client.start("Watch", create_request={"key": b"a"})
-            await watch.next()
-            async with await trio.open_tcp_stream("127.0.0.1", int(group.nodes[1].http_url.split(":")[2])) as stream:
-                await stream.send_all(b"GET /watch?prefix=a HTTP/1.1\r\nHost: a\r\n\r\n")
-                await (events := Messages(stream)).line()
-                for _ in range(2):
-                    for _ in range(3):
-                        revision = await group.put("b")
-                    await group.ask("kv/compaction", {"revision": revision})
-                    message = await watch.next()
-                    assert (message.header.revision, message.canceled) == (revision, False)
-                    while not (ids := re.findall(r"^id: (\d+)", (await events.line()).decode())):
-                        pass
-            last = await group.put("a")
-            assert [event.kv.mod_revision for event in (await watch.next()).events] == [last]
-        assert "changes" in await first_of(group.url("/"), f"GET /watch?prefix=a&after={ids[0]}", None, "event:")
 
 
 async def test_a_deletion_beyond_the_history_keeps_its_watches_and_previous_values(tmp_path: Path) -> None:

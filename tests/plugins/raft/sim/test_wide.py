@@ -46,6 +46,9 @@ DAYS = {
     without.LateFollower: day(snapshot_every=0),
     without.WatchSkipsSnapshot: day(*CUT_OFF),
     without.IndexWatchSkipsSnapshot: day(*CUT_OFF, upgrade_ms=2000),
+    without.DeletionsLeaveNoTrace: day(history_bytes=0),
+    without.TrustsOldSnapshots: day(*CUT_OFF, history_bytes=0),
+    without.QuietWatchEnds: day(history_bytes=0),
     without.SnapshotNotFrozen: day(),
     without.NoQuota: day(quota_bytes=900),
     without.DerivedGroupId: day(Fault(500 * MS, K.OTHER_GROUP, 1, 200)),
@@ -69,6 +72,8 @@ def test_no_seed_breaks_a_promise_and_every_fault_happens() -> None:
     assert [(encode_link(plan), outcome.detail) for plan, outcome in total.failures] == []
     assert dict(total.exercised).keys() >= {
         "compactions at the history's limit",
+        "compactions of dropped revisions",
+        "dropped changes rebuilt for watchers",
         "empty nodes that became new members",
         "followers sent lost entries again",
         "hung disks",
@@ -83,6 +88,7 @@ def test_no_seed_breaks_a_promise_and_every_fault_happens() -> None:
         "snapshots read after further commands",
         "upgrades of a store with keys",
         "watches across an installed snapshot",
+        "watches across dropped revisions",
         "watches told that they are compacted",
         "writes refused at the quota",
     }

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Iterator, Mapping
+from typing import Any
 
 from plugins.raft.sim.machine import Machine
 from plugins.raft.sim.plan import MS
@@ -10,7 +11,7 @@ from plugins.raft.sim.wide.world import WideWorld
 from quartet_raft.core.messages import Message, ReadIndexResponse
 from quartet_raft.core.node import Node
 from quartet_raft.core.settings import NEVER_US
-from quartet_raft.core.store import Store, Timekeeper, Watcher
+from quartet_raft.core.store import Store, StoreError, Timekeeper, Watcher
 from quartet_raft.core.store.records import Event
 
 SEEDS_MAX = 2000
@@ -80,7 +81,7 @@ class WatchSkipsSnapshot(WideWorld):
     """A watcher goes on behind an installed snapshot, and says nothing."""
 
     class watcher_class(Watcher):
-        def __init__(self, store: Store, *place: bytes | int) -> None:
+        def __init__(self, store: Store, *place: Any) -> None:
             super().__init__(store, *place)
             self._restores = store.listener.restores
 
@@ -98,6 +99,39 @@ class IndexWatchSkipsSnapshot(WideWorld):
             super().restore(data)
             if not self.is_upgraded:
                 self.history.forgotten_index = 0
+
+
+class DeletionsLeaveNoTrace(WideWorld):
+    """A store forgets the deletions that it drops."""
+
+    class store_class(Store):
+        def commit(self) -> None:
+            super().commit()
+            self.history.traces.load(b"")
+
+
+class TrustsOldSnapshots(WideWorld):
+    """A watcher trusts the traces even for revisions that a snapshot without annex had dropped."""
+
+    class watcher_class(Watcher):
+        def take(self) -> list[Event]:
+            traces = self._store.history.traces
+            known_since = traces.since
+            traces.since = self._store.history.requested_compaction
+            try:
+                return super().take()
+            finally:
+                traces.since = known_since
+
+
+class QuietWatchEnds(WideWorld):
+    """A watcher ends at dropped revisions even if its keys have not changed, as in release 0.2.0."""
+
+    class watcher_class(Watcher):
+        def take(self) -> list[Event]:
+            if self.next_revision < self._store.compacted:
+                raise StoreError("compacted")
+            return super().take()
 
 
 class SnapshotNotFrozen(WideWorld):
@@ -145,6 +179,9 @@ CAUGHT_BY = {
     LateFollower: "WatchLate",
     WatchSkipsSnapshot: "Watch",
     IndexWatchSkipsSnapshot: "Watch",
+    DeletionsLeaveNoTrace: "Watch",
+    TrustsOldSnapshots: "Watch",
+    QuietWatchEnds: "Watch",
     SnapshotNotFrozen: "StoreEqual",
     NoQuota: "Quota",
     DerivedGroupId: "GroupIdentity",
