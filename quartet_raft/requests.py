@@ -50,6 +50,7 @@ _WORDS: dict[Reason, str] = {
     "invalid-change": "that change of members is invalid",
     "invalid-target": "that node cannot become leader",
     "stepped-down": "the leader stepped down",
+    "stopped": "the node has stopped",
     "old-member": "the command needs a newer version of the state machine on all members",
 }
 

@@ -9,6 +9,7 @@ A notice is a message that only tells a follower of a new commit index. After on
 import os
 import random
 import ssl
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final
@@ -112,6 +113,8 @@ class TcpTransport:
         self._holds_notices = False
         self.lost = 0
         """Messages that did not leave."""
+        self.lost_to: Counter[int] = Counter()
+        """The same, by node number."""
         self.unknown_at_s: dict[int, float] = {}
         """By node number, when a message was last dropped because no connection to that node is kept."""
 
@@ -121,10 +124,10 @@ class TcpTransport:
         if peer is None or not peer.is_connected or peer.member != message.to:
             if peer is None:
                 self.unknown_at_s[number_of(message.to)] = trio.current_time()
-            self.lost += 1
+            self._count_lost(message)
             return
         if peer.size > BUFFER_BYTES_MAX:
-            self.lost += 1
+            self._count_lost(message)
             self._unreachable(message.to)
             return
         if type(message) is AppendEntries:
@@ -145,6 +148,10 @@ class TcpTransport:
             peer.chunk, peer.chunk_at_s = chunk, now_s
         peer.add_notice()
         peer.add(message)
+
+    def _count_lost(self, message: Message) -> None:
+        self.lost += 1
+        self.lost_to[number_of(message.to)] += 1
 
     def send_notices(self) -> None:
         """Send the notices that wait, because a follower needs the commit index now."""

@@ -12,6 +12,7 @@ from typing import Final, NamedTuple
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import Snapshot
 from quartet_raft.core.node import Durable
+from quartet_raft.durations import FSYNC_BOUNDS_S, Durations
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed, StorageInUse
 from quartet_raft.storage.files import Files
 from quartet_raft.storage.frames import (
@@ -60,6 +61,7 @@ class Storage:
         self.is_poisoned = False
         self.syncs = 0
         self.sync_s = 0.0
+        self.sync_durations = Durations(FSYNC_BOUNDS_S)
         self.bytes_written = 0
         self.applied = (0, 0)
         """The index and term that `note_applied` had last written when the store was opened."""
@@ -227,7 +229,9 @@ class Storage:
         self.files.sync(self._descriptor)
         self._sequence += 1
         self.syncs += 1
-        self.sync_s += time.monotonic() - began_s
+        took_s = time.monotonic() - began_s
+        self.sync_s += took_s
+        self.sync_durations.add(took_s)
         self.bytes_written += len(frame)
         segment.end += len(frame)
         self._note_synced()
