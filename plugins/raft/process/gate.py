@@ -12,17 +12,12 @@ from plugins.raft.process.etcd.errors import UNAVAILABLE, EtcdError
 from plugins.raft.process.etcd.gateway import is_for_gateway
 from plugins.raft.process.etcd.grpc import is_grpc
 from plugins.raft.process.etcd.meters import new_meters
+from plugins.raft.process.withdrawal import FOR_OPERATORS as FOR_OPERATORS
+from plugins.raft.process.withdrawal import REFUSAL, is_for_operators
 from quartet_raft.health import POLL_S
 from quartet_raft.replica import Replica
 from quartet_raft.requests import NotTaken
 
-REFUSAL: Final = "the state of this node differs from the majority: use another node, and see /status on this one"
-FOR_OPERATORS: Final = (
-    *("/status", "/livez", "/readyz", "/metrics", "/health", "/version", "/members"),
-    *(f"/{api}/{service}/" for api in ("v3", "v3beta") for service in ("maintenance", "cluster", "auth")),
-    *(f"/etcdserverpb.{service}/" for service in ("Maintenance", "Cluster", "Auth")),
-    "/grpc.health.v1.Health/Check",
-)
 STREAM_GRACE_S: Final = 0.1
 """A stopping node ends its streams so long after GOAWAY, so that their clients reopen them elsewhere."""
 CALL_GRACE_S: Final = 2.5
@@ -31,10 +26,11 @@ STREAMS_MAX: Final = 8192
 """Open streams and calls that wait for a lock. The engine allows more streams and connections, for other calls."""
 _LOCKS: Final = ("/lock", "/Lock", "/campaign", "/Campaign")
 _STREAMS: Final = ("/watch", "/Watch", "/observe", "/Observe", "/LeaseKeepAlive")
-_BACKUPS: Final = ("/snapshot", "/Snapshot")
 _STOPPING: Final = ("stopping", "this node is stopping: use another node")
-_SHORT: Final = ("/etcdserverpb.KV/", "/v3/kv/", "/kv/")
+_SHORT: Final = "/kv/"
 """These calls end soon by themselves, so they are spared the cost of a cancel scope."""
+_ADMITTED_LATER: Final = ("/etcdserverpb.KV/", "/v3/kv/")
+"""These are short too. `Service.admit` refuses them on a closed node, because gRPC's fast path passes no gate."""
 
 
 class Gate:
@@ -88,8 +84,8 @@ class Gate:
 
     async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
         path, has_begun = scope.get("path", ""), False
-        is_for_operators = not path or (path.startswith(FOR_OPERATORS) and not path.endswith(_BACKUPS))
-        if is_for_operators or (path.startswith(_SHORT) and not self._is_closed):
+        always_passes = not path or is_for_operators(path) or path.startswith(_ADMITTED_LATER)
+        if always_passes or (path.startswith(_SHORT) and not self._is_closed):
             await self._app(scope, receive, send)
             return
 

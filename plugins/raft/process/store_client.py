@@ -62,11 +62,18 @@ class StoreClient:
         self._reads = Batches(replica.nursery, partial(self._read, False))
         self._stale_reads = Batches(replica.nursery, partial(self._read, True))
         self._turn, self._scanning = trio.Lock(), trio.Lock()
+        self.failed_writes = 0
+        """Writes that got no result from the log."""
 
     @property
     def is_open(self) -> bool:
         """Whether the store is upgraded, and not proven to differ from the majority's."""
-        return self.store.revision > 0 and not self._runner.is_withdrawn
+        return self.store.is_upgraded and not self.is_withdrawn
+
+    @property
+    def is_withdrawn(self) -> bool:
+        """Whether the store is proven to differ from the majority's."""
+        return self._runner.is_withdrawn
 
     def submit(self, request: Request, stale: bool, caller: Caller, tell: Tell) -> None:
         """`execute` without a task, on an upgraded store. Either it raises, or `tell` is called once, later."""
@@ -162,26 +169,27 @@ class StoreClient:
             return error
 
     async def _write(self, batch: list[tuple[Caller, Tell, int, bytes]]) -> None:
+        """Each caller is told while its entry is applied. Only a failure waits for the end of the proposal."""
         waiting, timeout_s = self.store.waiting, self._replica.options.timeout_s
         callers, _, tickets, commands = zip(*batch, strict=True)
-        results: dict[int, Result | StoreError] = {}
         complete = trio.Event()
         failure: Exception = OutcomeUnknown("this node is behind or stops, and cannot tell the result of the request")
 
-        def note(ticket: int, result: Result | StoreError) -> None:
-            results[ticket] = result
+        def note(caller: Caller, tell: Tell, ticket: int, result: Result | StoreError) -> None:
+            del waiting[ticket]
+            tell(caller, result)
             if ticket == last:
                 complete.set()
 
         def is_wanted(place: int) -> bool:
-            return not (callers[place].is_over or tickets[place] in results)
+            return tickets[place] in waiting and not callers[place].is_over
 
         last = None
-        for ticket in tickets:
-            waiting[ticket] = partial(note, ticket)
+        for caller, tell, ticket, _ in batch:
+            waiting[ticket] = partial(note, caller, tell, ticket)
         try:
             await self._proposer.propose_all(commands, trio.current_time() + timeout_s, is_wanted)
-            if len(results) < len(batch) and (places := list(filter(is_wanted, range(len(batch))))):
+            if places := list(filter(is_wanted, range(len(batch)))):
                 last = tickets[places[-1]]
                 with trio.move_on_after(timeout_s):
                     await complete.wait()
@@ -189,5 +197,6 @@ class StoreClient:
             failure = error
         finally:
             for caller, tell, ticket, _ in batch:
-                del waiting[ticket]
-                tell(caller, results.get(ticket, failure))
+                if waiting.pop(ticket, None):
+                    self.failed_writes += 1
+                    tell(caller, failure)

@@ -3,6 +3,7 @@
 import struct
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
+from time import monotonic
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -29,7 +30,6 @@ _OK: Final = ((b"grpc-status", b"0"),)
 _INSTEAD: Final = {
     "/etcdserverpb.Auth/": "this store has no roles, and its users are those of each node's --users-file",
     "/etcdserverpb.Cluster/": "change the members with `quartet raft member`",
-    "/etcdserverpb.Maintenance/Defragment": "this store frees its space by itself",
     "": "this store has no such method",
 }
 
@@ -46,28 +46,37 @@ async def serve_grpc(service: Service | None, scope: Scope, receive: Receive, se
 
 
 def route_unary(service: Service, scope: Scope) -> Callable[[UnaryCall, bytes], None] | None:
-    """What takes the small operations with these headers. They get a task only to fail or to send a long answer."""
+    """What takes the small operations with these headers. They get a task only to fail or to send a long answer.
+
+    This path passes no ASGI app, not even the gate. So every guard of an operation belongs in `Service.admit`.
+    """
     name, kind, _ = METHODS.get(scope["path"], ("", "", ""))
     if kind not in OPERATIONS or not is_grpc(scope):
         return None
-    client, header = service.client, service.member.binary_header
+    client = service.client
+    header = service.member.binary_header
+    meter = service.meters[scope["path"]]
     admit = partial(service.admit, service.calls[name], scope, needs_leader=_NEEDS_LEADER in scope["headers"])
 
-    def tell(call: UnaryCall, result: Any) -> None:
+    def tell(began_s: float, call: UnaryCall, result: Any) -> None:
         message = None if isinstance(result, Exception) else protobuf.write_short(header(result.revision), result)
-        if message is None or not call.answer(message):
-            call.hand_to(partial(_run, service, lambda exchange, _: exchange.finish(message or result)))
+        if message is not None and not call.is_over and call.answer(message):
+            meter.durations.add(monotonic() - began_s)
+        else:
+            finish = partial(_run, service, lambda exchange, _: exchange.finish(message or result))
+            meter.hand_over(call, finish, began_s)
 
     def take(call: UnaryCall, data: bytes) -> None:
-        if not client.is_open:
-            call.hand_to()
-            return
+        began_s = monotonic()
         try:
             admit()
-            operation, is_serializable = protobuf.read_operation(kind, data)
-            client.submit(operation, is_serializable, call, tell)
+            if client.store.is_upgraded:
+                operation, is_serializable = protobuf.read_operation(kind, data)
+                client.submit(operation, is_serializable, call, partial(tell, began_s))
+            else:
+                call.hand_to()  # A task can wait for the upgrade.
         except Exception as error:
-            tell(call, error)
+            tell(began_s, call, error)
 
     return take
 

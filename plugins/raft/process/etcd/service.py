@@ -7,7 +7,14 @@ import trio
 from host.api import Scope
 from plugins.raft.process.etcd import messages, room
 from plugins.raft.process.etcd.calls import Asked, Call, Channel, Fields
-from plugins.raft.process.etcd.errors import INVALID_ARGUMENT, NO_LEADER, NO_LOGIN, TOO_MANY_REQUESTS, EtcdError
+from plugins.raft.process.etcd.errors import (
+    INVALID_ARGUMENT,
+    NO_LEADER,
+    NO_LOGIN,
+    TOO_MANY_REQUESTS,
+    UNAVAILABLE,
+    EtcdError,
+)
 from plugins.raft.process.etcd.idle import IdleWatches
 from plugins.raft.process.etcd.locks import Locks
 from plugins.raft.process.etcd.maintenance import Maintenance
@@ -17,6 +24,7 @@ from plugins.raft.process.etcd.watching import WatchStream
 from plugins.raft.process.login import Login
 from plugins.raft.process.store_client import StoreClient
 from plugins.raft.process.watch import Feed
+from plugins.raft.process.withdrawal import REFUSAL, is_for_operators
 from quartet_raft.core.store import check, is_read, records
 from quartet_raft.core.store.records import KeepAlive, LeaseResult, Operation, Result, StoreError, TimeToLive
 from quartet_raft.health import Health
@@ -85,7 +93,12 @@ class Service:
             self.locks.stop()
 
     def admit(self, call: Call, scope: Scope, *, needs_leader: bool) -> None:
-        """Refuse a call before its request is read. Raises HttpProblem for the login, and EtcdError."""
+        """Refuse a call before its request is read. JSON and both paths of gRPC share these guards.
+
+        Raises HttpProblem for the login, and EtcdError.
+        """
+        if self.client.is_withdrawn and not is_for_operators(scope["path"]):
+            raise EtcdError(UNAVAILABLE, REFUSAL)
         if self._login is not None and not call.is_open:
             self._login.admit(scope)
         if call.admit is not None:

@@ -168,7 +168,7 @@ async def test_a_bad_call_gets_its_status_and_fails_alone(tmp_path: Path, monkey
                     answer = await raw.post(group.url(PATHS[method]), content=body, headers=headers)
                     assert answer.headers["grpc-status"] == code
             watch = Stream(client, "Watch")
-            watch.send(progress_request={})
+            watch.send(create_request={"key": b"quiet"})
             await watch.next()
             watch.requests.put(b"\xff")
             assert (await watch.next()).startswith("INTERNAL: grpc: error unmarshalling")
