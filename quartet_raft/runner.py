@@ -358,11 +358,21 @@ class NodeRunner:
         if self._is_working or self._is_paused or not self.started or self._failure is not None:
             return
         self._is_working = True
+        node = self.node
+        applied = node.last_applied
+        snapshot = node.snapshot
         try:
             persisted = self.persisted
             self._pass()
             if self.persisted != persisted:
                 self._pass()  # The disk has already answered.
+            # The leader waits for a follower's disk, but not for its state machine. So `apply` comes last.
+            if self.applier is not None:
+                self.applier.apply_slice()
+            if node.last_applied != applied or node.snapshot is not snapshot:
+                self.snapshots.start_if_due()
+            if self._persists and self._may_write():
+                self._disk.write(self._take_persists())
         except Exception as error:
             self._failure = error
         finally:
@@ -371,8 +381,8 @@ class NodeRunner:
             self._wake()
 
     def _pass(self) -> None:
-        node, inbox, clock, applier = self.node, self.inbox, self.clock, self.applier
-        applied, snapshot, fed_us = node.last_applied, node.snapshot, node.now_us
+        node, inbox, clock = self.node, self.inbox, self.clock
+        fed_us = node.now_us
         for _ in range(min(len(inbox.events), PASS_INPUTS)):
             self._feed(inbox.take())
         if self._callers.queued:
@@ -382,19 +392,23 @@ class NodeRunner:
             self._feed(_TICK)
             deadline_us = node.deadline_us
         self._transport.flush()
-        if applier is not None:
-            applier.apply_slice()
-        if node.last_applied != applied or node.snapshot is not snapshot:
-            self.snapshots.start_if_due()
-        # While a snapshot or `apply` cannot keep up, the log waits for it as for a slow disk, and so the writers do.
-        if self._persists and not (self.snapshots.is_overdue or (applier and applier.is_overdue)):
-            persists, self._persists = self._persists, []
+        if self._persists and self._may_write():
+            persists = self._take_persists()
             if self._in_background and len(persists) == len(persists[0].entries) == 1 and not inbox.events:
                 self._disk.write_and_wait(persists)
             else:
                 self._disk.write(persists)
         if clock.true_us(deadline_us) < self._timer_us:
             self._timer.cancel(reason="the deadline is earlier")
+
+    def _may_write(self) -> bool:
+        """While a snapshot or `apply` cannot keep up, the log waits for it as for a slow disk, and so do writers."""
+        return not (self.snapshots.is_overdue or (self.applier and self.applier.is_overdue))
+
+    def _take_persists(self) -> list[Persist]:
+        persists = self._persists
+        self._persists = []
+        return persists
 
     def _give_signs_of_life(self, node: PacedNode) -> None:
         for message in node.signs_of_life():
