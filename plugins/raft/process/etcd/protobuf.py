@@ -26,8 +26,16 @@ _RECORD_OVERHEAD_BYTES: Final = 64
 _KEPT_BYTES_MAX: Final = 16 * 1024 * 1024
 """Written records that are kept for the next reader. Each counts its length and `_KEPT_OVERHEAD_BYTES`."""
 _KEPT_OVERHEAD_BYTES: Final = 160
+_RENEWAL_FACTOR: Final = 8
+"""They are forgotten once so many times their room has been written."""
 _DELETE: Final = 1
-_SMALL_NUMBERS: Final = [bytes((number,)) for number in range(1 << 7)]
+_TABLE_BITS: Final = 14
+_TABLE_SIZE: Final = 1 << _TABLE_BITS
+_VARINTS: Final = [bytes((low | 0x80, high) if high else (low,)) for high in range(1 << 7) for low in range(1 << 7)]
+_LOW_BITS: Final = [bytes((low | 0x80, high | 0x80)) for high in range(1 << 7) for low in range(1 << 7)]
+"""The first two bytes of a longer varint."""
+_STAMP_BYTES: Final = STAMP.size
+_unpack_stamp: Final = STAMP.unpack_from
 # The tags of the fields of the schema's Result. A tag is 8 times a field's number, plus 2 if a length follows.
 _RESULT_TAGS: Final = {RangeResult: 0x0A, PutResult: 0x12, DeleteResult: 0x1A, TxnResult: 0x22}
 
@@ -80,46 +88,62 @@ def write_event(event: records.Event) -> bytes:
 
 def varint(number: int) -> bytes:
     """A number that is not negative."""
-    if number < 1 << 7:
-        return _SMALL_NUMBERS[number]
-    if number < 1 << 14:
-        return (number << 8 & 0x7F00 | 0x8000 | number >> 7).to_bytes(2)
-    if number < 1 << 21:
-        return ((number & 0x7F) << 16 | number << 1 & 0x7F00 | 0x808000 | number >> 14).to_bytes(3)
-    return (number << 8 & 0x7F00 | 0x8080 | number >> 7 & 0x7F).to_bytes(2) + varint(number >> 14)
+    if number < _TABLE_SIZE:
+        return _VARINTS[number]
+    high = number >> _TABLE_BITS
+    return _LOW_BITS[number % _TABLE_SIZE] + (_VARINTS[high] if high < _TABLE_SIZE else varint(high))
 
 
 def _write_record(key: bytes, stamped: bytes) -> bytes:
     """A record with its length, but without a tag."""
-    created, modified, version, lease = STAMP.unpack_from(stamped)
-    value = stamped[STAMP.size :]
-    revisions = b"\x10%b\x18%b" % (first := varint(created), first if modified == created else varint(modified))
-    record = b"".join(
-        (b"\x0a", varint(len(key)), key, revisions, b"\x20", varint(version), b"\x2a", varint(len(value)), value)
-    )
+    created, modified, version, lease = _unpack_stamp(stamped)
+    value = stamped[_STAMP_BYTES:]
+    first = varint(created)
+    last = first if modified == created else varint(modified)
+    fields = (varint(len(key)), key, first, last, varint(version), varint(len(value)), value)
+    record = b"\x0a%b%b\x10%b\x18%b\x20%b\x2a%b%b" % fields
     if lease:
         record += b"\x30" + varint(lease % 2**64)
     return varint(len(record)) + record
 
 
 class _RecordWriter:
-    """Keeps what it has written, and forgets all when it is full. An LRU cache costs more for each record."""
+    """Keeps what it has written until it is full. An LRU cache costs more for each record.
+
+    To keep a record costs as much as to write it. So a full cache stays as it is for a while, and then begins anew.
+    """
 
     def __init__(self) -> None:
         self._stamped: dict[bytes, bytes] = {}
         self._written: dict[bytes, bytes] = {}
         self._size_bytes = 0
+        """All that was written since the cache was empty."""
 
     def write(self, tag: bytes, found: Records) -> bytes:
-        if list(map(self._stamped.get, found.keys)) != found.stamped:
-            if self._size_bytes > _KEPT_BYTES_MAX:
-                self._stamped, self._written, self._size_bytes = {}, {}, 0
-            for key, stamped in zip(found.keys, found.stamped, strict=True):
-                if self._stamped.get(key) is not stamped:
-                    self._stamped[key] = stamped
-                    self._written[key] = written = _write_record(key, stamped)
-                    self._size_bytes += _KEPT_OVERHEAD_BYTES + len(written)
-        return tag.join([b"", *map(self._written.__getitem__, found.keys)])
+        kept = list(map(self._stamped.get, found.keys))
+        if kept == found.stamped:
+            return tag.join([b"", *map(self._written.__getitem__, found.keys)])
+        size_bytes = self._size_bytes
+        parts = [b""]
+        for key, stamped, old in zip(found.keys, found.stamped, kept, strict=True):
+            if old is stamped:
+                parts.append(self._written[key])
+                continue
+            written = _write_record(key, stamped)
+            parts.append(written)
+            size_bytes += _KEPT_OVERHEAD_BYTES + len(written)
+            if size_bytes <= _KEPT_BYTES_MAX:
+                self._stamped[key] = stamped
+                self._written[key] = written
+        self._size_bytes = size_bytes
+        if size_bytes > _KEPT_BYTES_MAX * _RENEWAL_FACTOR:
+            self._forget()
+        return tag.join(parts)
+
+    def _forget(self) -> None:
+        self._stamped = {}
+        self._written = {}
+        self._size_bytes = 0
 
 
 _write_records: Final = _RecordWriter().write
