@@ -105,12 +105,17 @@ class RaftLab:
 
     async def check_disk(self) -> None:
         """The real disk has room. A visitor's simulated fault does not count."""
-        if (await trio.to_thread.run_sync(shutil.disk_usage, self.ctx.data_dir)).free < 2**20:
+        if not await self._has_room():
             raise HostError("writes fail, because the disk of the data folder is full")
 
+    async def _has_room(self) -> bool:
+        return (await trio.to_thread.run_sync(shutil.disk_usage, self.ctx.data_dir)).free >= 2**20
+
     async def _keep(self) -> None:
-        """Once per second, heal the lab if it is idle, and let it rest if it is unused."""
+        """Once per second, start nodes whose disk has room again, heal an idle lab, and let an unused one rest."""
         while True:
+            if any(node.waits_for_disk for node in self.cluster.nodes.values()) and await self._has_room():
+                await self.operator.revive_repaired()
             await self._heal_if_idle()
             if not self.visitors.has_keys:
                 self.rest.begin_if_due()

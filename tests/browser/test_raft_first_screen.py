@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Locator, Page, expect
 
 from host.testing import host_process
 from tests.browser.axe import Axe
@@ -20,6 +20,20 @@ CONTROLS_MAX = 20
 WORDS_MAX = 300
 CONTROLS = "main :is(button, input, select, summary, a):visible"
 WHOLE = re.compile(r"^n\d leads term \d+ and copies")
+RING_AT_THE_VERDICT = """(card) => {
+  const mark = card.querySelector("verdict-mark");
+  // The lab draws its ring in the next frame.
+  const note = () => requestAnimationFrame(() => { card.dataset.ring = card.querySelector("raft-ring").ariaLabel; });
+  new MutationObserver(() => mark.getAttribute("verdict") === "holds" && note()).observe(mark, { attributes: true });
+}"""
+
+
+def check_that_the_ring_agrees_with_the_verdict(card: Locator) -> None:
+    card.evaluate(RING_AT_THE_VERDICT)
+    prove(card)
+    told = re.search(r"(n\d) took over from .*, in term (\d+)", card.locator("[data-outcome]").inner_text())
+    assert told is not None
+    expect(card).to_have_attribute("data-ring", re.compile(rf"^{told[1]} leads term {told[2]}\."))
 
 
 @contextmanager
@@ -63,6 +77,25 @@ class TestVisitorWhoMayBreak:
         for part in ("raft-ring", "#caption", "#deck", "[data-outcome]", "#logs"):
             expect(page.locator(part)).to_be_in_viewport(ratio=1)
         assert Axe().violations(page) == []
+
+    def test_the_verdict_waits_for_the_replay(self, open_page: Open) -> None:
+        check_that_the_ring_agrees_with_the_verdict(visit(open_page).locator(".lab"))
+
+    @pytest.mark.parametrize("motion", ["reduce", "no-preference"])
+    def test_the_overview_shows_the_new_leader_with_its_verdict(self, open_page: Open, motion: str) -> None:
+        page = open_page("/", reduced_motion=motion, allowed=REFUSED).page
+        check_that_the_ring_agrees_with_the_verdict(page.locator("proof-card[plugin=raft]"))
+
+    def test_leaving_the_replay_brings_the_verdict(self, open_page: Open) -> None:
+        page = visit(open_page, "#expert")
+        page.locator("[data-prove]").click()
+        expect(page.locator(".rewound")).to_have_text("Replay, at 1/10 speed.")
+        page.get_by_role("button", name="Back to live").click()
+        expect(page.locator("[data-sentence]")).to_contain_text("took over from")
+
+    def test_the_simple_legend_explains_an_election(self, open_page: Open) -> None:
+        legend = visit(open_page).locator(".stage figcaption").inner_text()
+        assert [word for word in ("precandidate", " candidate", "term", "pre-vote", "cut") if word not in legend] == []
 
     def test_no_line_outlives_a_fault_that_somebody_else_heals(self, open_page: Open) -> None:
         page = visit(open_page, "#split")
@@ -137,8 +170,7 @@ class TestVisitorWhoMayOnlyWatch:
             ["Kill the leader", "Play a lesson", "Simulate faults"]
         )
 
-        prove(page.locator("#proof"))
-        expect(page.locator("[data-sentence]")).to_contain_text("took over from")
+        check_that_the_ring_agrees_with_the_verdict(page.locator(".lab"))
         expect(page.locator(".rewound")).to_have_text("Your own nodes, at 1/10 speed.")
 
         page.locator("#expert > summary").click()

@@ -96,7 +96,9 @@ def test_link_to_figure_7_keeps_its_step_and_a_branch_says_how_it_ends(open_page
     page.locator("#expert summary").click()
     expect(page.locator("#branch-node option").last).to_have_text("n7")
     page.get_by_role("button", name="Branch").click()
-    expect(page.locator("#branch-outcome")).to_contain_text(re.compile(r"leads term 9\..* n1 does not run"))
+    expect(page.locator("#branch-outcome")).to_contain_text(
+        re.compile(r"^At the end: .*leads term 9\..* n1 does not run")
+    )
     page.get_by_role("link", name="Back to the recording").click()
     expect(page.locator("#replay-where")).to_contain_text("step 564 of")
     expect(page.get_by_role("heading", level=1)).to_contain_text("Figure 7")

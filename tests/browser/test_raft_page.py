@@ -83,7 +83,7 @@ def test_another_leads_on_a_higher_term_after_the_leader_was_killed(open_page: O
     mark = page.locator("[data-outcome] verdict-mark")
     for _ in range(TRIES):
         page.get_by_role("button", name="Kill the leader").click()
-        expect(mark).to_have_attribute("verdict", re.compile("holds|broke|unknown"))
+        expect(mark).to_have_attribute("verdict", re.compile("holds|broke|unknown"), timeout=LONG_MS)
         if mark.get_attribute("verdict") != "unknown":
             break
 
@@ -107,8 +107,11 @@ def test_a_guess_is_asked_for_before_and_judged_after(open_page: Open) -> None:
     expect(run).to_be_disabled()
 
     card.get_by_role("radio", name="3").check(force=True)
+    page.locator("#rewind-pause").click()
+    expect(page.locator(".stage")).to_have_attribute("data-rewound", "")
     run.click()
 
+    expect(page.locator(".stage")).not_to_have_attribute("data-rewound", "")
     expect(card.locator(".found-verdict")).to_have_text("You were right: 3.", timeout=LONG_MS)
     expect(card.locator(".found")).to_contain_text("With 2 dead it was committed, with 3 dead it was not")
     expect(page.locator("raft-experiments > [role=status]")).to_have_text("Right so far: 1 of 1.")

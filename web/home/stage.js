@@ -6,7 +6,7 @@
  * How a system plays its run.
  * @typedef {object} Play
  * @property {() => Promise<void> | void} begin sets the scene; the proof starts when it is done
- * @property {(result: any) => void} show plays what came of the proof
+ * @property {(result: any) => Promise<void> | void} show plays what came of the proof; the verdict waits for its promise
  * @property {() => void} [stop] closes what `begin` opened, when the proof gave no result
  */
 
@@ -56,10 +56,10 @@ export class Stage {
   }
 
   /** @param {any} result of the proof */
-  show(result) {
+  async show(result) {
     this.#holds = result?.verdict === "holds";
     if (this.#play === null) this.#light(CAPTIONS.check);
-    else this.#play.show(result);
+    else await this.#play.show(result);
   }
 
   /** Takes the picture away, because the proof gave no result: it would show an attack that did not happen. */

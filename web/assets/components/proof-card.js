@@ -28,7 +28,7 @@ export class ProofCard extends HTMLElement {
   #measuredAt = 0;
   /**
    * What shows the proof while it runs, where the page has something.
-   * @type {{begin: () => Promise<void>, show: (result: any) => void, clear: () => void} | null}
+   * @type {{begin: () => Promise<void>, show: (result: any) => Promise<void>, clear: () => void} | null}
    */
   stage = null;
 
@@ -135,8 +135,9 @@ export class ProofCard extends HTMLElement {
     try {
       await this.stage?.begin();
       const { data } = await requestJson(url, { method: "POST", body, timeout_ms: PROOF_TIMEOUT_MS, asksForToken: false });
+      clearTimeout(waiting);
+      await this.stage?.show(data);
       this.#showResult(data);
-      this.stage?.show(data);
     } catch (error) {
       this.#showProblem(error);
       this.stage?.clear();

@@ -9,7 +9,7 @@ const [LEAD_MS, TAIL_MS] = [60, 250];
 
 /** @type {(place: HTMLElement, tell: import("../stage.js").Tell) => Promise<import("../stage.js").Play>} */
 export async function set(place, tell) {
-  const [{ RaftRing }, { Model }, { failoverIn }] = await Promise.all([
+  const [{ RaftRing }, { Model }, { ARRIVES_WITHIN_MS, failoverIn }] = await Promise.all([
     ...["/raft-lab/ring/ring.js", "/raft-lab/model.js", "/raft-lab/ring/rewind.js"].map(fromPlugin),
     stylesFromPlugin("/raft-lab/ring/ring.css"),
   ]);
@@ -22,6 +22,10 @@ export async function set(place, tell) {
   /** @type {Stream | null} */
   let stream = null;
   let isOver = false;
+  /** Lets the card show its verdict. */
+  let release = () => {};
+  let patience = 0;
+  let animation = 0;
 
   /** Plays the fail-over once the lab has told all of it. */
   function playWhenWhole() {
@@ -33,8 +37,20 @@ export async function set(place, tell) {
   /** @param {{killed: number, elected: number} | null} found */
   function playOrSkip(found) {
     stream?.close();
-    if (found === null || matchMedia("(prefers-reduced-motion: reduce)").matches) tell(2);
-    else play(found);
+    clearTimeout(patience);
+    if (found !== null && !matchMedia("(prefers-reduced-motion: reduce)").matches) return play(found);
+    showAt(found === null ? Infinity : found.elected + TAIL_MS);
+    tell(2);
+    release();
+  }
+
+  /** @param {number} t in the lab's milliseconds */
+  function showAt(t) {
+    if (first === null) return;
+    const model = new Model();
+    model.begin(structuredClone(first), performance.now());
+    model.play(frames.filter((frame) => frame.t <= t), performance.now());
+    ring.show(model);
   }
 
   /** @param {{killed: number, elected: number}} found */
@@ -54,8 +70,12 @@ export async function set(place, tell) {
       ring.show(model);
       ring.fly(messages, performance.now());
       ring.step(model, performance.now());
-      if (t >= elected) tell(1);
-      if (t < elected + TAIL_MS) requestAnimationFrame(step);
+      // The frame with the new leader may be a little later than its election.
+      if (t >= elected && (model.leader !== 0 || t >= elected + TAIL_MS)) {
+        tell(1);
+        release();
+      }
+      if (t < elected + TAIL_MS) animation = requestAnimationFrame(step);
       else tell(2);
     };
     step();
@@ -65,14 +85,13 @@ export async function set(place, tell) {
     begin: () =>
       new Promise((resolve) => {
         isOver = false;
+        cancelAnimationFrame(animation);
         stream?.close();
         stream = new Stream("/api/raft/events", {
           onEvent: ({ type, data }) => {
             if (type === "state") {
               [first, frames] = [JSON.parse(data), []];
-              const model = new Model();
-              model.begin(structuredClone(first), performance.now());
-              ring.show(model);
+              showAt(Infinity);
               resolve();
             } else if (type === "delta") {
               frames.push(JSON.parse(data));
@@ -82,13 +101,21 @@ export async function set(place, tell) {
           onState: ({ name }) => name === "waiting" && resolve(),
         });
       }),
-    show: ({ replay }) => {
-      isOver = true;
-      if (replay === undefined) return playWhenWhole();
-      // The proof ran on nodes of the visitor's own, so the shared lab's stream has seen nothing.
-      ({ state: first, frames } = replay);
-      playOrSkip(failoverIn(frames));
-    },
+    show: ({ replay, term }) =>
+      new Promise((resolve) => {
+        isOver = true;
+        release = resolve;
+        if (replay !== undefined) {
+          // The proof ran on nodes of the visitor's own, so the shared lab's stream has seen nothing.
+          ({ state: first, frames } = replay);
+          playOrSkip(failoverIn(frames));
+        } else if (term === null) {
+          playOrSkip(null);
+        } else {
+          patience = setTimeout(() => playOrSkip(failoverIn(frames)), ARRIVES_WITHIN_MS);
+          playWhenWhole();
+        }
+      }),
     stop: () => stream?.close(),
   };
 }

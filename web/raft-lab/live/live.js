@@ -28,6 +28,7 @@ export class Lab {
   #heard;
   #meter = new Meter();
   #deck;
+  #rewind;
   /** @type {import("../panels/controls.js").Controls | null} */
   #controls = null;
   /** @type {Stream | null} */
@@ -43,6 +44,7 @@ export class Lab {
   constructor(model, rewind, heard) {
     this.#model = model;
     this.#heard = heard;
+    this.#rewind = rewind;
     this.#deck = new Deck(model, rewind);
     one("#sign-in", HTMLButtonElement).addEventListener("click", async () => {
       await signIn().catch(heard.showProblem);
@@ -67,6 +69,7 @@ export class Lab {
       .then(({ Controls }) => {
         const controls = new Controls(this.#model, ring, this.#heard.showProblem);
         this.#controls = controls;
+        controls.experiments.onBegin = () => this.#rewind.live();
         if (this.#model.document !== null) controls.show();
         this.enable(this.#isOn);
       }, this.#heard.showProblem);

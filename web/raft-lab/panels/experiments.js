@@ -17,6 +17,8 @@ const MEASURED_WITHIN_MS = 20_000;
 export class RaftExperiments extends HTMLElement {
   /** @type {Model | null} */
   model = null;
+  /** Returns the ring to the present, where the experiment runs. */
+  onBegin = () => {};
   #score = html("p", { class: "small soft", role: "status" });
   /** @type {Card[]} */
   #cards = [];
@@ -86,6 +88,7 @@ export class RaftExperiments extends HTMLElement {
     if (this.model === null || this.#busy || guessed === null) return;
     const words = new Map(guess.choices(this.model).map(({ value, text }) => [value, text]));
     this.#busy = true;
+    this.onBegin();
     this.#events = [];
     for (const card of this.#cards) setDisabled(card.run, true);
     run.dataset.busy = "";

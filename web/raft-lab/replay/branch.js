@@ -37,7 +37,7 @@ export function offerBranch(replay, ids, onChange) {
       back.hidden = false;
       onChange();
       if (data.first_step > 0) await replay.goTo(data.first_step);
-      return `The branch starts at step ${step}. ${replay.outcome} Press Play, or share this page’s address`;
+      return `The branch starts at step ${step}. At the end: ${replay.outcome} Press Play, or share this page’s address`;
     });
   });
 }

@@ -156,7 +156,7 @@ export class Replay {
     this.timelineData.hear(events);
     this.#events = events;
     one("#chapters", HTMLElement).hidden = this.#chapters.length === 0 || this.outcome !== "";
-    Object.assign(one("#branch-outcome", HTMLElement), { hidden: this.outcome === "", textContent: this.outcome });
+    Object.assign(one("#branch-outcome", HTMLElement), { hidden: this.outcome === "", textContent: `At the end: ${this.outcome}` });
     const { from_ms } = this.#recording;
     one("#recorded", HTMLOListElement).replaceChildren(
       ...events.map(({ t, text }) => {

@@ -11,7 +11,10 @@ import { watchRun } from "../replay/runs.js";
 import { splitOff } from "./situation.js";
 import { sentence } from "../words.js";
 
-/** @typedef {{text: string, verdict?: string, isNote?: boolean}} Result See panels/status-lines.js for `isNote`. */
+/**
+ * See panels/status-lines.js for `isNote`. A result with `shown` waits until the ring has caught up with it.
+ * @typedef {{text: string, verdict?: string, isNote?: boolean, shown?: Promise<void>}} Result
+ */
 
 const PROOF_TIMEOUT_MS = 60_000;
 /** One fixed run, so that the host keeps one recording for all visitors. */
@@ -77,7 +80,7 @@ export class Deck {
     this.#tell({ text: meanwhile, verdict: "running" });
     try {
       const result = await work();
-      if (press === this.#presses) this.#tell(result);
+      if (press === this.#presses) void this.#tellWhenShown(result, press);
     } catch (error) {
       if (press !== this.#presses) return;
       this.#tell({ text: "", verdict: "unknown" });
@@ -95,6 +98,18 @@ export class Deck {
     button.addEventListener("click", () => whileDisabled(button, () => this.run(meanwhile, work)));
   }
 
+  /**
+   * @param {Result} result
+   * @param {number} press
+   */
+  async #tellWhenShown(result, press) {
+    if (result.shown !== undefined) {
+      this.#tell({ text: "The ring replays the failover slowly. The result follows.", verdict: "running" });
+      await result.shown;
+    }
+    if (press === this.#presses) this.#tell(result);
+  }
+
   /** @param {Result} result */
   #tell({ text, verdict = "none", isNote = false }) {
     this.#said.toggleAttribute("data-note", isNote);
@@ -106,11 +121,11 @@ export class Deck {
   async #prove() {
     const press = this.#presses;
     const { data } = await requestJson(`${API}/failover`, { method: "POST", body: {}, timeout_ms: PROOF_TIMEOUT_MS });
-    if (press === this.#presses && data.term !== null) {
-      if (data.cluster === "own") this.#rewind.ownFailover(data.replay);
-      else this.#rewind.failover(data.term);
-    }
-    return { text: OUTCOMES.raft?.(data) ?? "", verdict: data.verdict };
+    const result = { text: OUTCOMES.raft?.(data) ?? "", verdict: data.verdict };
+    if (press !== this.#presses || data.term === null) return result;
+    const shown =
+      data.cluster === "own" ? this.#rewind.ownFailover(data.replay, data.term) : this.#rewind.failover(data.term);
+    return { ...result, shown };
   }
 
   async #write() {

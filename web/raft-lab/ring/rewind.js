@@ -11,6 +11,8 @@ const FRAMES_MAX = 54_000;
 /** Before the leader dies, and after the next one leads. */
 const [LEAD_MS, TAIL_MS] = [120, 700];
 const SLOW = 0.1;
+/** A failover that the stream has not delivered in this time is not replayed. */
+export const ARRIVES_WITHIN_MS = 5000;
 const PHASES = ["killed", "votes", "elected", "caught up"];
 
 export class Rewind {
@@ -24,6 +26,8 @@ export class Rewind {
   #isPlaying = false;
   #until = Infinity;
   #awaitedTerm = 0;
+  /** @type {{term: number, release: () => void} | null} the failover whose new leader the ring has yet to show */
+  #pending = null;
   /** @type {{base: Model, frames: any[]} | null} a run on the visitor's own nodes, shown in place of the past */
   #own = null;
   #onFrame;
@@ -59,7 +63,7 @@ export class Rewind {
   /** @param {any} delta */
   hear(delta) {
     this.#frames.push(delta);
-    if (this.#awaitedTerm > 0) this.failover(this.#awaitedTerm);
+    if (this.#awaitedTerm > 0) this.#playIfArrived(this.#awaitedTerm);
     if (this.#frames.length > FRAMES_MAX) this.live();
     if (this.model !== null) return;
     while (this.#frames[0].t < delta.t - KEPT_MS) this.#base.change(this.#frames.shift(), 0);
@@ -68,8 +72,32 @@ export class Rewind {
   /**
    * Replays the latest failover ten times slower, as soon as the stream has delivered it.
    * @param {number} term of the new leader
+   * @returns {Promise<void>} settles when the ring shows that leader, or is live again
    */
   failover(term) {
+    const shown = this.#untilLed(term);
+    setTimeout(() => this.#awaitedTerm === term && this.live(), ARRIVES_WITHIN_MS);
+    this.#playIfArrived(term);
+    return shown;
+  }
+
+  /**
+   * @param {number} term
+   * @returns {Promise<void>}
+   */
+  #untilLed(term) {
+    return new Promise((release) => {
+      this.#pending = { term, release };
+    });
+  }
+
+  #release() {
+    this.#pending?.release();
+    this.#pending = null;
+  }
+
+  /** @param {number} term of the new leader */
+  #playIfArrived(term) {
     const hasArrived = this.#frames.some(({ e }) => e?.some((/** @type {{term: number}} */ event) => event.term >= term));
     const found = hasArrived ? failoverIn(this.#frames) : null;
     this.#awaitedTerm = found === null ? term : 0;
@@ -80,13 +108,17 @@ export class Rewind {
   /**
    * Plays a failover that ran on nodes of the visitor's own, ten times slower.
    * @param {{state: any, frames: any[]}} replay
+   * @param {number} term of the new leader
+   * @returns {Promise<void>} as for `failover`
    */
-  ownFailover({ state, frames }) {
+  ownFailover({ state, frames }, term) {
     const found = failoverIn(frames);
-    if (found === null) return;
+    if (found === null) return Promise.resolve();
+    const shown = this.#untilLed(term);
     this.#own = { base: new Model(), frames };
     this.#own.base.begin({ at: 0, epoch: "own", ...state }, 0);
     this.#playSlowly(found);
+    return shown;
   }
 
   /** @param {{killed: number, elected: number}} failover */
@@ -116,6 +148,7 @@ export class Rewind {
     this.#until = Infinity;
     delete one(".stage", HTMLElement).dataset.rewound;
     if (wasShown) this.#onFrame([], true);
+    this.#release();
   }
 
   #stop() {
@@ -187,7 +220,17 @@ export class Rewind {
       ...PHASES.map((name, place) => html("li", { "data-reached": place <= reached, "aria-current": place === reached && "step" }, name)),
     );
     this.#onFrame(messages, isJump);
+    if (this.model !== null && this.#pending !== null && isLed(this.model, this.#pending.term)) this.#release();
   }
+}
+
+/**
+ * Whether a running node leads this term or a later one.
+ * @param {Model} model
+ * @param {number} term
+ */
+export function isLed(model, term) {
+  return [...model.nodes.values()].some((node) => node.state === "up" && node.role === "leader" && node.term >= term);
 }
 
 /**

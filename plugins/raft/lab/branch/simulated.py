@@ -50,6 +50,8 @@ FSYNC_US: Final = 500
 SNAPSHOT_EVERY: Final = 200
 USUAL: Final = Link()
 
+_FULL_DISK: Final = ("No space left on device", "is full")
+"""How the reason of a node ends that a full disk has stopped, in the live lab too."""
 _TICK: Final = Tick()
 _MESSAGE, _TIMER, _SYNCED, _WRITTEN, _ORDER = range(5)
 
@@ -280,6 +282,7 @@ class SimulatedLab:
         if disk.is_damaged or disk.is_full:
             why = "damaged" if disk.is_damaged else "full"
             self._say("disk", machine.id, f"n{machine.id} does not start: its disk is {why}")
+            self._looked(machine, reason=f"the disk of n{machine.id} is {why}")
             return
         durable, seed, clock_us = disk.recover(), self._prng.next() >> 1, machine.clock(self.now)
         settings = self._settings.get(machine.id) or next(iter(self._settings.values()), Settings())
@@ -385,6 +388,8 @@ class SimulatedLab:
         word = "well" if action.state == "ok" else action.state
         self._say("disk", machine.id, f"the disk of n{machine.id} is {word}")
         self._looked(machine, disk=action.state, disk_slow_ms=disk.slow_us // 1000)
+        if machine.node is None and not disk.is_full and self._looks[machine.id].reason.endswith(_FULL_DISK):
+            self._start(machine)
 
     def _heal(self) -> None:
         self._links.heal()

@@ -134,7 +134,8 @@ class Cluster:
         lab_node = self.nodes[number]
         if lab_node.runner is not None:
             return True
-        opened = await open_disk(lab_node, durable or Durable.empty(), self.threads)
+        lab_node.first = durable or lab_node.first
+        opened = await open_disk(lab_node, lab_node.first, self.threads)
         if opened is None or lab_node.runner is not None:
             self._looked(number)
             return lab_node.runner is not None

@@ -64,6 +64,10 @@ class LabNode:
         self.joined_after = (0, 0)
         """The term and index of the cluster's newest entry when this node was added."""
         self.flipped: tuple[Path, int] | None = None
+        self.waits_for_disk = False
+        """Whether its disk ended its last run, or refused its last start."""
+        self.first = Durable.empty()
+        """What its disk begins with. A full disk may refuse the first start."""
         self._scope = trio.CancelScope()
         self._ended = ended
         self._is_over = trio.Event()
@@ -107,6 +111,7 @@ class LabNode:
         self.core = self.runner.node
         self.before = Before(commit=self.core.commit_index)
         self.state, self.reason = "up", ""
+        self.waits_for_disk = False
         self._scope = trio.CancelScope()
         self._is_over = trio.Event()
         return self.runner
@@ -138,6 +143,7 @@ class LabNode:
     def note_failure(self, error: BaseException) -> None:
         """Keep the disk's error as the reason. Visitors read it, so paths begin at the node's folder."""
         self.reason = str(error).replace(str(self.folder), self.folder.name)
+        self.waits_for_disk = True
 
     def tear(self) -> None:
         """Leave half a frame at the end of the log, as a power cut in the middle of a write does. Blocks."""

@@ -120,6 +120,21 @@ class Operator:
                 if number in self.cluster.nodes:
                     await self.cluster.start(number)
 
+    async def revive_repaired(self) -> None:
+        """Start the nodes that a disk has stopped, unless an action still keeps that disk full or damaged."""
+        async with self._turn:
+            for number in list(self.cluster.nodes):
+                await self._start_if_repaired(number)
+
+    async def _start_if_repaired(self, number: int) -> bool:
+        lab_node = self._node(number)
+        if not lab_node.waits_for_disk or lab_node.files.is_full or lab_node.flipped is not None:
+            return False
+        if not await self.cluster.start(number):
+            return False
+        self._say("heal", number, f"n{number} started from its disk")
+        return True
+
     # --- Members
 
     async def _add(self, action: actions.Add) -> Result:
@@ -226,7 +241,10 @@ class Operator:
             "flipped": f"a bit on the disk of n{number} is flipped",
         }[action.state]
         self.cluster.looked(number)
-        return self._say("disk", number, text)
+        self._say("disk", number, text)
+        if action.state in ("ok", "slow") and await self._start_if_repaired(number):
+            return f"{text}, and n{number} started from its disk"
+        return text
 
     # --- The whole
 

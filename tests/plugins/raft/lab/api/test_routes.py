@@ -1,5 +1,6 @@
 """The lab over HTTP, in a host: what it shows, does, refuses, and keeps."""
 
+import errno
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ import trio
 from host.testing import RunningHost
 from plugins.raft.lab.view.feed import BURST_S
 from plugins.raft.lab.view.state_document import LOG_ROWS
+from quartet_raft.storage import Files
 from tests.plugins.raft.lab.api.kit import API, act, done, lab, led, state, until
 from tests.plugins.raft.lab.viewer import events
 
@@ -107,6 +109,10 @@ async def test_disk_that_is_full_or_damaged_stops_its_node_and_no_other(tmp_path
         assert "No space left" in found["nodes"][str(node)]["reason"]
         assert (await act(host, action="restart", node=node)).status_code == 409
         assert (await act(host, action="disk", node=node, state="ok")).status_code == 200
+        assert (await state(host))["nodes"][str(node)]["state"] == "up"
+        await act(host, action="kill", node=node)
+        await act(host, action="disk", node=node, state="ok")
+        assert (await state(host))["nodes"][str(node)]["state"] == "down"
         assert (await act(host, action="disk", node=node, state="torn")).status_code == 200
         assert (await act(host, action="restart", node=node)).status_code == 200
         assert (await act(host, action="disk", node=node, state="flipped")).status_code == 409
@@ -117,6 +123,30 @@ async def test_disk_that_is_full_or_damaged_stops_its_node_and_no_other(tmp_path
         assert (await state(host))["nodes"][str(node)]["state"] == "damaged"
         await act(host, action="heal")
         assert (await state(host))["nodes"][str(node)]["state"] == "up"
+        await act(host, action="kill", node=node)
+        await act(host, action="disk", node=node, state="flipped")
+        await act(host, action="restart", node=node)
+        await act(host, action="disk", node=node, state="ok")
+        assert (await state(host))["nodes"][str(node)]["state"] == "up"
+
+
+@pytest.mark.parametrize("action", [{"action": "propose", "key": "k", "value": "v"}, {"action": "reset"}])
+async def test_nodes_return_when_the_hosts_own_disk_has_room_again(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, action: dict[str, str]
+) -> None:
+    def refuse(*arguments: object) -> None:
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    def states(found: Any) -> list[str]:
+        return [node["state"] for node in found["nodes"].values()]
+
+    async with lab(tmp_path) as host:
+        await led(host)
+        with monkeypatch.context() as full:
+            full.setattr(Files, "write", refuse)
+            await act(host, **action)
+            await until(host, lambda found: "down" in states(found))
+        await until(host, lambda found: states(found) == ["up"] * 5 and found["cluster"]["leader"])
 
 
 BAD: tuple[tuple[Any, int], ...] = (

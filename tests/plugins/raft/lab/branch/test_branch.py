@@ -81,6 +81,15 @@ def test_branch_in_which_the_leader_dies_elects_another_and_takes_writes(life: R
     assert any(text.startswith("k is branched, read at") for text in texts)
 
 
+@pytest.mark.parametrize(("stop", "state"), [("propose", "up"), ("restart", "up"), ("kill", "down")])
+def test_room_on_a_disk_starts_only_a_node_that_the_disk_stopped(life: Recording, stop: str, state: str) -> None:
+    arguments = {"key": "k", "value": "v"} if stop == "propose" else {"node": 1}
+    steps = [{"action": "disk", "node": 1, "state": "full"}, {"after_ms": 10, "action": stop, **arguments}]
+    assert end_of(branch(life, len(life.steps), *steps))["nodes"]["1"]["state"] == "down"
+    room = {"after_ms": 500, "action": "disk", "node": 1, "state": "ok"}
+    assert end_of(branch(life, len(life.steps), *steps, room))["nodes"]["1"]["state"] == state
+
+
 def test_what_happens_in_a_branch_does_not_happen_in_the_recording(life: Recording) -> None:
     before = encode_recording(life)
     branch(life, len(life.steps) // 2, {"action": "kill", "node": "leader"})
