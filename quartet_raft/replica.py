@@ -309,7 +309,14 @@ class Replica(Peering):
         self.proposer = Proposer(runner, Forwarder(nursery, directory, options.secret, options.tls_client))
         self._versions = Versions(self, runner.node, self.machine, self.proposer)
         self.members = Members(
-            runner, transport, directory, self._log, self._removed, self._is_current, self._why_not_add
+            runner,
+            transport,
+            directory,
+            self._log,
+            self._removed,
+            self._is_current,
+            self._why_not_add,
+            self._server.disconnect,
         )
         self.health = Health(runner, self._log, self._obstacles)
         self.runner, self.nursery = runner, nursery

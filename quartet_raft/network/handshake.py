@@ -54,7 +54,7 @@ class Greeting(_Record):
     address: str = Field(default="", max_length=300)
     url: str = Field(default="", max_length=300)
     configuration: int = -1
-    """The index of the configuration by which the caller is a member; -1 when it is none by its own log."""
+    """An index at which the caller is or was a member by its own log; -1 when it has never been one."""
     known: dict[int, Known] = {}
     version: int = 0
     """`call` sets it."""

@@ -48,8 +48,14 @@ class Members:
         removed: Callable[[str], None],
         is_current: Mapping[int, bool] | None = None,
         why_not_add: Callable[[int, Address], Awaitable[str]] | None = None,
+        left: Callable[[int], None] = lambda member: None,
     ) -> None:
-        """`is_current` says by number whether a peer runs this version; `why_not_add` checks a node at an address."""
+        """`is_current` says by number whether a peer runs this version; `why_not_add` checks a node at an address.
+
+        `left` is called with each member whose removal is committed.
+        """
+        self._left = left
+        self._seen_members: set[int] = set()
         self._runner = runner
         self._transport = transport
         self._directory = directory
@@ -65,6 +71,7 @@ class Members:
         while True:
             if self._is_removed():
                 self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
+            self._note_leavers()
             self._connect()
             self._directory.all_upgraded = self.all_upgraded()
             change = self._next_change()
@@ -80,6 +87,15 @@ class Members:
         is_member = node.id in node.configuration.members
         directory.was_member = directory.was_member or is_member
         return directory.was_member and not is_member
+
+    def _note_leavers(self) -> None:
+        node = self._runner.node
+        self._seen_members.update(node.configuration.members)
+        if node.configuration_index > node.commit_index:
+            return
+        for member in self._seen_members.difference(node.configuration.members):
+            self._left(member)
+            self._seen_members.remove(member)
 
     def _connect(self) -> None:
         """Keep connections to all members; a node that has no group yet, to everybody that it knows.

@@ -181,10 +181,8 @@ class Peering:
     # --- Calls to others
 
     def _greeting(self, number: int) -> Greeting:
-        directory, runner = self.directory, self.runner
+        directory = self.directory
         assert directory is not None
-        node = runner.node if runner is not None else None
-        is_member = node is not None and node.id in node.configuration.members
         return Greeting(
             kind="peer",
             to=number,
@@ -194,13 +192,24 @@ class Peering:
             identity=directory.identity,
             address=str(self.options.peers[self.options.id]),
             url=self.http_url,
-            configuration=node.configuration_index if node is not None and is_member else -1,
+            configuration=self._index_as_member(),
             known=self._known(),
             all_upgraded=directory.all_upgraded,
             starts=directory.starts,
             run=self._run,
             leaders=self._leaders(),
         )
+
+    def _index_as_member(self) -> int:
+        """An index at which this node was a member, or -1. A peer with a later configuration can report its removal."""
+        assert self.directory is not None
+        if self.runner is None:
+            return -1
+        node = self.runner.node
+        if node.id in node.configuration.members:
+            return node.configuration_index
+        # The node has the entry that removes it, and may never hear that the entry is committed.
+        return node.configuration_index - 1 if self.directory.was_member else -1
 
     def _welcomed(self, number: int, welcome: Welcome) -> None:
         assert self.directory is not None

@@ -85,23 +85,30 @@ class Server:
         self._secret = secret
         self._tls = tls
         self._complaints: dict[str, float] = {}
-        self._connections: set[trio.CancelScope] = set()
+        self._connections: dict[trio.CancelScope, int] = {}
+        """Each with the member that calls as a peer, or 0."""
 
     async def serve(self, stream: trio.abc.Stream) -> None:
         """Serve one connection to its end. Whatever it sends, nothing else is hurt."""
         with trio.CancelScope() as scope:
-            self._connections.add(scope)
+            self._connections[scope] = 0
             try:
-                await self._serve(stream)
+                await self._serve(stream, scope)
             finally:
-                self._connections.remove(scope)
+                del self._connections[scope]
+
+    def disconnect(self, member: int) -> None:
+        """End a peer's connections. It then greets again, and the answer tells it of its removal."""
+        for scope, caller in self._connections.items():
+            if caller == member:
+                scope.cancel(reason="the caller is no longer a member")
 
     def disconnect_all(self) -> None:
         """End all connections, so that each caller must identify itself again."""
         for scope in self._connections:
             scope.cancel(reason="all callers must identify themselves again")
 
-    async def _serve(self, stream: trio.abc.Stream) -> None:
+    async def _serve(self, stream: trio.abc.Stream, scope: trio.CancelScope) -> None:
         if self._tls is not None:
             stream = trio.SSLStream(stream, self._tls, server_side=True, https_compatible=True)
         frames = Frames()
@@ -111,6 +118,7 @@ class Server:
                 kind, sender, greeting = await self._greeted(stream, frames, payloads.pop(0))
             runner = self._host.runner
             if kind == "peer" and runner is not None:
+                self._connections[scope] = sender
                 await self._serve_peer(runner, stream, frames, sender, greeting, payloads)
             elif kind == "client" and runner is not None:
                 await _ClientConnection(runner, stream, self._host.transport).serve(frames, payloads)

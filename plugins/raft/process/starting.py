@@ -19,14 +19,14 @@ SECURITY_OPTIONS: Final = """  --http-cert and --http-key for TLS
 def why_no_data(folder: Path) -> str:
     """Why `--require-data` refuses a folder, and what to do; "" if the folder holds a node's log. Writes nothing."""
     try:
-        os.listdir(folder)
-        problem = "" if holds_a_log(folder) else "holds no data of a node"
+        os.scandir(folder).close()  # `holds_a_log` takes a folder that it cannot read for an empty one.
+        if holds_a_log(folder):
+            return ""
+        problem = "holds no data of a node"
     except FileNotFoundError:
         problem = "does not exist"
     except OSError as error:
         return f"--require-data: {folder.absolute()} cannot be read: {error.strerror}. Check --data-dir"
-    if not problem:
-        return ""
     return (
         f"--require-data: {folder.absolute()} {problem}. Check --data-dir, and that its disk is mounted. "
         "If this node has lost its disk, start it once with --join in place of --require-data"

@@ -10,6 +10,7 @@ import trio
 from plugins.raft.process.node import NotThisGroup
 from plugins.raft.process.recovery import recover_alone
 from quartet_raft.network.directory import Address, group_of
+from quartet_raft.network.folder import NodeRemoved
 from quartet_raft.network.handshake import Welcome
 from quartet_raft.network.joining import OLD, PATIENCE_S, decide
 from quartet_raft.network.options import NodeOptions
@@ -85,6 +86,38 @@ async def test_removed_follower_hears_of_it_and_ends(tmp_path: Path) -> None:
         follower = next(number for number in (1, 2, 3) if number != leader)
         await nodes.remove(leader, follower)
         assert "was removed" in str(await nodes.end_of(follower))
+
+
+@pytest.mark.parametrize("role", ["voter", "learner"])
+async def test_node_that_joined_ends_at_its_removal(role: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    if role == "learner":
+        monkeypatch.setattr("quartet_raft.network.members.next_change", lambda node, member_at: None)
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1)
+        await nodes.start(2, among=(1, 2), joins=True)
+        # The new node greets before it is a member.
+        while not ((transport := nodes.processes[2].transport) and transport.member_at(1)):  # noqa: ASYNC110
+            await trio.sleep(0.02)
+        assert (await nodes.insist(1, "POST", "/members", {"id": 2, "address": str(nodes.peers[2])}))[0] == 202
+        await nodes.until(2, lambda members: members.get(2, {}).get("role") == role)
+        await nodes.remove(1, 2)
+        with trio.fail_after(20):
+            assert isinstance(await nodes.end_of(2), NodeRemoved)
+
+
+async def test_removed_leader_ends_at_a_new_start_without_its_commit_index(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1, 2)
+        await nodes.put(1, "colour", "red")
+        await nodes.settled(1, 2)
+        leader = await nodes.leader(1)
+        await nodes.remove(3 - leader, leader)
+        await nodes.end_of(leader)
+        del nodes.ended[leader]
+        (nodes.data_dir(leader) / "applied").unlink(missing_ok=True)
+        await nodes.start(leader, among=(1, 2))
+        with trio.fail_after(20):
+            assert isinstance(await nodes.end_of(leader), NodeRemoved)
 
 
 async def test_member_is_not_removed_when_the_group_would_stop(tmp_path: Path) -> None:
