@@ -11,6 +11,8 @@ NODE_PACKAGES := $(if $(shell command -v npm),node_modules/.package-lock.json)
 # Tests start hundreds of Python processes. Without cached bytecode, each of them would compile its source again.
 unexport PYTHONDONTWRITEBYTECODE
 
+KUBERNETES_TESTS := tests/plugins/raft/clients/kubernetes
+
 # The supported versions.
 PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # Each step of `make release-check` is one call of make. Shared steps mostly wait, or use one core, so several run at
@@ -21,12 +23,15 @@ SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades 
 TESTS_OF_browser := tests/browser
 TESTS_OF_plugins := tests/plugins
 TESTS_OF_rest := tests --ignore=$(TESTS_OF_browser) --ignore=$(TESTS_OF_plugins)
+# Kubernetes' steps run alone, because its tests and leases have short time limits.
 # The longest steps come last, because a repair starts the check again.
 RELEASE_STEPS := "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster \
+  test-kubernetes-storage test-kubernetes-cluster \
   "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short test-recordings
+.PHONY: test-kubernetes-storage test-kubernetes-cluster
 .PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
@@ -68,12 +73,12 @@ coverage: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/coverage run -m pytest $(EVERY_CORE) $(TESTS); status=$$?; \
 	  $(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
-## release-check: all tests once, the first tier in each other setting, short soaks and real clients; a second call resumes
+## release-check: all tests once, the first tier in each other setting, short soaks, real clients and Kubernetes; a second call resumes
 release-check: setup
 	@CI=true .ci/list-not-run $(BIN)/python -m tests.release_check $(RELEASE_STEPS)
 
 list-release-only:
-	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks and real clients: make release-check"
+	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks, real clients, and Kubernetes' storage tests and control plane: make release-check"
 
 ## test-pythons: all tests on every supported Python, from conda-forge; PYTHONS=3.13 chooses one, TIER=test the first tier
 TIER ?= test test-slow test-long
@@ -99,12 +104,22 @@ test-upgrades: setup
 	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py
 
 ## test-clients: all of the following
-test-clients: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in
+test-clients: test-clients-raft test-kubernetes-storage test-kubernetes-cluster test-clients-gateway test-clients-frontrow test-clients-sign-in
 
-## test-clients-raft: install etcd, kube-apiserver, Patroni, etcd3gw and npm's etcd3 under .cache/clients, and judge Raft's store with them
+## test-clients-raft: install etcd, promtool, kube-apiserver, Patroni, etcd3gw and npm's etcd3 under .cache/clients, and judge Raft's store with them
 test-clients-raft: setup
 	@$(BIN)/python -m tests.plugins.raft.clients.installed
-	@$(BIN)/python -m pytest tests/plugins/raft/clients
+	@$(BIN)/python -m pytest tests/plugins/raft/clients --ignore=$(KUBERNETES_TESTS)
+
+## test-kubernetes-storage: build Kubernetes' own storage tests under .cache/clients, and run them on Raft's store
+test-kubernetes-storage: setup
+	@$(BIN)/python -m tests.plugins.raft.clients.installed --kubernetes-storage
+	@$(BIN)/python -m pytest $(KUBERNETES_TESTS)/test_storage.py $(KUBERNETES_TESTS)/test_storage_results.py
+
+## test-kubernetes-cluster: install kubeadm and a control plane under .cache/clients, run it on Raft's store through restarts and kills, and follow the manual's move from etcd
+test-kubernetes-cluster: setup
+	@$(BIN)/python -m tests.plugins.raft.clients.installed --kubernetes-cluster
+	@$(BIN)/python -m pytest $(KUBERNETES_TESTS)/test_cluster.py $(KUBERNETES_TESTS)/test_manual.py
 
 ## test-clients-gateway: install Codex, Claude Code, Cline, Continue, crewAI, aider, llm, the AI SDK and a real model under .cache/clients, run them with the gateway, and judge the import with LiteLLM
 test-clients-gateway: setup

@@ -32,6 +32,7 @@ LEFT_OUT = {
         "quartet raft shrink": "needs the link of a failing run",
     },
     "raft/patroni.md": {"patronictl": "needs Patroni, which `make test-clients-raft` installs"},
+    "raft/kubernetes.md": {"": "needs Kubernetes and etcd; `make test-kubernetes-cluster` runs every command"},
     "raft/etcd.md": dict.fromkeys(
         ("etcdctl", "quartet raft import"), "needs etcd: `make test-clients-raft` installs it"
     ),

@@ -1,13 +1,16 @@
 """Real etcd, and programs that were written for it, each in a folder of its own below `.cache/clients`.
 
-    python -m tests.plugins.raft.clients.installed [--only-etcd]
+    python -m tests.plugins.raft.clients.installed [--only-etcd | --kubernetes-storage | --kubernetes-cluster]
 
-installs them (`make test-clients-raft`), or only etcd and the programs on its Go client (`make bench`).
+installs them (`make test-clients-raft`), or only etcd and the programs on its Go client (`make bench`), or what
+`make test-kubernetes-storage` or `make test-kubernetes-cluster` needs.
 Until then, the tests that need one of them are skipped.
 `ETCD3_REPOSITORY` may name a mirror of the git repository of the npm package etcd3, whose tarball lacks its tests.
 """
 
 import argparse
+import fcntl
+import json
 import os
 import shutil
 import stat
@@ -22,8 +25,18 @@ GO_MODULE: Final = Path(__file__).with_name("go")
 GO_PROGRAMS: Final = FOLDER / "go"
 ETCD: Final = GO_PROGRAMS / "etcd"
 ETCDCTL: Final = GO_PROGRAMS / "etcdctl"
+ETCDUTL: Final = GO_PROGRAMS / "etcdutl"
 KUBE_APISERVER: Final = FOLDER / "kubernetes" / "bin" / "kube-apiserver"
-KUBERNETES_BUILD: Final = "kubernetes-server==1.34.3"
+KUBE_CONTROLLER_MANAGER: Final = KUBE_APISERVER.with_name("kube-controller-manager")
+KUBE_SCHEDULER: Final = KUBE_APISERVER.with_name("kube-scheduler")
+KUBEADM: Final = KUBE_APISERVER.with_name("kubeadm")
+KUBECTL: Final = KUBE_APISERVER.with_name("kubectl")
+KUBERNETES_VERSION: Final = "1.34.3"
+KUBERNETES_BUILDS: Final = tuple(f"kubernetes-{part}=={KUBERNETES_VERSION}" for part in ("server", "node", "client"))
+STORAGE_MODULE: Final = "k8s.io/apiserver@v0.37.2"
+STORAGE_MODULE_SUM: Final = "h1:9Jq73PeHAA0RThpW7ou6lBcO2+SxLcPrAgleONSMUNQ="
+STORAGE_TESTS: Final = FOLDER / "kubernetes-storage" / "etcd3.test"
+"""Kubernetes' storage tests as one program."""
 ETCD3: Final = FOLDER / "etcd3"
 ETCD3_SUITE: Final = ETCD3 / "lib" / "test"
 ETCD3_COMMIT: Final = "a974833ddcc5648cc0a24fcf6854657fdf7a4d5b"
@@ -36,38 +49,80 @@ PYTHON: Final = {"patroni": ("patroni[etcd3]==4.1.5", "psycopg[binary]==3.3.10")
 SYSTEM_PYTHON: Final = Path("/usr/bin/python3")
 
 
-def installed(program: Path) -> Path:
-    """Return `program`, or skip the test if it is not installed."""
+def installed(program: Path, target: str = "test-clients-raft") -> Path:
+    """Return `program`, or skip the test if it is not installed. `make target` installs it."""
     # The installer and the benchmark use this module without pytest.
     import pytest
 
     if not program.exists():
-        pytest.skip("NOT RUN: etcd and its real clients are not installed: make test-clients-raft")
+        pytest.skip(f"NOT RUN: etcd and its real clients are not installed: make {target}")
     return program
 
 
 def main() -> None:
-    """Install all of them, or only etcd."""
+    """Install the programs of one target of make."""
     parser = argparse.ArgumentParser(prog="python -m tests.plugins.raft.clients.installed")
-    parser.add_argument("--only-etcd", action="store_true")
-    is_only_etcd = parser.parse_args().only_etcd
-    _build_go_programs()
-    if is_only_etcd:
-        return
+    part = parser.add_mutually_exclusive_group()
+    part.add_argument("--only-etcd", action="store_true")
+    part.add_argument("--kubernetes-storage", action="store_true")
+    part.add_argument("--kubernetes-cluster", action="store_true")
+    options = parser.parse_args()
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    with (FOLDER / "raft.lock").open("w") as lock:
+        # The release check runs several of these targets at once.
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if options.kubernetes_storage:
+            _build_storage_tests()
+            return
+        _build_go_programs("./...")
+        if options.kubernetes_cluster:
+            _build_go_programs("tool")
+            programs = [KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, KUBEADM, KUBECTL]
+            _install_programs(programs, KUBERNETES_BUILDS)
+        elif not options.only_etcd:
+            _install_clients()
+
+
+def _install_clients() -> None:
+    # That module imports this one.
+    from tests.plugins.raft.clients import operators_tools
+
     for name, requirements in PYTHON.items():
         subprocess.run([_public_python(), "-m", "venv", FOLDER / name], check=True)
         pip = [FOLDER / name / "bin" / "python", "-m", "pip", "install", "-q", "--disable-pip-version-check"]
         subprocess.run([*pip, *requirements], check=True)
-    _install_program(KUBE_APISERVER, KUBERNETES_BUILD)
+    _install_programs([KUBE_APISERVER], KUBERNETES_BUILDS)
     _install_etcd3()
+    operators_tools.install(_go())
+    _install_programs([operators_tools.PROMTOOL], (operators_tools.PROMETHEUS_BUILD,))
 
 
-def _build_go_programs() -> None:
-    """The first build takes some minutes. Later ones compile only what has changed."""
+def _go() -> str:
     if not (go := shutil.which("go")):
         sys.exit(f"etcd is built from its Go modules. Put Go on PATH, in the version of {GO_MODULE / 'go.mod'}.")
+    return go
+
+
+def _build_go_programs(pattern: str) -> None:
+    """The first build takes some minutes. Later ones compile only what has changed."""
     GO_PROGRAMS.mkdir(parents=True, exist_ok=True)
-    subprocess.run([go, "build", "-buildvcs=false", "-o", GO_PROGRAMS, "./..."], cwd=GO_MODULE, check=True)
+    subprocess.run([_go(), "build", "-buildvcs=false", "-o", GO_PROGRAMS, pattern], cwd=GO_MODULE, check=True)
+
+
+def _build_storage_tests() -> None:
+    """Build them in a copy of their module, because Go's `-overlay` replaces no file of a downloaded module."""
+    module = json.loads(subprocess.check_output([_go(), "mod", "download", "-json", STORAGE_MODULE], cwd=FOLDER))
+    if module["Sum"] != STORAGE_MODULE_SUM:
+        sys.exit(f"{STORAGE_MODULE} has the checksum {module['Sum']}, but {STORAGE_MODULE_SUM} is expected.")
+    copy = STORAGE_TESTS.with_name("apiserver")
+    shutil.rmtree(copy, ignore_errors=True)
+    shutil.copytree(module["Dir"], copy)
+    subprocess.run(["chmod", "-R", "u+w", copy], check=True)
+    theirs = copy / "pkg/storage/etcd3/testserver/test_server.go"
+    theirs.write_text(theirs.read_text().replace("func RunEtcd(", "func runEmbeddedEtcd("))
+    shutil.copy(Path(__file__).with_name("kubernetes") / "on_quartet.go", theirs.parent)
+    build = [_go(), "test", "-c", "-vet=off", "-buildvcs=false", "-o", STORAGE_TESTS, "./pkg/storage/etcd3"]
+    subprocess.run(build, cwd=copy, check=True)
 
 
 def _install_etcd3() -> None:
@@ -82,18 +137,24 @@ def _install_etcd3() -> None:
     subprocess.run(["node_modules/.bin/tsc", "--typeRoots", "node_modules/@types"], cwd=ETCD3, check=True)
 
 
-def _install_program(program: Path, build: str) -> None:
-    if program.exists():
+def _install_programs(programs: list[Path], builds: tuple[str, ...]) -> None:
+    """Install programs of one folder, from these builds of conda-forge or else from PATH."""
+    if all(program.exists() for program in programs):
         return
     if micromamba := shutil.which("micromamba"):
+        prefix = programs[0].parents[1]
+        shutil.rmtree(prefix, ignore_errors=True)
         create = [micromamba, "create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]
-        subprocess.run([*create, "--prefix", program.parents[1], build], check=True)
-    elif own := shutil.which(program.name):
+        subprocess.run([*create, "--prefix", prefix, *builds], check=True)
+        return
+    for program in programs:
+        if not (own := shutil.which(program.name)):
+            sys.exit(
+                f"Raft's judges need {program.name}. Put it on PATH, or `micromamba`, which gets it from conda-forge."
+            )
         program.parent.mkdir(parents=True, exist_ok=True)
         program.unlink(missing_ok=True)
         program.symlink_to(own)
-    else:
-        sys.exit(f"Raft's judges need {program.name}. Put it on PATH, or `micromamba`, which gets it from conda-forge.")
 
 
 def _public_python() -> Path:
