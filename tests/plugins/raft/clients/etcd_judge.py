@@ -1,11 +1,10 @@
-"""Sends real etcd and our nodes the same requests, and compares every answer and every watch event.
+"""Sends real etcd and our nodes the same requests, and compares every answer and every message of their streams.
 
     python -m tests.plugins.raft.clients.etcd_judge FIRST_SEED SEEDS REQUESTS
 
 runs more seeds than the tests do. `comparable` names everything that may differ.
 """
 
-import http.client
 import json
 import sys
 import tempfile
@@ -16,28 +15,22 @@ from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from itertools import zip_longest
 from pathlib import Path
-from typing import Any
-from urllib.parse import urlsplit
+from typing import Any, NamedTuple
 
 from benchmarks.raft_etcd import ETCD_TIMING, EtcdGroup
 from plugins.raft.process.local import LocalGroup
 from tests.plugins.raft.clients.etcd_requests import Requests
+from tests.plugins.raft.clients.etcd_streams import TIMEOUT_S, GrpcStream, JsonStream, Stream, body_of, post
 
-TIMEOUT_S = 30
 POLL_S = 0.02
 READ = {"key": "AA==", "count_only": True}
 WATCH_BODY_BYTES_MAX = 500
 """etcd may lose the rest of a longer body once it has begun to answer."""
 MARK_ID = "1000"
+NO_WATCH = "-1"
+REFUSED_WATCH = {"create_request": {"key": "Yg==", "range_end": "YQ=="}}
 LAST_KEY = "////"
 """Three bytes of 255, after all keys of `Requests`."""
-
-
-def post(url: str, path: str, body: Any) -> tuple[http.client.HTTPConnection, http.client.HTTPResponse]:
-    """Send a document, or bytes as they are."""
-    connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=TIMEOUT_S)
-    connection.request("POST", path, body if isinstance(body, bytes) else json.dumps(body))
-    return connection, connection.getresponse()
 
 
 def ask(url: str, path: str, body: Any) -> tuple[int, Any]:
@@ -70,33 +63,59 @@ def comparable(document: Any) -> Any:
     return found
 
 
-class _Watch:
-    """One watch request on one store."""
+def _watch_requests(creations: list[Any]) -> list[Any]:
+    marking = {"key": LAST_KEY, "watch_id": MARK_ID}
+    return [{"create_request": creation} for creation in (*creations, marking)]
 
-    def __init__(self, url: str, body: bytes, creations: int) -> None:
-        self.connection, self._answer = post(url, "/v3/watch", body)
-        self.events: dict[str, list[Any]] = defaultdict(list)
-        self.notices: list[Any] = []
-        while sum("created" in notice for notice in self.notices) < creations:
-            self.read()
 
-    def read(self) -> None:
-        result = json.loads(self._answer.readline())["result"]
-        watch_id = result.get("watch_id", "0")
-        if "events" in result:
-            assert int(result["header"]["revision"]) >= int(result["events"][-1]["kv"]["mod_revision"])
-            self.events[watch_id] += result["events"]
-            return
-        self.notices.append(comparable(result))
+class _Watches:
+    """One stream of watches on one store. `got` has all that each watch received, in order."""
+
+    def __init__(self, stream: Stream, creations: int) -> None:
+        self.stream = stream
+        self.got: dict[str, list[Any]] = defaultdict(list)
+        self.has_compacted_watch = False
+        while creations:
+            creations -= "created" in self._read()
+
+    def _read(self) -> Any:
+        """The stores may divide events into messages differently. Any other message counts as a whole."""
+        message = self.stream.read()
+        got = self.got[message.get("watch_id", "0")]
+        self.has_compacted_watch |= "compact_revision" in message
+        if "events" in message:
+            assert int(message["header"]["revision"]) >= int(message["events"][-1]["kv"]["mod_revision"])
+            assert set(message) <= {"header", "watch_id", "events", "fragment"}, message
+            got += [event for event in message["events"] if event["kv"]["key"] != LAST_KEY]
+        else:
+            got.append(comparable(message))
+        return message
+
+    def request(self, request: Any) -> None:
+        """Send a request that may get no answer, and wait until the store has taken it."""
+        assert isinstance(self.stream, GrpcStream)
+        self.stream.send(request)
+        self.stream.send(REFUSED_WATCH)
+        while "cancel_reason" not in self._read():
+            pass
 
     def read_until(self, mark: str) -> None:
-        """Read up to the marking watch's event of revision `mark`. Other watches' copies of marks are dropped."""
-        while mark not in [event["kv"]["mod_revision"] for event in self.events[MARK_ID]]:
-            self.read()
-        kept = {
-            one: [event for event in events if event["kv"]["key"] != LAST_KEY] for one, events in self.events.items()
-        }
-        self.events = defaultdict(list, {one: events for one, events in sorted(kept.items()) if events})
+        """Read up to the marking watch's event of revision `mark`."""
+        while True:
+            message = self._read()
+            revisions = [event["kv"]["mod_revision"] for event in message.get("events", ())]
+            if message.get("watch_id") == MARK_ID and mark in revisions:
+                break
+        # Refusals and progress answers belong to no watch, and etcd sends them through two queues.
+        self.got[NO_WATCH].sort(key=str)
+
+
+class _Pair(NamedTuple):
+    """The same stream on both stores."""
+
+    text: str
+    expected: _Watches
+    found: _Watches
 
 
 class Judge:
@@ -107,7 +126,7 @@ class Judge:
         self._ours = ours
         self._seed = seed
         self._requests = Requests(seed)
-        self._watches: list[tuple[bytes, _Watch, _Watch]] = []
+        self._pairs: list[_Pair] = []
         self.seen: Counter[str] = Counter()
         """How often each kind of outcome was compared."""
         self.same("/v3/kv/range", READ)
@@ -138,52 +157,77 @@ class Judge:
             is_compaction = path.endswith("compaction")
             if is_compaction:
                 # A watch that is still behind may or may not survive a compaction.
-                self._catch_up()
+                self.catch_up()
             if "code" not in self.same(path, body) and is_compaction:
                 requests.compacted = int(body.get("revision") or 0)
             if requests.random.random() < 0.02:
-                self._open_watch()
-        self._catch_up()
-        for _, expected, found in self._watches:
-            expected.connection.close()
-            found.connection.close()
-        self._watches.clear()
+                self._open_any_watches()
+            if requests.random.random() < 0.01:
+                self._send_any_requests()
+        self.close_watches()
 
-    def _open_watch(self) -> None:
-        requests, url = self._requests, self._ours()
-        ask(url, "/v3/kv/range", READ)
+    def _open_any_watches(self) -> None:
+        requests = self._requests
         creations = []
         for _ in range(requests.random.randint(1, 4)):
             past = requests.random.randint(requests.compacted + 1, max(requests.compacted + 1, requests.revision))
-            start = requests.random.choice((0, past, past, max(0, requests.compacted - 1), requests.revision + 3))
-            creations.append({"create_request": requests.watch(start)})
-        creations.append({"create_request": {"key": LAST_KEY, "watch_id": MARK_ID}})
-        while len(body := "\n".join(map(json.dumps, creations)).encode()) > WATCH_BODY_BYTES_MAX:
+            starts = (0, 0, past, past, past, max(0, requests.compacted - 1), requests.revision + 3, -1)
+            creations.append(requests.watch(requests.random.choice(starts)))
+        kind = requests.random.choice((JsonStream, GrpcStream))
+        while kind is JsonStream and len(body_of(_watch_requests(creations))) > WATCH_BODY_BYTES_MAX:
             del creations[0]
-        self._watches.append((body, _Watch(self._etcd, body, len(creations)), _Watch(url, body, len(creations))))
+        self.watch(kind, creations)
 
-    def _catch_up(self) -> None:
-        """Read both sides of every watch up to now, and compare them."""
-        if not self._watches:
+    def watch(self, kind: type[Stream], creations: list[Any]) -> None:
+        """Open a stream with these watches on both stores."""
+        url = self._ours()
+        ask(url, "/v3/kv/range", READ)
+        requests = _watch_requests(creations)
+        expected = _Watches(kind(self._etcd, "watch", requests), len(requests))
+        found = _Watches(kind(url, "watch", requests), len(requests))
+        self._pairs.append(_Pair(f"{kind.__name__} {json.dumps(creations)}", expected, found))
+
+    def _send_any_requests(self) -> None:
+        """Cancel a watch or ask for progress, on each stream that takes further requests."""
+        self.catch_up()
+        for pair in self._pairs:
+            # etcd counts a compacted watch as open and behind, until its client cancels it.
+            if pair.expected.stream.is_duplex and not pair.expected.has_compacted_watch:
+                cancel = {"cancel_request": {"watch_id": self._requests.random.choice((0, 1, 77))}}
+                request = self._requests.random.choice((cancel, {"progress_request": {}}))
+                pair.expected.request(request)
+                pair.found.request(request)
+                self.seen["requests on open streams"] += 1
+
+    def catch_up(self) -> None:
+        """Read both sides of every stream up to now, and compare all that they have sent."""
+        if not self._pairs:
             return
         self._wait_for_etcds_watches()
-        # The last watch of each request gets this change, after the other watches have got theirs.
+        # The last watch of each stream gets this change, after the other watches have got theirs.
         mark = self.same("/v3/kv/put", {"key": LAST_KEY})["header"]["revision"]
-        for body, expected, found in self._watches:
-            for watch in (expected, found):
-                watch.read_until(mark)
-            context = f"seed {self._seed}: {body.decode()}"
-            assert sorted(found.notices, key=str) == sorted(expected.notices, key=str), (
-                f"{context}\netcd {expected.notices}\nours {found.notices}"
-            )
-            for watch_id in expected.events | found.events:
-                for theirs, ours in zip_longest(expected.events[watch_id], found.events[watch_id]):
-                    assert json.dumps(ours) == json.dumps(theirs), f"{context}\n{watch_id}: etcd {theirs}\nours {ours}"
-            self.seen["events"] += sum(map(len, expected.events.values()))
-            self.seen["compacted watches"] += sum("compact_revision" in notice for notice in expected.notices)
-            for watch in (expected, found):
-                watch.events.clear()
-                watch.notices.clear()
+        for text, expected, found in self._pairs:
+            expected.read_until(mark)
+            found.read_until(mark)
+            for watch_id in expected.got | found.got:
+                for theirs, ours in zip_longest(expected.got[watch_id], found.got[watch_id]):
+                    context = f"seed {self._seed}: {text}\nwatch {watch_id}"
+                    assert json.dumps(ours) == json.dumps(theirs), f"{context}\netcd {theirs}\nours {ours}"
+                    self.seen[f"events in {type(found.stream).__name__}"] += "kv" in theirs
+                    self.seen["compacted watches"] += "compact_revision" in theirs
+                    self.seen["progress answers"] += set(theirs) == {"header", "watch_id"}
+            expected.got.clear()
+            found.got.clear()
+
+    def close_watches(self) -> None:
+        """Compare all streams for the last time."""
+        try:
+            self.catch_up()
+        finally:
+            for pair in self._pairs:
+                pair.expected.stream.close()
+                pair.found.stream.close()
+            self._pairs.clear()
 
     def _wait_for_etcds_watches(self) -> None:
         """etcd serves watches from old revisions in the background. Wait until it counts none."""

@@ -28,7 +28,9 @@ def test_one_node_with_random_requests_answers_as_etcd(tmp_path: Path, seed: int
     with both_stores(tmp_path, 1) as (etcd, ours):
         judge = Judge(etcd, lambda: ours.urls[1], seed)
         judge.run(2500)
-    assert judge.seen["events"] > 300
+    assert judge.seen["events in JsonStream"] > 100
+    assert judge.seen["events in GrpcStream"] > 100
+    assert judge.seen["progress answers"]
     assert judge.seen["compacted watches"]
     assert len([outcome for outcome in judge.seen if outcome.startswith("etcdserver")]) == 11
 

@@ -23,13 +23,13 @@ BALLAST_MB = 40
 """With the values that they replace, these writes overflow the default history."""
 
 
-def report_of(group: LocalGroup, steps: Iterable[None], ballast_mb: int = BALLAST_MB) -> Any:
-    """Run the application, and let it work after each step."""
-    command = [installed(GO_PROGRAMS / "application"), str(ballast_mb), *group.urls.values()]
+def report_of(group: LocalGroup, steps: Iterable[str | None]) -> Any:
+    """Run the application, and let it work after each step. After the step "ballast", it overflows the history again."""
+    command = [installed(GO_PROGRAMS / "application"), str(BALLAST_MB), *group.urls.values()]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as application:
         try:
-            for _ in steps:
-                print(file=application.stdin, flush=True)
+            for step in steps:
+                print(step or "", file=application.stdin, flush=True)
                 assert application.stdout.readline() == "worked\n"
             report = json.loads(application.communicate(timeout=WAIT_S)[0])
         finally:
@@ -68,14 +68,20 @@ def test_watches_locks_and_leases_outlive_a_crash_of_each_node(tmp_path: Path) -
         assert report_of(group, rolling(group, group.kill))["faults"] == []
 
 
-def test_an_upgrade_from_the_last_release_and_back_loses_nothing(tmp_path: Path) -> None:
-    def there_and_back() -> Iterator[None]:
-        for old in (set(), set(group.peers)):
-            group.old = old
-            yield from rolling(group, group.stop)
+@pytest.mark.parametrize("rolls_back", [True, False])
+def test_an_upgrade_from_the_last_release_loses_nothing(tmp_path: Path, rolls_back: bool) -> None:
+    def upgrade_and_restart() -> Iterator[str | None]:
+        group.old = set()
+        yield from rolling(group, group.stop)
+        if rolls_back:
+            group.old = set(group.peers)
+        else:
+            # Release 0.2.0 could not resume the quiet watches after this.
+            yield "ballast"
+        yield from rolling(group, group.stop)
 
     installed(GO_PROGRAMS)
     with MixedGroup(tmp_path, code_of(LAST), (*ETCD_TIMING, "--snapshot-every", "2000")) as group:
         group.leader()
-        assert report_of(group, there_and_back(), ballast_mb=0)["faults"] == []
+        assert report_of(group, upgrade_and_restart())["faults"] == []
         assert not [number for number in group.peers if "differ" in group.log(number).read_text()]

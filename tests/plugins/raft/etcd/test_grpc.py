@@ -178,7 +178,6 @@ async def test_a_bad_call_gets_its_status_and_fails_alone(tmp_path: Path, monkey
 
 async def test_a_watch_stream_keeps_its_order_and_its_bounds(tmp_path: Path, monkeypatch: Any) -> None:
     monkeypatch.setattr(history, "PASS_MAX", 1)
-    monkeypatch.setattr("plugins.raft.process.watch.FRESH_SHARE", 1)
     monkeypatch.setattr(watching, "WATCHES_BYTES_MAX", 2 * watching.WATCH_OVERHEAD_BYTES + 10)
     async with served(tmp_path, limits=Limits(history_bytes=1_000_000)) as group:
         with connected(group.nodes[1].http_url) as client:

@@ -18,6 +18,9 @@ from tests.released.releases import LAST, code_of
 from tests.waiting import wait_until
 
 LONG_TTL_S = 3600
+QUIET = "cQ=="
+GONE = "Zw=="
+BUSY = "Yg=="
 
 pytestmark = pytest.mark.slow
 
@@ -81,6 +84,65 @@ def test_revisions_leases_and_watches_go_on_through_an_upgrade(tmp_path: Path, v
             with httpx.stream("POST", f"{group.urls[number]}/v3/watch", json=watch, timeout=WAIT_S) as stream:
                 assert any(f'"mod_revision":"{revision}"' in line for line in stream.iter_lines())
             wait_until(lambda short=short: call(3, "lease/timetolive", {"ID": short}).get("TTL") == "-1")
+
+
+def test_quiet_watches_resume_exactly_where_a_node_has_traces(tmp_path: Path) -> None:
+    options = ("--snapshot-every", "10", "--history-bytes", "5000", "--election-timeout-ms", "1000")
+    with MixedGroup(tmp_path, code_of("0.2.0"), options) as group:
+
+        def call(number: int, name: str, body: Any) -> Any:
+            url = f"{group.urls[number]}/v3/{name}"
+            return wait_until(lambda: (got := httpx.post(url, json=body, timeout=WAIT_S)).is_success and got.json())
+
+        def churn() -> int:
+            """Write more than a snapshot leaves in the log. Returns the first revision."""
+            first = int(call(1, "kv/put", {"key": GONE})["header"]["revision"])
+            call(1, "kv/deleterange", {"key": GONE})
+            for _ in range(100):
+                call(1, "kv/put", {"key": BUSY})
+            return first
+
+        def resumes(number: int, key: str, start_revision: int) -> bool:
+            call(number, "kv/range", {"key": key})
+            body = json.dumps({"create_request": {"key": key, "start_revision": start_revision}})
+            body += json.dumps({"progress_request": {}})
+            with httpx.stream("POST", f"{group.urls[number]}/v3/watch", content=body, timeout=WAIT_S) as stream:
+                return "compact_revision" not in next(line for line in stream.iter_lines() if "created" not in line)
+
+        def wait_for_agreement() -> None:
+            index = httpx.get(f"{group.urls[1]}/kv", timeout=WAIT_S).json()["index"]
+            wait_until(lambda: all((group.status(number) or {}).get("agreed", 0) >= index for number in group.peers))
+
+        unknown = churn()
+        group.restart(1)
+        group.restart(2)
+        known = churn()
+        assert [resumes(number, QUIET, known) for number in (1, 2, 3)] == [True, True, False]
+        assert not resumes(1, GONE, unknown)
+        assert not resumes(1, GONE, known)
+
+        # The release opens a folder with traces, and its next snapshot lacks them.
+        group.restart(2, is_old=True)
+        churn()
+        assert not resumes(2, QUIET, known)
+        group.restart(2)
+        assert not resumes(2, QUIET, known)
+        call(1, "kv/compaction", {"revision": known})
+        wait_for_agreement()
+
+        # A follower gets the traces with its leader's snapshot, and keeps them when all nodes crash.
+        group.restart(3)
+        group.kill(3)
+        missed = churn()
+        group.restart(2)
+        group.start(3)
+        assert resumes(3, QUIET, missed)
+        for number in group.peers:
+            group.kill(number)
+        for number in group.peers:
+            group.start(number)
+        assert all(resumes(number, QUIET, missed) and not resumes(number, GONE, missed) for number in group.peers)
+        assert not [number for number in group.peers if "differ" in group.log(number).read_text()]
 
 
 def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path) -> None:

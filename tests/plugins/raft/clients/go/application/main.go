@@ -2,7 +2,8 @@
 //
 //	application BALLAST_MEGABYTES ENDPOINT...
 //
-// It answers each line of its input once it has done some more work. At the end of the input it prints a report as JSON.
+// It answers each line of its input once it has done some more work, which after the line "ballast" includes the ballast
+// again. At the end of the input it prints a report as JSON.
 package main
 
 import (
@@ -105,6 +106,24 @@ func follow(prefix string, messages etcd.WatchChan) {
 	note(&faults, "the watch of ", prefix, " ended")
 }
 
+// The client resumes a watch "from now" at the revision of its creation, so the put just before may come as an event.
+func followSetting(messages etcd.WatchChan) {
+	for message := range messages {
+		for _, event := range message.Events {
+			if string(event.Kv.Value) == "last" {
+				return
+			}
+		}
+	}
+	note(&faults, "the watch of the setting ended")
+}
+
+func writeBallast() {
+	for range 4 * must(strconv.Atoi(os.Args[1])) {
+		must(client.Put(ctx, "ballast", strings.Repeat("x", 250_000)))
+	}
+}
+
 func main() {
 	client = must(etcd.New(etcd.Config{Endpoints: os.Args[2:]}))
 	var working, waiting sync.WaitGroup
@@ -120,6 +139,10 @@ func main() {
 		messages := client.Watch(ctx, prefix, etcd.WithPrefix())
 		waiting.Go(func() { follow(prefix, messages) })
 	}
+	must(client.Put(ctx, "setting", "first"))
+	must(client.Put(ctx, "setting", "second"))
+	settings := client.Watch(ctx, "setting")
+	waiting.Go(func() { followSetting(settings) })
 	holder, heir := mutex("throne"), mutex("throne")
 	succeeds("lock", holder.Lock)
 	waiting.Go(func() {
@@ -127,9 +150,7 @@ func main() {
 			note(&faults, "the wait for a lock ended: ", err)
 		}
 	})
-	for range 4 * must(strconv.Atoi(os.Args[1])) {
-		must(client.Put(ctx, "ballast", strings.Repeat("x", 250_000)))
-	}
+	writeBallast()
 	for range writers {
 		working.Go(func() {
 			for !isOver.Load() {
@@ -141,6 +162,9 @@ func main() {
 	working.Go(takeTurns)
 
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); fmt.Println("worked") {
+		if input.Text() == "ballast" {
+			writeBallast()
+		}
 		for enough := writes.Load() + writesPerStep; writes.Load() < enough; {
 			time.Sleep(10 * time.Millisecond)
 		}
@@ -150,6 +174,7 @@ func main() {
 	working.Wait()
 	succeeds("unlock", holder.Unlock)
 	must(client.Txn(ctx).Then(etcd.OpPut("order/end", ""), etcd.OpPut("quiet/end", "")).Commit())
+	must(client.Put(ctx, "setting", "last"))
 	waiting.Wait()
 	acknowledged.Store("alive", true)
 	for _, record := range must(client.Get(ctx, "", etcd.WithPrefix(), etcd.WithKeysOnly())).Kvs {
