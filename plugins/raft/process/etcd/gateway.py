@@ -120,8 +120,8 @@ class Gateway:
         return answers.write_operation(self._member.header(answer.revision), answer)
 
     async def _answer_other(self, scope: Scope) -> Response:
-        path, is_get = scope["path"], scope["method"] in _READING
-        if path == "/version" and is_get:
+        path = scope["path"]
+        if path == "/version" and scope["method"] in _READING:
             return json_response(VERSIONS)
         if path in self._calls or path in PROBES:
             allowed = "POST" if path in self._calls else "GET"

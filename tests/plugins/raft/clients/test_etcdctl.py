@@ -5,14 +5,17 @@ import re
 import signal
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
 import trustme
 from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorSet
 
+from benchmarks import raft_etcd
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
-from tests.plugins.raft.clients.installed import ETCDCTL, GO_PROGRAMS, installed
+from tests.plugins.raft.clients.installed import ETCD, ETCDCTL, GO_PROGRAMS, installed
+from tests.plugins.raft.clients.operators_tools import REPORTED_DESCRIPTORS, REPORTED_ETCD
 from tests.plugins.raft.clients.stores import NEWER_STATUS, USER, Etcdctl, store, wait_for
 
 pytestmark = pytest.mark.slow
@@ -26,13 +29,20 @@ put held x --lease LEASE; put held y --ignore-lease; lease timetolive LEASE --ke
 lease keep-alive --once LEASE; lease revoke LEASE; lease revoke LEASE; lease timetolive LEASE; get held
 lease keep-alive --once LEASE; compaction 3; compaction 3; compaction 99; get a --rev 2; watch a --rev 2
 lock door echo inside; alarm list; alarm disarm; endpoint health; endpoint hashkv --rev 2; endpoint hashkv --rev 99
-move-leader 1234
+move-leader 1234; defrag; defrag --cluster; defrag -w json; get b
 """
 TRANSACTION = 'value("a") = "3"\nmod("b") > "1"\n\nput a 5\nget a z\ndel b\n\nget a\n\n'
 VARYING = re.compile(
     r'\{"level":"warn".*\n|(?i:"(cluster_?id|member_?id|raft_?term)" ?: ?\d+)|\b[0-9a-f]{12,16}\b|remaining\(\d+s\)'
-    r"|127\.0\.0\.1:\d+|took = .*"
+    r"|127\.0\.0\.1:\d+|took (= )?.*"
 )
+NEWER_FIELDS = {
+    *("SnapshotResponse.version", "HashKVResponse.hash_revision"),
+    *(f"StatusResponse.{name}" for name in NEWER_STATUS),
+}
+"""They came after the version that our nodes report."""
+NOT_SERVED = re.compile(r"/(User|Role|AuthEnable|AuthDisable|Member(Add|Remove|Update|Promote)|Downgrade|RangeStream)")
+"""The methods that the manual lists as differences."""
 
 
 def lines(process: Any, count: int, typed: str = "") -> str:
@@ -70,8 +80,12 @@ def session(etcdctl: Etcdctl) -> Iterator[str]:
 
 
 @pytest.mark.parametrize("is_secured", [False, True])
-def test_etcdctl_prints_what_it_prints_for_etcd(tmp_path_factory: Any, is_secured: bool) -> None:
+@pytest.mark.parametrize("etcd", [ETCD, REPORTED_ETCD], ids=["newest", "reported"])
+def test_etcdctl_prints_what_it_prints_for_etcd(
+    tmp_path_factory: Any, monkeypatch: pytest.MonkeyPatch, etcd: Path, is_secured: bool
+) -> None:
     installed(ETCDCTL)
+    monkeypatch.setattr(raft_etcd, "ETCD", installed(etcd))
     printed = {}
     for kind in ("etcd", "ours"):
         with store(kind, tmp_path_factory.mktemp(kind), trustme.CA() if is_secured else None) as group:
@@ -80,8 +94,11 @@ def test_etcdctl_prints_what_it_prints_for_etcd(tmp_path_factory: Any, is_secure
     assert [pair for pair in zip(printed["ours"], printed["etcd"], strict=True) if pair[0] != pair[1]] == []
 
 
-def test_our_schema_agrees_with_etcds_descriptors() -> None:
-    files = FileDescriptorSet.FromString(subprocess.check_output([installed(GO_PROGRAMS / "descriptors")])).file
+@pytest.mark.parametrize(
+    ("program", "newer"), [(GO_PROGRAMS / "descriptors", NEWER_FIELDS), (REPORTED_DESCRIPTORS, set())]
+)
+def test_our_schema_agrees_with_etcds_descriptors(program: Path, newer: set[str]) -> None:
+    files = FileDescriptorSet.FromString(subprocess.check_output([installed(program)])).file
     messages = {f".{file.package}.{one.name}": one for file in files for one in file.message_type}
     methods = {f"/{f.package}.{s.name}/{one.name}": one for f in files for s in f.service for one in s.method}
     compared, differences = set(), set()
@@ -107,6 +124,7 @@ def test_our_schema_agrees_with_etcds_descriptors() -> None:
         compare(request, methods[path].input_type)
         compare(answer, methods[path].output_type)
     assert {name for name, _ in compared} == set(CLASSES)
-    # etcd never sets the first, and the others describe its own storage.
-    left_out = {"LeaseGrantResponse.error", "SnapshotResponse.version", "HashKVResponse.hash_revision"}
-    assert differences == left_out | {f"StatusResponse.{name}" for name in NEWER_STATUS}
+    # etcd never sets this field.
+    assert differences == {"LeaseGrantResponse.error"} | newer
+    lacking = {path for path in methods.keys() - METHODS.keys() if path.startswith(("/etcdserverpb.", "/v3"))}
+    assert {path for path in lacking if not NOT_SERVED.search(path)} == set()

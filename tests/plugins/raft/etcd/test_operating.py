@@ -131,7 +131,7 @@ async def test_import_copies_one_revision_while_the_source_changes(tmp_path: Pat
 
 
 async def test_grpcio_accepts_the_certificates_of_the_manual(tmp_path: Path) -> None:
-    for page in ("node", "etcd"):
+    for page in ("node", "certificates"):
         text = (Path(__file__).parents[4] / f"docs/raft/{page}.md").read_text().replace("\\\n", "")
         for command in re.findall(r"^openssl req.*", text, re.MULTILINE):
             await trio.run_process(command.split(), cwd=tmp_path, capture_stderr=True)
@@ -139,3 +139,29 @@ async def test_grpcio_accepts_the_certificates_of_the_manual(tmp_path: Path) -> 
     async with served(tmp_path, port=port, verify=ssl.create_default_context(cafile=authority)) as group:
         with connected(group.nodes[1].http_url, authority.read_bytes()) as client:
             assert (await client.ask("Put", key=b"a")).header.revision == 2
+
+
+async def test_defragmenting_frees_the_disk_of_deleted_keys(tmp_path: Path) -> None:
+    def snapshot_bytes() -> int:
+        return sum(path.stat().st_size for path in (tmp_path / "n1").glob("*.snapshot"))
+
+    async with served(tmp_path) as group:
+        await group.put("large", "x" * 1_000_000)
+        assert await group.ask("maintenance/defragment", {}) == (200, {})
+        assert snapshot_bytes() > 1_000_000
+        await group.ask("kv/deleterange", {"key": b64("large")})
+        await group.ask("kv/compaction", {"revision": await group.put("kept")})
+        await group.forgets()
+        for _ in range(2):
+            assert await group.ask("maintenance/defragment", {}) == (200, {})
+            assert 0 < snapshot_bytes() < 10_000
+        await group.stop(1)
+        await group.start(1)
+        await group.ready(1)
+        assert [record["key"] for record in (await group.ask("kv/range", ALL))[1]["kvs"]] == [b64("kept")]
+
+
+async def test_defragmenting_needs_the_login(tmp_path: Path) -> None:
+    async with served(tmp_path, port=ClientPort(users={b"ann": b"secret"})) as group:
+        assert (await group.ask("maintenance/defragment", {}))[1]["message"] == "etcdserver: user name is empty"
+        assert await group.ask("maintenance/defragment", {}, auth=("ann", "secret")) == (200, {})

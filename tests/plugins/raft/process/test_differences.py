@@ -82,6 +82,10 @@ async def test_node_that_differs_stops_answering_and_damaged_copies_are_replaced
         assert (await nodes.ask(bad, "GET", "/readyz"))[0] == 503
         assert f"differs_at_index {index}.0" in (await nodes.client.get(f"{node.http_url}/metrics")).text
         assert (await nodes.insist(good[0], "GET", "/readyz"))[0] == 200
+        assert (await nodes.insist(good[0], "GET", "/health"))[0] == 200
+        assert (await nodes.ask(bad, "GET", "/health?serializable=true"))[1]["reason"] == "ALARM CORRUPT"
+        assert (await nodes.ask(bad, "GET", "/health?serializable=true&exclude=CORRUPT"))[0] == 200
+        assert (await nodes.client.get(f"{node.http_url}/readyz/data_corruption")).status_code == 503
 
         own = await take_snapshot(bad)
         await eventually(lambda: load_directory(nodes.data_dir(bad)).outvoted_at)

@@ -1,0 +1,60 @@
+"""etcd's probes on running nodes. `clients/test_reported_version.py` compares them with real etcd."""
+
+from pathlib import Path
+
+import pytest
+
+from plugins.raft.process.client_port import ClientPort
+from quartet_raft.core.store import Limits
+from tests.plugins.raft.etcd.served import Served, b64, served
+
+pytestmark = pytest.mark.trio
+
+LIVENESS = ("/health?serializable=true", "/health?exclude=NOSPACE&serializable=true", "/livez/serializable_read")
+
+
+async def statuses(group: Served, *paths: str) -> list[int]:
+    return [(await group.client.get(group.url(path))).status_code for path in paths]
+
+
+async def test_liveness_needs_neither_a_majority_nor_a_login(tmp_path: Path) -> None:
+    async with served(tmp_path, 2, ClientPort(users={b"ann": b"secret"}), started=1) as group:
+        assert await statuses(group, *LIVENESS, "/health") == [200, 200, 200, 503]
+        await group.start(2)
+        await group.ready(1)
+        await group.stop(2)
+        assert await statuses(group, *LIVENESS, "/health?serializable=false") == [200, 200, 200, 503]
+        assert await statuses(group, "/readyz?exclude=linearizable_read", "/readyz/non_learner") == [200, 200]
+        answer = await group.client.get(group.url("/readyz?verbose"))
+        assert (answer.status_code, answer.text.count("[+]")) == (503, 3)
+        assert "[-]linearizable_read failed: " in answer.text
+        await group.stop(1)
+        await group.start(1)
+        assert await statuses(group, *LIVENESS, "/health") == [200, 200, 200, 503]
+
+
+async def test_a_full_store_is_unhealthy_unless_its_alarm_is_excluded(tmp_path: Path) -> None:
+    async with served(tmp_path, limits=Limits(quota_bytes=100_000)) as group:
+        await group.put("large", "x" * 95_000)
+        assert (await group.client.get(group.url("/health"))).json() == {"health": "false", "reason": "ALARM NOSPACE"}
+        excluding = ("/health?exclude=NOSPACE&exclude=CORRUPT", "/health?exclude=CORRUPT", "/livez", "/readyz")
+        assert await statuses(group, *excluding) == [200, 503, 200, 200]
+        assert (await group.ask("maintenance/status", {}))[1]["errors"] == ["memberID:1 alarm:NOSPACE "]
+        await group.ask("kv/deleterange", {"key": b64("large")})
+        assert await statuses(group, "/health") == [200]
+
+
+async def test_a_probe_names_what_it_does_not_understand(tmp_path: Path) -> None:
+    async with served(tmp_path) as group:
+        for path, status, word in (
+            ("/health?serializable=ture", 422, "serializable"),
+            ("/health?exclude=NOSPACE&exclude=nospace", 422, "exclude"),
+            ("/readyz?exclude=linearizable", 422, "exclude"),
+            ("/livez?verbose=very", 422, "verbose"),
+            ("/livez/non_learner", 404, "non_learner"),
+        ):
+            answer = await group.client.get(group.url(path))
+            assert (answer.status_code, word in answer.text) == (status, True), path
+        for path in ("/health?serialisable=true", "/livez?serialisable=true", "/readyz/non_learner?serialisable=1"):
+            answer = await group.client.get(group.url(path))
+            assert (answer.status_code, answer.headers["x-quartet-ignored"]) == (200, "serialisable")
