@@ -131,7 +131,17 @@ class NodeProcess(Replica):
         client = StoreClient(self, self._store)
         self._gateway = gateway = Gateway(client, self._feed, member, self.health, login, calls, self._gate.meters)
         etcd_metrics = EtcdMetrics(self, gateway.service)
-        app = make_app(runner, self._store, self._feed, members, self.directory, self.transport, options, self.health)
+        app = make_app(
+            runner,
+            self._store,
+            self._feed,
+            members,
+            self.directory,
+            self.transport,
+            options,
+            self.health,
+            [etcd_metrics],
+        )
         limited = partial(_serve_within, gateway.service.requests, gateway.service.answers, app)
         self._app = limited if login is None else behind_login(limited, login)
         nursery.start_soon(gateway.run)
