@@ -172,7 +172,10 @@ class Judge:
         for _ in range(requests.random.randint(1, 4)):
             past = requests.random.randint(requests.compacted + 1, max(requests.compacted + 1, requests.revision))
             starts = (0, 0, past, past, past, max(0, requests.compacted - 1), requests.revision + 3, -1)
-            creations.append(requests.watch(requests.random.choice(starts)))
+            start = requests.random.choice(starts)
+            creations.append(requests.watch(start))
+            if 0 < start < requests.compacted:
+                break  # Only etcd keeps the id of a compacted watch from later watches.
         kind = requests.random.choice((JsonStream, GrpcStream))
         while kind is JsonStream and len(body_of(_watch_requests(creations))) > WATCH_BODY_BYTES_MAX:
             del creations[0]

@@ -85,8 +85,9 @@ def etcd_and_release(folder: Path, version: str) -> Iterator[tuple[str, LocalGro
 
 def test_the_comparison_finds_the_unasked_progress_of_release_0_2_0(tmp_path: Path) -> None:
     with etcd_and_release(tmp_path, "0.2.0") as (etcd, ours):
+        judge = Judge(etcd, lambda: ours.urls[1], 0)
         with pytest.raises(AssertionError, match=r"(?s)GrpcStream.*etcd .*'kv'.*ours \{'header'"):
-            wait_beside_other_writes(Judge(etcd, lambda: ours.urls[1], 0))
+            wait_beside_other_writes(judge)
 
 
 def test_watches_resume_after_a_crash_and_end_at_a_compaction_as_in_etcd(tmp_path: Path) -> None:

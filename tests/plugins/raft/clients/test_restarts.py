@@ -24,7 +24,7 @@ BALLAST_MB = 40
 
 
 def report_of(group: LocalGroup, steps: Iterable[str | None]) -> Any:
-    """Run the application, and let it work after each step. After the step "ballast", it overflows the history again."""
+    """Run the application, and let it work after each step. The step "ballast" overflows the history again."""
     command = [installed(GO_PROGRAMS / "application"), str(BALLAST_MB), *group.urls.values()]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as application:
         try:

@@ -147,6 +147,30 @@ def test_quiet_prefixes_outlast_any_number_of_deletions_around_them(monkeypatch)
     assert watched(store, b"/locks/", b"/locks0", start) is None
 
 
+def test_a_prefix_with_few_deletions_leaves_its_room_to_a_crowded_one(monkeypatch):
+    monkeypatch.setattr(traces, "TRACES_MAX", 24)
+    store = upgraded(history_bytes=0)
+    crowded = [b"a/%d/%d" % (team, pod) for team in (0, 1, 2, 3, 5, 6, 7, 8) for pod in range(3)]
+    churn(store, [b"x", b"y", *crowded])
+    assert len(store.history.traces) < 24
+    assert watched(store, b"a/4/", b"a/40", 2) == []
+
+
+def test_a_revision_that_deleted_a_key_twice_is_not_rebuilt():
+    store = upgraded(history_bytes=0)
+    ask(store, Put(b"a"))
+    store.apply(encode_changes(Changes((), tuple(Write(b"a", value, 0) for value in (None, b"back", None)))))
+    ask(store, Put(b"z"))
+    assert watched(store, b"a", b"", 3, Interest(puts=False, previous=False)) is None
+
+
+def test_a_clients_compaction_is_still_known_after_a_restart():
+    store = upgraded()
+    churn(store, [b"a"])
+    ask(store, Compact(3))
+    assert restarted(store).history.requested_compaction == 3
+
+
 def test_long_keys_leave_short_traces():
     store = upgraded(history_bytes=0)
     churn(store, [b"a" * 100_000, b"z"])

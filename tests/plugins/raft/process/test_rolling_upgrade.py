@@ -103,11 +103,13 @@ def test_quiet_watches_resume_exactly_where_a_node_has_traces(tmp_path: Path) ->
             return first
 
         def resumes(number: int, key: str, start_revision: int) -> bool:
+            """Whether the node says that the key has not changed. For a second, it may still send dropped events."""
             call(number, "kv/range", {"key": key})
             body = json.dumps({"create_request": {"key": key, "start_revision": start_revision}})
             body += json.dumps({"progress_request": {}})
             with httpx.stream("POST", f"{group.urls[number]}/v3/watch", content=body, timeout=WAIT_S) as stream:
-                return "compact_revision" not in next(line for line in stream.iter_lines() if "created" not in line)
+                first = next(line for line in stream.iter_lines() if "created" not in line)
+            return "compact_revision" not in first and "events" not in first
 
         def wait_for_agreement() -> None:
             index = httpx.get(f"{group.urls[1]}/kv", timeout=WAIT_S).json()["index"]
