@@ -196,6 +196,7 @@ def test_no_controller_loses_its_lease_or_a_watch_through_restarts_and_kills(
         def amid_a_rollout(end: Callable[[int], object], number: int) -> None:
             rollouts.begin()
             end(number)
+            group.leader(PATIENCE_S)
             start_node(machine, group, number)
             rollouts.finish()
             assert witness.losses() == [], f"after {end.__name__} of node {number}"

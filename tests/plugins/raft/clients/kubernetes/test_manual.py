@@ -81,7 +81,7 @@ def import_until_etcd_is_still(operator: Operator, line: str) -> None:
     """The lease of the stopped kube-apiserver can expire during the first attempt."""
     [done] = operator.attempt(line)
     if done.returncode:
-        assert "changed" in done.stderr, done.stderr
+        assert "the copy lacks" in done.stderr, done.stderr
         operator.run("rm -r new")
         operator.run(line)
 

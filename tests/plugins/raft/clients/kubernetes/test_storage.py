@@ -1,4 +1,8 @@
-"""Kubernetes' own tests of its etcd storage, each with a new node. `on_quartet.go` starts the nodes."""
+"""Kubernetes' own tests of its etcd storage, each with a new node. `on_quartet.go` starts the nodes.
+
+The subtests `WatchSemantics` of `TestWatch` allow an event only 150 ms, which etcd also exceeds on a busy machine.
+To compare, run a test on etcd: `STORE_COMMAND=etcd .cache/clients/kubernetes-storage/etcd3.test -test.run NAME`.
+"""
 
 import json
 import os
