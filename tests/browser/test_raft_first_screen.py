@@ -17,7 +17,9 @@ pytestmark = pytest.mark.browser
 
 TOKEN = "the-token-of-this-test-and-no-other"
 CONTROLS_MAX = 20
-WORDS_MAX = 300
+WORDS_MAX = 260
+"""Without the table of logs, which fills with up to 65 more while the page is open."""
+WORDS = "(main) => main.innerText.replace(main.querySelector('#logs').innerText, ' ')"
 CONTROLS = "main :is(button, input, select, summary, a):visible"
 WHOLE = re.compile(r"^n\d leads term \d+ and copies")
 RING_AT_THE_VERDICT = """(card) => {
@@ -64,7 +66,7 @@ class TestVisitorWhoMayBreak:
         page = visit(open_page, width=width, height=height)
         caption = page.locator("#caption")
         assert page.locator(CONTROLS).count() <= CONTROLS_MAX
-        assert len(page.locator("main").inner_text().split()) <= WORDS_MAX
+        assert len(page.locator("main").evaluate(WORDS).split()) <= WORDS_MAX
 
         page.get_by_role("button", name="Partition").click()
         expect(caption).to_have_text(re.compile(r"^The network is split .* n\d leads term \d+ with a majority\.$"))

@@ -1,11 +1,13 @@
 """etcd's probes on running nodes. `clients/test_reported_version.py` compares them with real etcd."""
 
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from plugins.raft.process.client_port import ClientPort
 from quartet_raft.core.store import Limits
+from quartet_raft.health import Health
 from tests.plugins.raft.etcd.served import Served, b64, served
 
 pytestmark = pytest.mark.trio
@@ -31,6 +33,14 @@ async def test_liveness_needs_neither_a_majority_nor_a_login(tmp_path: Path) -> 
         await group.stop(1)
         await group.start(1)
         assert await statuses(group, *LIVENESS, "/health") == [200, 200, 200, 503]
+
+
+async def test_a_node_that_reads_but_cannot_commit_is_only_alive(tmp_path: Path, monkeypatch: Any) -> None:
+    async with served(tmp_path) as group:
+        monkeypatch.setattr(Health, "_find_problem", lambda health: "its disk hangs")
+        group.nodes[1].health.poll()
+        assert (await group.client.get(group.url("/health"))).json() == {"health": "false", "reason": "its disk hangs"}
+        assert await statuses(group, *LIVENESS) == [200, 200, 200]
 
 
 async def test_a_full_store_is_unhealthy_unless_its_alarm_is_excluded(tmp_path: Path) -> None:

@@ -3,6 +3,7 @@
 import hashlib
 import re
 import ssl
+import time
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -17,7 +18,7 @@ from plugins.raft.process.backup import restore
 from plugins.raft.process.client_port import ClientPort
 from plugins.raft.process.etcd import copying
 from quartet_raft.network.directory import Address
-from quartet_raft.storage import StorageError
+from quartet_raft.storage import Files, StorageError
 from tests.plugins.raft.etcd.grpc_kit import connected
 from tests.plugins.raft.etcd.served import b64, served
 
@@ -141,7 +142,9 @@ async def test_grpcio_accepts_the_certificates_of_the_manual(tmp_path: Path) -> 
             assert (await client.ask("Put", key=b"a")).header.revision == 2
 
 
-async def test_defragmenting_frees_the_disk_of_deleted_keys(tmp_path: Path) -> None:
+async def test_defragmenting_frees_the_disk_of_deleted_keys(tmp_path: Path, monkeypatch: Any) -> None:
+    monkeypatch.setattr(Files, "sync", lambda files, descriptor: time.sleep(0.05))
+
     def snapshot_bytes() -> int:
         return sum(path.stat().st_size for path in (tmp_path / "n1").glob("*.snapshot"))
 

@@ -12,6 +12,7 @@ from quartet_raft.requests import Call
 from quartet_raft.storage import Files
 from tests.plugins.raft.kit import PUT
 from tests.plugins.raft.process.nodes import nodes_in
+from tests.waiting import eventually
 
 
 class HangingFiles(Files):
@@ -46,9 +47,22 @@ async def test_probes_tell_while_nothing_can_commit(tmp_path: Path, monkeypatch:
                 await trio.sleep(0.05)
             for number, process in nodes.processes.items():
                 assert (await nodes.ask(number, "GET", "/readyz"))[0] == 503
+                assert (await nodes.ask(number, "GET", "/health"))[0] == 503
+                assert (await nodes.ask(number, "GET", "/health?serializable=true"))[0] == 200
                 assert (await nodes.ask(number, "GET", "/status"))[1]["problem"]
                 assert "quartet_raft_is_stalled 1.0" in (await client.get(f"{process.http_url}/metrics")).text
         finally:
             is_well.set()
         await until_all(200)
         assert {f"node {number} can commit again" for number in (1, 2, 3)} <= set(nodes.log)
+
+
+async def test_a_node_without_a_vote_fails_the_check_for_learners(tmp_path: Path) -> None:
+    async with nodes_in(tmp_path, 2) as nodes:
+        await nodes.start(1, among=(1,))
+        await nodes.put(1, "a", "1")
+        await nodes.start(2, among=(1, 2), joins=True)
+        await eventually(lambda: nodes.processes[2].runner)
+        answer = await nodes.client.get(f"{nodes.processes[2].http_url}/readyz?exclude=linearizable_read")
+        assert answer.status_code == 503
+        assert "[-]non_learner failed" in answer.text
