@@ -26,7 +26,8 @@ GO_PROGRAMS: Final = FOLDER / "go"
 ETCD: Final = GO_PROGRAMS / "etcd"
 ETCDCTL: Final = GO_PROGRAMS / "etcdctl"
 ETCDUTL: Final = GO_PROGRAMS / "etcdutl"
-KUBE_APISERVER: Final = FOLDER / "kubernetes" / "bin" / "kube-apiserver"
+_KUBERNETES: Final = FOLDER / "kubernetes"
+KUBE_APISERVER: Final = _KUBERNETES / "bin" / "kube-apiserver"
 KUBE_CONTROLLER_MANAGER: Final = KUBE_APISERVER.with_name("kube-controller-manager")
 KUBE_SCHEDULER: Final = KUBE_APISERVER.with_name("kube-scheduler")
 KUBEADM: Final = KUBE_APISERVER.with_name("kubeadm")
@@ -77,8 +78,7 @@ def main() -> None:
         _build_go_programs("./...")
         if options.kubernetes_cluster:
             _build_go_programs("tool")
-            programs = [KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, KUBEADM, KUBECTL]
-            _install_programs(programs, KUBERNETES_BUILDS)
+            _install_kubernetes(KUBE_APISERVER, KUBE_CONTROLLER_MANAGER, KUBE_SCHEDULER, KUBEADM, KUBECTL)
         elif not options.only_etcd:
             _install_clients()
 
@@ -91,10 +91,9 @@ def _install_clients() -> None:
         subprocess.run([_public_python(), "-m", "venv", FOLDER / name], check=True)
         pip = [FOLDER / name / "bin" / "python", "-m", "pip", "install", "-q", "--disable-pip-version-check"]
         subprocess.run([*pip, *requirements], check=True)
-    _install_programs([KUBE_APISERVER], KUBERNETES_BUILDS)
+    _install_kubernetes(KUBE_APISERVER)
     _install_etcd3()
     operators_tools.install(_go())
-    _install_programs([operators_tools.PROMTOOL], (operators_tools.PROMETHEUS_BUILD,))
 
 
 def _go() -> str:
@@ -137,15 +136,14 @@ def _install_etcd3() -> None:
     subprocess.run(["node_modules/.bin/tsc", "--typeRoots", "node_modules/@types"], cwd=ETCD3, check=True)
 
 
-def _install_programs(programs: list[Path], builds: tuple[str, ...]) -> None:
-    """Install programs of one folder, from these builds of conda-forge or else from PATH."""
+def _install_kubernetes(*programs: Path) -> None:
+    """If one of these is missing, install all from conda-forge, or else take these from PATH."""
     if all(program.exists() for program in programs):
         return
     if micromamba := shutil.which("micromamba"):
-        prefix = programs[0].parents[1]
-        shutil.rmtree(prefix, ignore_errors=True)
+        shutil.rmtree(_KUBERNETES, ignore_errors=True)
         create = [micromamba, "create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge"]
-        subprocess.run([*create, "--prefix", prefix, *builds], check=True)
+        subprocess.run([*create, "--prefix", _KUBERNETES, *KUBERNETES_BUILDS], check=True)
         return
     for program in programs:
         if not (own := shutil.which(program.name)):

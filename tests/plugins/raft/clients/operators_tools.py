@@ -18,7 +18,6 @@ _MODULE: Final = Path(__file__).with_name("go35")
 REPORTED_ETCD: Final = FOLDER / "go35" / "etcd"
 REPORTED_DESCRIPTORS: Final = REPORTED_ETCD.with_name("descriptors")
 PROMTOOL: Final = FOLDER / "promtool"
-PROMETHEUS_BUILD: Final = "prometheus==2.34.0"
 _ALERTS_COMMIT: Final = "c34dc7ee0048fd2bcc44d50beff002e5e8069b69"
 ALERTS: Final = FOLDER / f"etcd-alerts-{_ALERTS_COMMIT[:8]}.json"
 """The rules of etcd's contrib/mixin, for Prometheus."""
