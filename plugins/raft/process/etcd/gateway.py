@@ -14,7 +14,7 @@ from plugins.raft.process.etcd.checks import health_app
 from plugins.raft.process.etcd.errors import FAILURES, NOT_FOUND, NOT_STARTED, UNIMPLEMENTED, EtcdError, translate
 from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX, parse, parse_stream
 from plugins.raft.process.etcd.grpc import is_grpc, serve_grpc
-from plugins.raft.process.etcd.maintenance import raised_alarms
+from plugins.raft.process.etcd.maintenance import Alarm, raised_alarms
 from plugins.raft.process.etcd.member import VERSIONS, Member
 from plugins.raft.process.etcd.messages import BODY_BYTES_MAX, OPEN_BODY_BYTES_MAX, parse_transaction
 from plugins.raft.process.etcd.meters import Meter
@@ -131,9 +131,12 @@ class Gateway:
         return EtcdError(NOT_FOUND, f"the call {path[:QUOTED_CHARACTERS_MAX]} is not supported").response()
 
     async def _why_unhealthy(self, excluded: frozenset[str], is_serializable: bool) -> str:
-        """The reasons begin as etcd's do. Another member's alarm does not count, because this node serves on."""
+        """The reasons begin as etcd's do. Another member's alarm does not count, because this node serves on.
+
+        A full store does not count either. Deletions end that state, and a balancer must let them reach the node.
+        """
         for member, alarm in raised_alarms(self._member, self._client.store, self._health):
-            if member == self._member.number and alarm.name not in excluded:
+            if member == self._member.number and alarm is not Alarm.NOSPACE and alarm.name not in excluded:
                 return f"ALARM {alarm.name}"
         if is_serializable:
             return ""

@@ -43,15 +43,13 @@ async def test_a_node_that_reads_but_cannot_commit_is_only_alive(tmp_path: Path,
         assert await statuses(group, *LIVENESS) == [200, 200, 200]
 
 
-async def test_a_full_store_is_unhealthy_unless_its_alarm_is_excluded(tmp_path: Path) -> None:
+async def test_a_full_store_stays_healthy_and_shows_its_alarm_in_the_status(tmp_path: Path) -> None:
     async with served(tmp_path, limits=Limits(quota_bytes=100_000)) as group:
         await group.put("large", "x" * 95_000)
-        assert (await group.client.get(group.url("/health"))).json() == {"health": "false", "reason": "ALARM NOSPACE"}
-        excluding = ("/health?exclude=NOSPACE&exclude=CORRUPT", "/health?exclude=CORRUPT", "/livez", "/readyz")
-        assert await statuses(group, *excluding) == [200, 503, 200, 200]
+        assert await statuses(group, "/health", "/health?exclude=NOSPACE", "/livez", "/readyz") == [200] * 4
         assert (await group.ask("maintenance/status", {}))[1]["errors"] == ["memberID:1 alarm:NOSPACE "]
         await group.ask("kv/deleterange", {"key": b64("large")})
-        assert await statuses(group, "/health") == [200]
+        assert "errors" not in (await group.ask("maintenance/status", {}))[1]
 
 
 async def test_a_probe_names_what_it_does_not_understand(tmp_path: Path) -> None:
