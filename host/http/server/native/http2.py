@@ -105,6 +105,8 @@ class Http2Session:
         """The engine's clock."""
         if (is_ready := self._server_state.is_ready) is not None and not (self._is_draining or is_ready()):
             self.begin_drain()
+        if self._streams.open and self._writer.has_only_a_pong:
+            self._writer.write_out()
         for exchange in list(self._exchanges.values()):
             exchange.tick(now_s)
 
@@ -168,9 +170,17 @@ class Http2Session:
         self._receiver.receive(data[:size])
         if self._unread or self._receiver.goaway_code:
             return False
-        self._writer.write_out()
+        if not self._may_hold_a_pong():
+            self._writer.write_out()
         self._end_when_done()
         return not self._wire.unsent and self._may_wait()
+
+    def _may_hold_a_pong(self) -> bool:
+        """Whether the answer to a PING may leave with that to the latest call, or on the next tick.
+
+        gRPC clients send a PING after each answer, to size their window. A write of its own would delay the next call.
+        """
+        return self._writer.has_only_a_pong and isinstance(self._streams.open.get(self._streams.highest), UnaryStream)
 
     def _may_wait(self) -> bool:
         """Whether every stream is a WebSocket that may be read on the tick. gRPC never waits for a tick."""

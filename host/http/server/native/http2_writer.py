@@ -25,6 +25,7 @@ _GRPC_WINDOW_BYTES_MAX = 1000 * STREAM_WINDOW_BYTES
 GRPC_HEAD, GRPC_OK = ((b":status", b"200"), (b"content-type", b"application/grpc")), ((b"grpc-status", b"0"),)
 # Answers of this size together are written at once, so that a client that does not read is noticed.
 _GATHERED_BYTES_MAX = 8 * FRAME_BYTES_MAX
+_PONG_HEAD = frame_head(frames.PING, frames.ACK, 0, 8)
 
 
 class FrameWriter:
@@ -50,6 +51,11 @@ class FrameWriter:
         self._gathered_bytes = 0
         self._goaway_number: int | None = None
         self._is_scheduled = self._has_task = self._has_failed = False
+
+    @property
+    def has_only_a_pong(self) -> bool:
+        """Whether the answer to one PING is all that waits."""
+        return len(self._parts) == 2 and self._parts[0] == _PONG_HEAD
 
     def add(self, kind: int, flags: int, number: int, payload: bytes | memoryview = b"") -> None:
         """Add a frame."""

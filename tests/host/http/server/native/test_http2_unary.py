@@ -186,6 +186,18 @@ async def test_drain_waits_for_a_taken_call_and_many_cancelled_ones_keep_the_con
         assert [one.body for one in client.answers.values() if one.body] == [framed(b"late")]
 
 
+async def test_a_ping_is_answered_while_a_call_waits(nursery: trio.Nursery) -> None:
+    site = await started(nursery)
+    async with site.connected() as client:
+        number = client.next_number()
+        await client.send(client.headers(number, raw.head("/hold")), client.data(number, framed(b"a"), 1))
+        await eventually(lambda: site.held)
+        with trio.fail_after(20):
+            await client.ping()
+        site.held[0].answer(b"late")
+        assert (await client.result(number)).body == framed(b"late")
+
+
 @pytest.mark.parametrize("resets", [False, True])
 async def test_apps_of_a_crowded_connection_end_in_several_turns(nursery: trio.Nursery, resets: bool) -> None:
     running = most = 0
