@@ -2,7 +2,6 @@
 
 import socket
 from collections.abc import Callable
-from contextlib import suppress
 from queue import Empty, SimpleQueue
 from typing import Final
 
@@ -45,8 +44,10 @@ class DiskWriter:
         self._is_awaited = self._is_quick and self._reported == self._asked
         self.write(persists)
         if self._is_awaited:
-            with suppress(Empty):
+            try:  # noqa: SIM105  `suppress` would cost each write three calls.
                 self._written.get(timeout=BLOCK_S_MAX)
+            except Empty:
+                pass
             # The thread sets the token before it reads this flag, so either it wakes the loop or we see the token.
             self._is_awaited = False
             self._report_token()

@@ -22,7 +22,9 @@ class PacedNode(Node):
     @property
     def backlog(self) -> int:
         """The number of entries that may be applied now."""
-        return 0 if self._install else max(0, min(self.commit_index, self.log.durable) - self.last_applied)
+        if self._install or self.commit_index <= self.last_applied:
+            return 0
+        return max(0, min(self.commit_index, self.log.durable) - self.last_applied)
 
     def next_entries(self) -> tuple[Entry, ...]:
         """The first entries of a backlog."""

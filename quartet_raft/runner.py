@@ -381,7 +381,9 @@ class NodeRunner:
             self._wake()
 
     def _pass(self) -> None:
-        node, inbox, clock = self.node, self.inbox, self.clock
+        node = self.node
+        inbox = self.inbox
+        clock = self.clock
         fed_us = node.now_us
         for _ in range(min(len(inbox.events), PASS_INPUTS)):
             self._feed(inbox.take())

@@ -197,7 +197,7 @@ def decode(data: bytes) -> Input:
         fields.append(value)
     if at != len(data):
         raise Malformed(f"{kind.__name__} is followed by {len(data) - at} bytes that do not belong to it")
-    record: Input = kind(*fields)
+    record: Input = tuple.__new__(kind, fields)
     return record
 
 

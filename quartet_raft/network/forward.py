@@ -42,9 +42,12 @@ class Forwarder:
 
     async def propose_all(self, leader: int, commands: Sequence[bytes], timeout_s: float) -> Applied:
         """As `NodeRunner.propose_all`. The commands share a tag, and must fit into one frame."""
-        link, deadline = None, trio.current_time() + timeout_s
-        with trio.move_on_at(deadline):
-            link = await self._link_to(leader)
+        deadline = trio.current_time() + timeout_s
+        link = self._link
+        if link is None or link.leader != leader:
+            link = None
+            with trio.move_on_at(deadline):
+                link = await self._link_to(leader)
         if link is None:
             raise NotTaken("no-leader", 0)
         with trio.move_on_at(deadline):
@@ -67,13 +70,19 @@ class Forwarder:
         raise OutcomeUnknown("the leader did not answer: the command may have been applied, or may still be")
 
     async def _send(self, link: _Link, tag: int, commands: Sequence[bytes]) -> None:
-        async with link.sending:
-            try:
-                await link.lane.send([(tag, command) for command in commands])
-            except BaseException:
-                # Part of the frame may have left. The leader would read the next command as the rest of this one.
-                await link.lane.aclose()
-                raise
+        await trio.lowlevel.checkpoint_if_cancelled()
+        try:
+            link.sending.acquire_nowait()  # `acquire` would cost a turn of the loop, even for a free lock.
+        except trio.WouldBlock:
+            await link.sending.acquire()
+        try:
+            await link.lane.send([(tag, command) for command in commands])
+        except BaseException:
+            # Part of the frame may have left. The leader would read the next command as the rest of this one.
+            await link.lane.aclose()
+            raise
+        finally:
+            link.sending.release()
 
     async def _link_to(self, leader: int) -> _Link | None:
         async with self._opening:

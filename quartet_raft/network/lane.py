@@ -7,10 +7,11 @@ import trio
 
 from quartet_raft.network.directory import Address, Directory
 from quartet_raft.network.handshake import Greeting, call, new_nonce
-from quartet_raft.network.transport import connect
+from quartet_raft.network.transport import connect, receive_some
 from quartet_raft.network.wire import PIECE, Frames, Told, decode_answers, encode_commands, encode_read, framed
 
-READ_BYTES = 256 * 1024
+READ_BYTES = 96 * 1024
+"""From 128 KiB on, the C library may map new memory for each read."""
 
 
 class Lane:
@@ -57,11 +58,11 @@ class Lane:
     async def receive(self) -> list[Told]:
         """Wait for some answers. Raises trio.EndOfChannel when the node is gone."""
         while True:
-            data = await self._stream.receive_some(READ_BYTES)
+            data = await receive_some(self._stream, READ_BYTES)
             if not data:
                 raise trio.EndOfChannel("the node closed the connection")
             found = []
-            for payload in self._frames.feed(bytes(data)):
+            for payload in self._frames.feed(data):
                 for told in decode_answers(payload):
                     if told.outcome == PIECE:
                         self._pieces.append(told.value)

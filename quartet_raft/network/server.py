@@ -34,9 +34,9 @@ from quartet_raft.network.wire import (
 from quartet_raft.requests import Outcome
 from quartet_raft.runner import NodeRunner, NodeStopped
 
-READ_BYTES: Final = 256 * 1024
 PEER_READ_BYTES: Final = 96 * 1024
 """A chunk of a snapshot fits. From 128 KiB on, the C library may map new memory for each read."""
+READ_BYTES: Final = PEER_READ_BYTES
 HELLO_TIMEOUT_S: Final = 5.0
 UNANSWERED_MAX: Final = 16_384
 """Commands of one client without an answer; then it is read no more until some are answered."""
@@ -216,10 +216,10 @@ class _ClientConnection:
                     while self._unanswered > UNANSWERED_MAX:
                         self._room = trio.Event()
                         await self._room.wait()
-                    data = await self._stream.receive_some(READ_BYTES)
+                    data = await receive_some(self._stream, READ_BYTES)
                     if not data:
                         return
-                    payloads = frames.feed(bytes(data))
+                    payloads = frames.feed(data)
             finally:
                 self._is_over = True
                 nursery.cancel_scope.cancel(reason="the client left")

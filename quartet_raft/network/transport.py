@@ -222,7 +222,8 @@ class TcpTransport:
             self._nursery = nursery
             task_status.started()
             while True:
-                await self._noticed.wait()
+                if not self._noticed.is_set():  # Even a set event would cost a turn of the loop.
+                    await self._noticed.wait()
                 self._noticed, self._holds_notices = trio.Event(), True
                 await trio.sleep(NOTICE_PAUSE_S)
                 self._holds_notices = False

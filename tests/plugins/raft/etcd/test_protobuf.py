@@ -91,3 +91,16 @@ async def test_short_and_long_answers_equal_their_json(monkeypatch: pytest.Monke
         assert short in (None, written)
         shorts += short is not None
     assert 50 < shorts < 140
+
+
+def test_a_full_cache_of_records_never_gives_an_older_value(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(protobuf, "_KEPT_BYTES_MAX", 3000)
+    chance = random.Random(2)
+    keys = [b"%d" % place for place in range(30)]
+    stored = [STAMP.pack(1, 1, 1, 0)] * len(keys)
+    for revision in range(2, 1000):
+        stored[chance.randrange(len(keys))] = STAMP.pack(1, revision, 1, 0) + b"%d" % revision
+        first = chance.randrange(len(keys))
+        found = Records(keys[first : first + 5], stored[first : first + 5])
+        answer = CLASSES["RangeResult"].FromString(protobuf.write_short(b"", RangeResult(revision, found, False, 5)))
+        assert [(kv.key, kv.value) for kv in answer.kvs] == [(record.key, record.value) for record in found]
