@@ -14,7 +14,12 @@ ROWS: Final = (
         ("pretix", "purchases_per_s"),
         {"pretix": "pretix, which has many more features"},
     ),
-    ("Durable writes per second over gRPC, three nodes", ("raft_grpc", "ours.puts.per_s"), {"etcd": "etcd {version}"}),
+    (
+        "Durable writes per second over gRPC, 64 callers at the leader of three nodes",
+        ("raft_grpc", "ours.puts.per_s"),
+        {"etcd": "etcd {version}"},
+    ),
+    ("The same writes from a single caller", ("raft_grpc_more", "ours.single_puts.per_s"), {"etcd": "etcd {version}"}),
     (
         "A board with 100 people, storage included",
         ("liveboard", "busy.ours.with_storage_cpu_ms"),

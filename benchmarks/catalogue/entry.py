@@ -5,7 +5,7 @@ a ratio, because machines differ fourfold in speed. `Beside.times` bounds the ra
 `Measure.times` that to the best peer, and `floor_times` that to every floor. `least` and `most` bound the figure
 itself, and are for figures that are ratios already.
 
-Eighteen figures have a target: those that a user feels, each beside the program that this user would otherwise run,
+Twenty-one figures have a target: those that a user feels, each beside the program that this user would otherwise run,
 on the same protocol. Two rules need none: each `count` is exact, and no figure falls below `RELEASE_RATIO_MIN` of the
 last release.
 """

@@ -83,13 +83,15 @@ RAFT: Final = (
         "Other loads over gRPC",
         "The same client and nodes. Its ranges choose among 100,000 keys, which are more than a node keeps encoded.",
         (
-            *_over_grpc("puts spread over all nodes", "spread_puts"),
-            *_over_grpc("puts of a single caller", "single_puts"),
-            *_over_grpc("ranges of 100 rarely read keys", "pages"),
+            *_over_grpc("puts spread over all nodes", "spread_puts", 1.1),
+            *_over_grpc("puts of a single caller", "single_puts", 1),
+            *_over_grpc("ranges of 100 rarely read keys", "pages", 1),
         ),
         ("--keys", "100000", "--only", "spread_puts", "single_puts", "pages"),
         quick=("--seconds", "0.3", "--rounds", "1", "--keys", "1000"),
         limit_s=600,
+        brief=("--rounds", "2"),
+        run="bench",
         module="raft_grpc",
     ),
     Entry(

@@ -14,7 +14,7 @@ from tests.benchmarks.cases import ENTRY, measured, printed, recorded
 
 
 def test_few_figures_have_a_target_and_each_stands_beside_another_program():
-    assert len(command.reread(recorded()).targets) <= 18
+    assert len(command.reread(recorded()).targets) <= 21
     for entry in CATALOGUE:
         for measure in entry.measures:
             assert (measure.least, measure.most, measure.times, measure.floor_times) == (None,) * 4
