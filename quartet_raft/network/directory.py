@@ -18,6 +18,7 @@ from host.api import sync_file, sync_folder
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.identity import Founder, Founders, Group, Proposal
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed
+from quartet_raft.storage.names import segments_in
 
 FILE: Final = "node.json"
 FOUNDER_FILE: Final = "founding.json"
@@ -164,7 +165,7 @@ def load_directory(folder: Path) -> Directory | None:
 
 def holds_a_log(folder: Path) -> bool:
     """Whether a node has run in this folder."""
-    return any(folder.glob("*.wal"))
+    return bool(segments_in(folder))
 
 
 def save_founder(folder: Path, origin: str, founder: Founder) -> None:

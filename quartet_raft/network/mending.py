@@ -11,6 +11,7 @@ from quartet_raft.network.directory import FILE, Directory, load_directory
 from quartet_raft.network.joining import probe_known
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.storage import StorageDamaged, StorageFailed
+from quartet_raft.storage.names import segments_in, snapshots_in
 
 
 async def can_be_refilled(options: NodeOptions) -> bool:
@@ -39,8 +40,9 @@ def set_aside(folder: Path) -> Path:
     try:
         aside = Path(tempfile.mkdtemp(prefix="damaged-", dir=folder))
         # The snapshot goes first, so that no crash can leave a shortened log that looks whole.
-        for pattern in ("*.snapshot", "synced", "applied", "*.wal", FILE):
-            for path in sorted(folder.glob(pattern)):
+        marks = [folder / "synced", folder / "applied"]
+        for paths in (snapshots_in(folder), marks, segments_in(folder), [folder / FILE]):
+            for path in filter(Path.exists, paths):
                 path.rename(aside / path.name)
             sync_folder(aside)
             sync_folder(folder)

@@ -19,6 +19,7 @@ from quartet_raft.storage.frames import (
     decode_segment_head,
     records_of,
 )
+from quartet_raft.storage.names import segments_in
 
 _MARK: Final = struct.Struct("<QI")
 _PLACE: Final = struct.Struct("<qq")
@@ -111,7 +112,7 @@ def recover(folder: Path, node: int) -> Recovered:
         StorageDamaged: something durable cannot be read, or belongs to another node.
     """
     found = Recovered()
-    paths = sorted(folder.glob("*.wal"))
+    paths = segments_in(folder)
     synced = read_mark(folder / "synced")
     for place, path in enumerate(paths):
         data = path.read_bytes()

@@ -24,6 +24,7 @@ from quartet_raft.core.codec import Malformed, decode_snapshot
 from quartet_raft.core.messages import Snapshot
 from quartet_raft.storage.errors import StorageDamaged
 from quartet_raft.storage.files import Files
+from quartet_raft.storage.names import snapshots_in, unfinished_in
 
 MAGIC: Final = b"QRAFTSN2"
 OLD_MAGIC: Final = b"QRAFTSNP"
@@ -240,7 +241,7 @@ def _read_old(data: bytes) -> tuple[Snapshot, int]:
 def remove_others(folder: Path, kept: tuple[int, int] | None) -> None:
     """Delete all whole snapshots but one. A thread frees the space of a large one."""
     keep = path_of(folder, *kept).name if kept is not None else ""
-    for path in folder.glob("*.snapshot"):
+    for path in snapshots_in(folder):
         if path.name == keep:
             continue
         if path.stat().st_size <= PART_BYTES:
@@ -268,6 +269,6 @@ def _free_in_steps(file: BinaryIO) -> None:
 
 
 def remove_unfinished(folder: Path) -> None:
-    """Delete partially written files left by a crash."""
-    for path in (*folder.glob("*.part"), *folder.glob("*.new")):
+    """Delete partially written snapshots left by a crash."""
+    for path in unfinished_in(folder):
         path.unlink(missing_ok=True)

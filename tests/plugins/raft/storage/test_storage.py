@@ -10,6 +10,7 @@ from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import COMMAND, Entry, Snapshot
 from quartet_raft.core.node import Durable
+from quartet_raft.network.mending import set_aside
 from quartet_raft.storage import Files, Storage, StorageDamaged, StorageFailed, StorageInUse
 from quartet_raft.storage.frames import FRAME_HEAD, SEGMENT_HEAD
 from tests.examples import seeds
@@ -225,10 +226,23 @@ def test_snapshot_that_cannot_be_read_stops_the_start(tmp_path: Path, damage: st
 def test_snapshot_that_no_record_refers_to_is_ignored(tmp_path: Path) -> None:
     written(tmp_path, [persist(1, 1, entries(1, 2, 1))])
     (tmp_path / f"{7:016x}-{1:016x}.snapshot").write_bytes(b"half")
-    (tmp_path / f"{8:016x}-{1:016x}.new").write_bytes(b"")
+    for ending in ("new", "part", "0123456789abcdef.part"):
+        (tmp_path / f"{8:016x}-{1:016x}.{ending}").write_bytes(b"")
     assert len(read(tmp_path).entries) == 2
     assert len(list(tmp_path.glob("*.snapshot"))) == 1
-    assert list(tmp_path.glob("*.new")) == []
+    assert list(tmp_path.glob(f"{8:016x}-*")) == []
+
+
+def test_files_of_other_programs_stay_as_they_are(tmp_path: Path) -> None:
+    names = (f"{0:016x}-{0:016x}.wal", "sales.duckdb.wal", "vm.snapshot", "film.part", "config.new")
+    for name in names:
+        (tmp_path / name).write_text("precious")
+    snapshot = Snapshot(2, 1, b"", b"data")
+    written(tmp_path, [persist(1, 1, entries(1, 3, 1))], [persist(2, 1, compact_to=2, snapshot=snapshot)])
+    assert len(read(tmp_path).entries) == 1
+    aside = set_aside(tmp_path)
+    assert {path.name for path in tmp_path.iterdir()} == {*names, "lock", aside.name}
+    assert {(tmp_path / name).read_text() for name in names} == {"precious"}
 
 
 @pytest.mark.parametrize("what", ["write", "sync"])
