@@ -21,8 +21,6 @@ class Interest(NamedTuple):
 
     puts: bool = True
     deletions: bool = True
-    previous: bool = True
-    """The values that the changes replace."""
 
 
 class Crossing(NamedTuple):
@@ -35,7 +33,8 @@ class Crossing(NamedTuple):
 def cross(keys: Keyspace, key: bytes, end: bytes, start: int, interest: Interest) -> Iterator[Crossing | None]:
     """Yield None after each step, and then the result. Raises StoreError if a change from `start` on may be lost.
 
-    The changes of `start` itself are rebuilt where that is possible, in the order of their keys and without log index.
+    The changes of `start` itself are rebuilt where that is possible, in the order of their keys. They lack their log
+    index and the previous value, which etcd also leaves out once it is compacted.
     etcd's Go client resumes a watch "from now" at the revision that was the latest then, which often wrote its key.
     """
     history = keys.history
@@ -52,11 +51,11 @@ def cross(keys: Keyspace, key: bytes, end: bytes, start: int, interest: Interest
 
     puts: list[Change] = []
     for step, (name, stamped) in enumerate(then if interest.puts or not end else (), start=1):
-        _, modified, version, _ = STAMP.unpack_from(stamped)
+        _, modified, _, _ = STAMP.unpack_from(stamped)
         if modified < start and not end:
             traces = []  # The only key has been there all the time, whatever happened to its neighbours.
         if modified >= start and interest.puts:
-            if modified > start or (interest.previous and version > 1):
+            if modified > start:
                 raise StoreError("compacted")
             puts.append((start, 0, name, stamped, b""))
         if step % STEP_KEYS == 0:
@@ -71,6 +70,6 @@ def _deletions_at(start: int, traces: list[Trace], interest: Interest) -> Iterat
             raise StoreError("compacted")
         if interest.deletions and trace.deleted >= start:
             is_known = trace.is_exact and trace.put < start == trace.deleted
-            if interest.previous or not is_known:
+            if not is_known:
                 raise StoreError("compacted")
             yield start, 0, trace.first, b"", b""

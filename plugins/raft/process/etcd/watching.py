@@ -224,9 +224,7 @@ class WatchStream:
 
     def _watcher_of(self, watch: _Watch, revision: int) -> Watcher:
         request = watch.request
-        # As in etcd, nobody learns the values from before a client's compaction.
-        wants_previous = request.prev_kv and revision != self._store.history.requested_compaction
-        interest = Interest(NOPUT not in request.filters, NODELETE not in request.filters, wants_previous)
+        interest = Interest(NOPUT not in request.filters, NODELETE not in request.filters)
         return Watcher(self._store, request.key, request.range_end, revision, interest)
 
     async def _compact_revision(self, watch: _Watch) -> int:

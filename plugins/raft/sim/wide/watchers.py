@@ -11,7 +11,6 @@ from plugins.raft.sim.wide.model import State, is_within
 from plugins.raft.sim.wide.server import Server
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.store import StoreError
-from quartet_raft.core.store.gaps import Interest
 from quartet_raft.core.store.history import event_of
 from quartet_raft.core.store.records import Event
 
@@ -67,8 +66,7 @@ class RevisionWatch(Watch):
         self._next = 1
 
     def _connect(self, server: Server) -> None:
-        self._interest = Interest(previous=self._next % 2 == 0)
-        self._watcher = self._world.watcher_class(server.store, *self._range, self._next, self._interest)
+        self._watcher = self._world.watcher_class(server.store, *self._range, self._next)
 
     def _take(self, server: Server, state: State) -> None:
         got, first = [], self._next
@@ -89,12 +87,9 @@ class RevisionWatch(Watch):
             raise Violation("Watch", f"node {server.machine.id} serves revision {first}, which a client has compacted")
         self._world.counts["watches across dropped revisions"] += first < state.compacted
         self._world.counts["dropped changes rebuilt for watchers"] += len(dropped)
-        rebuilt = [self._rebuilt(event) for event in sorted(dropped, key=lambda event: event.key)]
+        # A dropped change lacks its log index and the previous value.
+        rebuilt = [event._replace(index=0, previous=None) for event in sorted(dropped, key=lambda event: event.key)]
         self._compare(server, f"revision {first - 1}", got, rebuilt + wanted[len(dropped) :])
-
-    def _rebuilt(self, event: Event) -> Event:
-        """A dropped change lacks its log index, and the previous value unless the watcher needs that."""
-        return event._replace(index=0, previous=event.previous if self._interest.previous else None)
 
 
 class IndexWatch(Watch):

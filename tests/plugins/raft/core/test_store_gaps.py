@@ -26,7 +26,7 @@ from quartet_raft.core.store.machine import REFUSED
 from quartet_raft.core.store.records import FROM_KEY, Compact, DeleteRange, Done, Grant, Put, Revoke, StoreError, Txn
 from tests.plugins.raft.core.store_kit import ask, upgraded
 
-INTERESTS = [Interest(*flags) for flags in product((True, False), repeat=3)]
+INTERESTS = [Interest(*flags) for flags in product((True, False), repeat=2)]
 
 
 def watched(store, key, end, start, interest=None):
@@ -41,10 +41,12 @@ def watched(store, key, end, start, interest=None):
     return events
 
 
-def seen_by(interest, events):
+def seen_by(interest, events, kept_from):
     """What a client learns from events, in each revision by key."""
     wanted = [event for event in events if (interest.puts if event.record else interest.deletions)]
-    bare = [event._replace(index=0, previous=event.previous if interest.previous else None) for event in wanted]
+    bare = [
+        event._replace(index=0, previous=event.previous if event.revision >= kept_from else None) for event in wanted
+    ]
     return sorted(bare, key=lambda event: (event.revision, event.key))
 
 
@@ -108,13 +110,13 @@ def test_a_watch_gets_the_events_of_a_whole_history_or_is_told(monkeypatch, seed
                 continue
             events = [event_of(change) for change in whole.history.all_from(start)]
             events = [event for event in events if is_in_range(event.key, key, end)]
-            wanted = seen_by(interest, events)
+            wanted = seen_by(interest, events, store.compacted)
             dropped = [event for event in wanted if event.revision < store.compacted]
             if got is None:
                 assert dropped or are_traces_scarce
                 outcomes["ended"] += 1
             else:
-                assert seen_by(interest, got) == wanted
+                assert seen_by(interest, got, 0) == wanted
                 outcomes["rebuilt" if dropped else "crossed"] += start < store.compacted
     assert min(outcomes[name] for name in ("ended", "rebuilt", "crossed")) > 5
 
@@ -123,10 +125,9 @@ def test_a_watch_from_the_last_change_of_its_key_gets_that_change_again():
     store = upgraded(history_bytes=0)
     for request in (Put(b"a", b"1"), Put(b"a", b"2"), Put(b"b"), DeleteRange(b"b"), Put(b"z"), Put(b"z")):
         ask(store, request)
-    bare = Interest(previous=False)
-    assert [event.record.value for event in watched(store, b"a", b"", 3, bare)] == [b"2"]
-    assert [(event.revision, event.record) for event in watched(store, b"b", b"", 5, bare)] == [(5, None)]
-    assert watched(store, b"a", b"", 2, bare) is watched(store, b"a", b"", 3) is watched(store, b"b", b"", 5) is None
+    assert [(event.record.value, event.previous) for event in watched(store, b"a", b"", 3)] == [(b"2", None)]
+    assert [(event.revision, event.record) for event in watched(store, b"b", b"", 5)] == [(5, None)]
+    assert watched(store, b"a", b"", 2) is None
 
 
 def test_quiet_prefixes_outlast_any_number_of_deletions_around_them(monkeypatch):
@@ -161,7 +162,7 @@ def test_a_revision_that_deleted_a_key_twice_is_not_rebuilt():
     ask(store, Put(b"a"))
     store.apply(encode_changes(Changes((), tuple(Write(b"a", value, 0) for value in (None, b"back", None)))))
     ask(store, Put(b"z"))
-    assert watched(store, b"a", b"", 3, Interest(puts=False, previous=False)) is None
+    assert watched(store, b"a", b"", 3, Interest(puts=False)) is None
 
 
 def test_a_clients_compaction_is_still_known_after_a_restart():
@@ -175,7 +176,7 @@ def test_long_keys_leave_short_traces():
     store = upgraded(history_bytes=0)
     churn(store, [b"a" * 100_000, b"z"])
     assert len(store.snapshot_annex()) < 1000
-    assert watched(store, b"a" * 100_000, b"", 3, Interest(previous=False)) is None
+    assert watched(store, b"a" * 100_000, b"", 3) is None
 
 
 def test_a_large_range_is_searched_in_steps_while_the_history_moves_on(monkeypatch):

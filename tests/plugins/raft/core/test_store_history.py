@@ -53,7 +53,7 @@ def test_the_past_equals_copies_of_each_revision(monkeypatch, lingers):
     store.history.release()
     store.history.release()
     with pytest.raises(StoreError, match="compacted"):
-        events_of(store, b"a", b"", store.compacted - 1)
+        events_of(store, FROM_KEY, FROM_KEY, store.compacted - 2)
 
 
 def test_a_resumed_watch_and_an_old_page_skip_the_changes_that_they_do_not_return():

@@ -75,13 +75,14 @@ async def test_only_dropped_changes_that_a_watch_wants_end_it(tmp_path: Path, mo
             (b"a", put - 1, {}, []),
             (b"a", put - 1, {"filters": [NOPUT]}, [last + 1]),
             (b"a", put, {}, [put]),
-            (b"a", put, {"prev_kv": True}, []),
+            (b"a", put, {"prev_kv": True}, [put]),
             (b"b", put, {}, []),
             (b"b", put, {"filters": [NODELETE]}, [last]),
         ):
             message = await outcome_of(group, key=key, start_revision=start, **more)
             assert revisions_in(message) == wanted
             assert message.compact_revision == (0 if wanted else compacted)
+            assert not any(event.HasField("prev_kv") for event in message.events)
 
 
 async def test_a_compaction_of_dropped_revisions_ends_earlier_watches_as_in_etcd(tmp_path: Path) -> None:
