@@ -15,7 +15,7 @@ from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import KvRoutes
 from plugins.raft.process.backup import send_backup
 from plugins.raft.process.login import knows_secret
-from plugins.raft.process.probes import add_liveness, add_probes
+from plugins.raft.process.probes import add_probes, add_waiting_probes
 from plugins.raft.process.store_routes import StoreRoutes
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.kv import Operation, encode_operation
@@ -163,7 +163,7 @@ def waiting_app(number: int, reason: Callable[[], str] = str) -> Router:
     def problem() -> str:
         return f"node {number} has not started yet" + (f": {why}" if (why := reason()) else "")
 
-    add_liveness(router, number)
+    add_waiting_probes(router, number, problem)
 
     @router.get("/status")
     async def status(request: Request) -> Response:

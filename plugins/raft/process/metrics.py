@@ -102,7 +102,26 @@ def add_metrics(
     registry.register(_Node(runner, store, transport, health))
     for collector in collectors:
         registry.register(collector)
+    _add_route(router, registry)
 
+
+class _WaitingNode(Collector):
+    """A node that does not run yet knows only that it has no leader."""
+
+    def collect(self) -> Iterable[Metric]:
+        """Provide the metrics for the registry."""
+        for name in ("quartet_raft_has_leader", "etcd_server_has_leader"):
+            yield GaugeMetricFamily(name, "1 while the node knows a leader", 0)
+
+
+def add_waiting_metrics(router: Router) -> None:
+    """Add `GET /metrics` of a node that does not run yet, so that the alerts for a missing leader fire."""
+    registry = CollectorRegistry()
+    registry.register(_WaitingNode())
+    _add_route(router, registry)
+
+
+def _add_route(router: Router, registry: CollectorRegistry) -> None:
     @router.get("/metrics")
     async def metrics(request: Request) -> Response:
         return Response(200, generate_latest(registry), [(b"content-type", CONTENT_TYPE)])

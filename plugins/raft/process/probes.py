@@ -1,15 +1,15 @@
 """What monitoring asks of a node: `/status`, `/livez`, `/readyz` and `/metrics`."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from prometheus_client.registry import Collector
 
-from host.api import HttpProblem, Operation, OutcomeUnknown, Request, Response, Router, json_response
+from host.api import HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
 from plugins.raft.lab.view.state_document import ROLES
-from plugins.raft.process.etcd.checks import EXCLUDE, LIVE_CHECKS, READY_CHECKS, VERBOSE, checks_response, excluded_in
+from plugins.raft.process.etcd.checks import LIVE_CHECKS, READY_CHECKS, ProbeQuery, checks_response, read_query
 from plugins.raft.process.etcd.fields import QUOTED_CHARACTERS_MAX
-from plugins.raft.process.metrics import add_metrics
+from plugins.raft.process.metrics import add_metrics, add_waiting_metrics
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.store import Store
 from quartet_raft.health import Health
@@ -19,6 +19,7 @@ from quartet_raft.runner import NodeRunner, NodeStopped
 
 READY_TIMEOUT_S: Final = 0.9
 """Below the one second that Kubernetes gives a probe by default."""
+_RETRY: Final = {"Retry-After": "1"}
 
 
 def add_probes(
@@ -31,50 +32,64 @@ def add_probes(
 ) -> None:
     """Add all of them to a router. `collectors` have further metrics."""
     add_metrics(router, runner, store, transport, health, collectors)
-    add_liveness(router, number_of(runner.id))
+    _add_liveness(router, number_of(runner.id))
 
     @router.get("/status")
     async def status(request: Request) -> Response:
         return json_response(status_of(runner, transport.connected(), health))
 
-    @Operation("GET", "/readyz", "Whether the node is ready", parameters=(EXCLUDE, VERBOSE))
-    @Operation("GET", "/readyz/{check}", "One check of readiness", parameters=(VERBOSE,))
+    @router.get("/readyz")
+    @router.get("/readyz/{check}")
     async def readyz(request: Request) -> Response:
-        problems = {name: await _find_problem(name, runner, health) for name in _chosen(request, READY_CHECKS)}
-        if _asks_for_checks(request):
-            return checks_response(request, problems)
+        query = read_query(request, "verbose")
+        problems = {name: await _find_problem(name, runner, health) for name in _chosen(request, query, READY_CHECKS)}
+        if _asks_for_checks(request, query):
+            return checks_response(query, problems)
         for problem in problems.values():
             if problem:
-                raise HttpProblem(503, problem, type="not-ready", headers={"Retry-After": "1"})
-        return json_response({"id": number_of(runner.id), "leader": number_of(runner.node.leader)})
+                raise HttpProblem(503, problem, type="not-ready", headers=_RETRY | query.headers)
+        document = {"id": number_of(runner.id), "leader": number_of(runner.node.leader)}
+        return json_response(document, headers=query.headers)
 
-    router.include(readyz)
+
+def add_waiting_probes(router: Router, number: int, problem: Callable[[], str]) -> None:
+    """Add `/livez`, `/readyz` and `/metrics` of a node that does not run yet. `problem` says why."""
+    add_waiting_metrics(router)
+    _add_liveness(router, number)
+
+    @router.get("/readyz")
+    @router.get("/readyz/{check}")
+    async def readyz(request: Request) -> Response:
+        query = read_query(request, "verbose")
+        if not _asks_for_checks(request, query):
+            raise HttpProblem(503, problem(), type="starting", headers=_RETRY | query.headers)
+        # It serves no read and casts no vote yet.
+        chosen = _chosen(request, query, READY_CHECKS)
+        return checks_response(query, {name: "" if name == "data_corruption" else problem() for name in chosen})
 
 
-def add_liveness(router: Router, number: int) -> None:
+def _add_liveness(router: Router, number: int) -> None:
     """Add `/livez` of this node. The store is in memory, so a node that answers can also read its own copy."""
 
-    @Operation("GET", "/livez", "Whether the node runs", parameters=(EXCLUDE, VERBOSE))
-    @Operation("GET", "/livez/{check}", "One check of liveness", parameters=(VERBOSE,))
+    @router.get("/livez")
+    @router.get("/livez/{check}")
     async def livez(request: Request) -> Response:
-        if _asks_for_checks(request):
-            return checks_response(request, dict.fromkeys(_chosen(request, LIVE_CHECKS), ""))
-        return json_response({"id": number})
+        query = read_query(request, "verbose")
+        if _asks_for_checks(request, query):
+            return checks_response(query, dict.fromkeys(_chosen(request, query, LIVE_CHECKS), ""))
+        return json_response({"id": number}, headers=query.headers)
 
-    router.include(livez)
 
-
-def _asks_for_checks(request: Request) -> bool:
+def _asks_for_checks(request: Request, query: ProbeQuery) -> bool:
     """Whether a request names or lists etcd's checks. It then gets etcd's text instead of JSON."""
-    return "check" in request.params or "exclude" in request.query or "verbose" in request.query
+    return "check" in request.params or "exclude" in query.names or "verbose" in query.names
 
 
-def _chosen(request: Request, names: Sequence[str]) -> list[str]:
+def _chosen(request: Request, query: ProbeQuery, names: Sequence[str]) -> list[str]:
     """The checks to run. Raises HttpProblem for a path that names none."""
     wanted = request.params.get("check")
     if wanted is None:
-        excluded = excluded_in(request)
-        return [name for name in names if name not in excluded]
+        return [name for name in names if name not in query.excluded]
     if wanted not in names:
         raise HttpProblem(404, f"there is no check {wanted[:QUOTED_CHARACTERS_MAX]!r}: use {', '.join(names)}")
     return [wanted]

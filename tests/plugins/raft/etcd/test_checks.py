@@ -52,17 +52,40 @@ async def test_a_full_store_stays_healthy_and_shows_its_alarm_in_the_status(tmp_
         assert "errors" not in (await group.ask("maintenance/status", {}))[1]
 
 
-async def test_a_probe_names_what_it_does_not_understand(tmp_path: Path) -> None:
+async def test_a_probe_ignores_and_names_what_it_does_not_understand(tmp_path: Path) -> None:
     async with served(tmp_path) as group:
-        for path, status, word in (
-            ("/health?serializable=ture", 422, "serializable"),
-            ("/health?exclude=NOSPACE&exclude=nospace", 422, "exclude"),
-            ("/readyz?exclude=linearizable", 422, "exclude"),
-            ("/livez?verbose=very", 422, "verbose"),
-            ("/livez/non_learner", 404, "non_learner"),
+        for path, ignored in (
+            ("/health?serializable=ture", "serializable"),
+            ("/health?serializable=true&serializable=false", "serializable"),
+            ("/health?exclude=NOSPACE,CORRUPT", "exclude"),
+            ("/health?exclude=%ff&serialisable=true", "exclude, serialisable"),
+            ("/health?exclude=NOSPACE&serializable=true", None),
+            ("/livez?exclude=etcd", "exclude"),
+            ("/livez?verbose=very", "verbose"),
+            ("/livez?" + "a=1&" * 200, "a"),
+            ("/readyz?exclude=shutdown&exclude=non_learner&verbose", "exclude"),
+            ("/readyz?%ff", "%EF%BF%BD"),
+            ("/readyz/non_learner?exclude=non_learner", "exclude"),
         ):
             answer = await group.client.get(group.url(path))
-            assert (answer.status_code, word in answer.text) == (status, True), path
-        for path in ("/health?serialisable=true", "/livez?serialisable=true", "/readyz/non_learner?serialisable=1"):
+            assert (answer.status_code, answer.headers.get("x-quartet-ignored")) == (200, ignored), path
+        assert await statuses(group, "/metrics?%ff", "/status?%ff", "/version?%ff") == [200] * 3
+        answer = await group.client.get(group.url("/livez/non_learner"))
+        assert (answer.status_code, "non_learner" in answer.text) == (404, True)
+
+
+async def test_a_node_that_waits_for_its_group_lists_its_checks_and_shows_no_leader(tmp_path: Path) -> None:
+    async with served(tmp_path, 2, started=1) as group:
+        metrics = await group.client.get(group.url("/metrics"))
+        assert metrics.status_code == 200
+        assert {"etcd_server_has_leader 0.0", "quartet_raft_has_leader 0.0"} <= set(metrics.text.splitlines())
+        listed = await group.client.get(group.url("/readyz?verbose"))
+        assert (listed.status_code, listed.text.count("[-]")) == (503, 3)
+        assert listed.text.startswith("[+]data_corruption ok\n")
+        single = await group.client.get(group.url("/readyz/linearizable_read"))
+        assert single.text.startswith("[-]linearizable_read failed: node 1 has not started yet")
+        assert (await group.client.get(group.url("/readyz"))).json()["type"].endswith("starting")
+        for path in ("/readyz?deep", "/readyz?exclude=linearizable_read&deep", "/health?serializable=ture"):
             answer = await group.client.get(group.url(path))
-            assert (answer.status_code, answer.headers["x-quartet-ignored"]) == (200, "serialisable")
+            assert (answer.status_code, "x-quartet-ignored" in answer.headers) == (503, True), path
+        assert await statuses(group, "/livez?exclude=etcd", "/readyz/nothing") == [200, 404]
