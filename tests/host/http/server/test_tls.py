@@ -109,6 +109,23 @@ def test_renewed_files_that_do_not_fit_change_nothing_until_they_do(authority: A
     assert names_of(certificates) == {"new.example"}
 
 
+def test_files_that_are_replaced_with_their_old_time_and_size_are_renewed(authority: Authority) -> None:
+    def install(tls: TLS) -> None:
+        for source, target in ((tls.certfile, site.certfile), (tls.keyfile, site.keyfile)):
+            target.write_bytes(source.read_bytes().ljust(4000, b"\n"))
+            os.utime(target, (0, 0))
+
+    site, new = authority.issue("old.example", into="site"), authority.issue("new.example", into="new")
+    install(site)
+    certificates = Certificates(site, ["http/1.1"])
+    changed_ns = site.certfile.stat().st_ctime_ns
+    # The clock of a file system moves in steps.
+    while site.certfile.stat().st_ctime_ns == changed_ns:
+        install(new)
+    certificates.renew()
+    assert names_of(certificates) == {"new.example"}
+
+
 def names_of(certificates: Certificates) -> set[str]:
     return set(certificates._by_name)
 
