@@ -90,6 +90,7 @@ def bumped(sessions: Sessions, store: Store, bump: int, term: int, configuration
     No revision, log index or session number comes twice, and every watch must list the keys again. etcd's
     `--bump-revision` and `--mark-compacted` do the same. Leases begin anew, because their renewals may be lost.
     """
+    assert bump > 0, "the empty history would claim to hold the events of the last revision"
     sessions.applied_index += bump
     if store.is_upgraded:
         store.revision += bump

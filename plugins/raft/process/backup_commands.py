@@ -13,7 +13,7 @@ import trio
 
 from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder
 from plugins.raft.process.client_tls import explain_handshake, explain_refusal, is_https, show_certificate
-from plugins.raft.process.command import peers_of, users_of
+from plugins.raft.process.command import peers_of, url_of, users_of
 from plugins.raft.process.member_commands import (
     HOPS_MAX,
     REQUEST_TIMEOUT_S,
@@ -22,6 +22,7 @@ from plugins.raft.process.member_commands import (
     authority_of,
     document_of,
     load_certificate,
+    location_of,
     number,
     open_node_client,
 )
@@ -54,7 +55,7 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
             for _ in range(HOPS_MAX):
                 async with client.stream("GET", url) as answer:
                     if answer.status_code == 307:
-                        url = answer.headers["location"]
+                        url = location_of(answer)
                         continue
                     if answer.status_code != 200:
                         await answer.aread()
@@ -120,7 +121,7 @@ RESTORE: Final = Command("restore", "Create a new group from a backup.", _restor
 
 
 def _import_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("url", help="the client URL of one member of etcd")
+    parser.add_argument("url", type=url_of, help="the client URL of one member of etcd")
     parser.add_argument("--peers", type=peers_of, required=True, help="all members of the new group, as for `node`")
     parser.add_argument("--data-dir", type=Path, required=True, help="gets a folder for each member: n1, n2, …")
     parser.add_argument("--group", default="", help="as for `node`")
@@ -154,6 +155,8 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
         elif not refusal and isinstance(error, httpx.HTTPError | httpx.InvalidURL):
             sys.stderr.write("give one client URL. With TLS, check https://, --cacert, --cert and --key\n")
         return 1
+    if not given.bump_revision:
+        sys.stderr.write("--bump-revision 0 counts as 1, because the copy lacks the events of etcd's last revision\n")
     if missed := report["missed"]:
         sys.stderr.write(f"the copy lacks etcd's last {missed:,} revisions: stop its writers, repeat in a new folder\n")
     else:

@@ -18,6 +18,7 @@ import trio
 from host.api import Command, HostError, PluginContext, first_error
 
 SECRET_BYTES_MIN: Final = 16
+_PORT_MAX: Final = 65_535
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
 """Python's full garbage collection scans every log entry; 200,000 entries stall all clients for 60 ms."""
 GC_INTERVAL_S: Final = 10.0
@@ -49,6 +50,19 @@ def address(text: str) -> "Address":
         return parse_address(text)
     except ValueError as error:
         raise ArgumentTypeError(str(error)) from None
+
+
+def url_of(text: str) -> str:
+    """A URL on the command line. httpx takes any number for a port, and the system would wrap it round to another."""
+    import httpx  # most commands need none
+
+    try:
+        port = httpx.URL(text if "://" in text else f"http://{text}").port
+    except httpx.InvalidURL:
+        return text  # No connection is made to it, and its first use says why.
+    if port is not None and not 0 < port <= _PORT_MAX:
+        raise ArgumentTypeError(f"{text!r} has no valid port: give one from 1 to {_PORT_MAX}")
+    return text
 
 
 def peers_of(text: str) -> "dict[int, Address]":
@@ -114,7 +128,9 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--join", action="store_true", help="join an existing group; never form a new one")
     parser.add_argument("--require-data", action="store_true", help="refuse to start on a missing or empty folder")
     parser.add_argument("--listen", type=address, default=None, help="listen for peers here, not as in --peers")
-    parser.add_argument("--http-url", default="", help="how clients reach --http from elsewhere, for redirects")
+    parser.add_argument(
+        "--http-url", type=url_of, default="", help="how clients reach --http from elsewhere, for redirects"
+    )
     parser.add_argument("--group", default="", help="a name for the group, the same on all nodes")
     parser.add_argument("--secret-file", type=secret_of, default=b"", help="a secret that all nodes share")
     files = {"cert": "this node's certificate", "key": "its key", "ca": "the certificate authority"}

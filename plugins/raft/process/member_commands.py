@@ -13,7 +13,7 @@ import trio
 
 from host.api import Command, PluginContext, open_client, print_result
 from plugins.raft.process.client_tls import explain_refusal, show_certificate
-from plugins.raft.process.command import address, secret_of, users_of
+from plugins.raft.process.command import address, secret_of, url_of, users_of
 from quartet_raft.core.store.history import BUMP
 
 URL: Final = "http://127.0.0.1:8101"
@@ -44,7 +44,7 @@ def authority_of(text: str) -> ssl.SSLContext:
 def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
     """Add the options that select a group. `is_repeated` re-adds them so they can follow the subcommand."""
     url, secret, nothing = (SUPPRESS, SUPPRESS, SUPPRESS) if is_repeated else (URL, b"", None)
-    parser.add_argument("--url", default=url, help=f"HTTP address of any node; default {URL}")
+    parser.add_argument("--url", type=url_of, default=url, help=f"HTTP address of any node; default {URL}")
     parser.add_argument("--secret-file", type=secret_of, default=secret, help="the group's secret, if it has one")
     parser.add_argument("--users-file", type=users_of, default=nothing, help="log in as its first name:password")
     parser.add_argument("--http-ca", type=authority_of, default=nothing, help="trust this authority for https (PEM)")
@@ -89,7 +89,7 @@ async def ask(given: Namespace, method: str, path: str, body: Any = None) -> tup
 async def _ask_leader(client: httpx.AsyncClient, method: str, url: str, body: Any) -> tuple[int, dict[str, Any]]:
     answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
     if answer.status_code == 307:
-        url = answer.headers["location"]
+        url = location_of(answer)
         try:
             answer = await client.request(method, url, json=body, timeout=REQUEST_TIMEOUT_S)
         except httpx.TransportError as error:
@@ -97,6 +97,14 @@ async def _ask_leader(client: httpx.AsyncClient, method: str, url: str, body: An
                 raise
             return 503, {"type": "unknown", "detail": f"the leader does not answer at {url}: {error}"}
     return 503 if answer.status_code == 307 else answer.status_code, document_of(answer)
+
+
+def location_of(answer: httpx.Response) -> str:
+    """Where a redirect leads. Raises httpx.InvalidURL, because earlier releases take any `--http-url`."""
+    try:
+        return url_of(answer.headers["location"])
+    except ArgumentTypeError as error:
+        raise httpx.InvalidURL(f"the leader's --http-url is wrong: {error}") from None
 
 
 def document_of(answer: httpx.Response) -> dict[str, Any]:

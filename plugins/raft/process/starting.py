@@ -3,6 +3,9 @@
 import os
 import shlex
 from collections.abc import Mapping
+from contextlib import suppress
+from ipaddress import ip_address
+from itertools import count
 from pathlib import Path
 from typing import Final
 
@@ -46,12 +49,26 @@ def start_command(number: int, peers: Mapping[int, Address], folder: Path, group
 
 def _client_addresses(peers: Mapping[int, Address]) -> dict[int, Address]:
     """For each member, the first port from `FIRST_HTTP_PORT` on that no other member takes on its host."""
-    taken = set(peers.values())
+    taken = list(peers.values())
     chosen = {}
     for number in sorted(peers):
-        address = Address(peers[number].host, FIRST_HTTP_PORT)
-        while address in taken:
-            address = Address(address.host, address.port + 1)
-        taken.add(address)
-        chosen[number] = address
+        host = peers[number].host
+        ports = {other.port for other in taken if _share_ports(host, other.host)}
+        port = next(port for port in count(FIRST_HTTP_PORT) if port not in ports)
+        chosen[number] = Address(host, port)
+        taken.append(chosen[number])
     return chosen
+
+
+def _share_ports(one: str, other: str) -> bool:
+    """Whether two hosts of a group may be the same address. It asks no name server, so all machines get one answer."""
+    with suppress(ValueError):
+        return ip_address(one) == ip_address(other)
+    # A member at a loopback address has all its peers on its own machine, whatever their names are.
+    return _is_loopback(one) or _is_loopback(other) or one.lower() == other.lower()
+
+
+def _is_loopback(host: str) -> bool:
+    with suppress(ValueError):
+        return ip_address(host).is_loopback
+    return host.lower().rstrip(".").rpartition(".")[2] == "localhost"

@@ -40,7 +40,9 @@ def import_etcd(
     sessions, store = load_store(None)
     missed = _copy(client, login, store)
     sessions.applied_index = 1
-    snapshot = bumped(sessions, store, missed + bump, 1, encode_configuration(Configuration(tuple(sorted(peers)))))
+    # The copy lacks the events of etcd's last revision, so the history must begin after that one.
+    jump = missed + max(bump, 1)
+    snapshot = bumped(sessions, store, jump, 1, encode_configuration(Configuration(tuple(sorted(peers)))))
     for number, own in folders.items():
         make_folder(own, number, peers, name, snapshot, crc32(snapshot.data[:]))
     sizes = {"keys": len(store), "leases": store.lease_count, "bytes": store.size_bytes}

@@ -122,7 +122,7 @@ async def test_import_copies_one_revision_while_the_source_changes(tmp_path: Pat
         with httpx.Client(base_url=url, transport=transport, event_hooks={"request": [meddle]}, timeout=30) as client:
             run = partial(copying.import_etcd, client, None, tmp_path, ALONE, "", 0)
             report = await trio.to_thread.run_sync(run)
-            assert (report["keys"], report["revision"], report["missed"]) == (3, 6, 2)
+            assert (report["keys"], report["revision"], report["missed"]) == (3, 7, 2)
             with pytest.raises(StorageError, match="holds the log"):
                 run()
     async with served(tmp_path) as group:

@@ -1,15 +1,17 @@
 """The operator's commands: they wait out an election, and explain a mistake in one line."""
 
-from argparse import ArgumentTypeError
+import socket
+from argparse import ArgumentParser, ArgumentTypeError
 from pathlib import Path
 from zlib import crc32
 
 import httpx
 import pytest
 
-from plugins.raft.process import backup_commands
+from host.api import Command
+from plugins.raft.process import backup_commands, member_commands
 from plugins.raft.process.backup_commands import BACKUP, IMPORT, RESTORE
-from plugins.raft.process.command import secret_of
+from plugins.raft.process.command import NODE, secret_of
 from plugins.raft.process.etcd import copying
 from plugins.raft.process.member_commands import MEMBER
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head
@@ -91,3 +93,39 @@ async def test_import_fails_if_it_missed_writes(
     printed = capsys.readouterr().err
     assert ("--require-data" in printed) == (not missed)
     assert "no login" not in printed
+
+
+@pytest.mark.parametrize(
+    ("command", "words"),
+    [
+        (MEMBER, "--url=https://{} list"),
+        (MEMBER, "list --url=http://{}"),
+        (BACKUP, "file --url=http://{}"),
+        (IMPORT, "http://{} --peers=1=a:1 --data-dir=new"),
+        (IMPORT, "{} --peers=1=a:1 --data-dir=new"),
+        (NODE, "--http-url=http://{} --id=1 --peers=1=a:1 --data-dir=new"),
+    ],
+)
+def test_url_whose_port_would_wrap_round_is_refused(
+    command: Command, words: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    parser = ArgumentParser()
+    command.arguments(parser)
+    parser.parse_args(words.format("127.0.0.1:65535").split())
+    with socket.create_server(("127.0.0.1", 0)) as own:
+        address = f"127.0.0.1:{own.getsockname()[1] + 65_536}"
+        with pytest.raises(SystemExit):
+            parser.parse_args(words.format(address).split())
+    assert f"{address}' has no valid port" in capsys.readouterr().err
+
+
+async def test_redirect_whose_port_would_wrap_round_is_not_followed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as own:
+        redirect = httpx.Response(307, headers={"location": f"http://127.0.0.1:{own.getsockname()[1] + 65_536}/"})
+        assert await back_up(tmp_path / "backup", redirect, monkeypatch) == 1
+        client = httpx.AsyncClient(transport=httpx.MockTransport(lambda request: redirect))
+        monkeypatch.setattr(member_commands, "open_node_client", lambda given: client)
+        assert await run(MEMBER, "list", "--url", f"http://{CLOSED}") == 1
+    assert capsys.readouterr().err.count("has no valid port") == 2

@@ -13,10 +13,9 @@ import trio
 
 from plugins.raft.process import starting
 from plugins.raft.process.backup_commands import BACKUP, RESTORE
-from plugins.raft.process.command import NODE
+from plugins.raft.process.command import NODE, peers_of
 from plugins.raft.process.local import LocalGroup, free_addresses
 from plugins.raft.process.member_commands import MEMBER, RECOVER
-from quartet_raft.network.directory import Address
 from tests.plugins.raft.process.kit import run
 from tests.plugins.raft.process.nodes import nodes_in
 from tests.waiting import PATIENCE_S, wait_until
@@ -29,6 +28,7 @@ from tests.waiting import PATIENCE_S, wait_until
         ("missing", "does not exist"),
         ("disk/lost+found", "holds no data"),
         ("disk", "holds no data"),
+        ("etcd", "holds no data"),
         ("file", "cannot be read: Not a directory"),
     ],
 )
@@ -37,6 +37,8 @@ async def test_folder_without_data_is_refused_and_stays_as_it_is(
 ) -> None:
     (tmp_path / "disk/lost+found").mkdir(parents=True)
     (tmp_path / "file").touch()
+    (tmp_path / "etcd").mkdir()
+    (tmp_path / "etcd/0000000000000000-0000000000000000.wal").touch()
     before = set(await trio.Path(tmp_path).rglob("*"))
     words = ("--id=1", "--peers=1=127.0.0.1:0", "--data-dir", tmp_path / folder, "--require-data", *more)
     assert await run(NODE, *words) == 2
@@ -44,10 +46,19 @@ async def test_folder_without_data_is_refused_and_stays_as_it_is(
     assert set(await trio.Path(tmp_path).rglob("*")) == before
 
 
-def test_start_commands_share_no_port_on_one_host() -> None:
-    peers = {1: Address("a", 8101), 2: Address("a", 7102), 3: Address("::1", 7101)}
+@pytest.mark.parametrize(
+    ("listed", "wanted"),
+    [
+        ("1=a:8101,2=a:7102,3=[fd00::1]:7101", "a:8102 a:8103 [fd00::1]:8101"),
+        ("1=localhost:7101,2=127.0.0.1:7102,3=mine:7103", "localhost:8101 127.0.0.1:8102 mine:8103"),
+        ("1=a:7101,2=A:7102,3=b:7101", "a:8101 A:8102 b:8101"),
+        ("1=[::1]:7101,2=[0::1]:7102,3=127.0.0.2:7101", "[::1]:8101 [0::1]:8102 127.0.0.2:8101"),
+    ],
+)
+def test_start_commands_share_no_port_on_one_host(listed: str, wanted: str) -> None:
+    peers = peers_of(listed)
     commands = [shlex.split(starting.start_command(number, peers, Path("n"), "")) for number in peers]
-    assert [words[words.index("--http") + 1] for words in commands] == ["a:8102", "a:8103", "[::1]:8101"]
+    assert [words[words.index("--http") + 1] for words in commands] == wanted.split()
 
 
 @pytest.mark.slow
