@@ -229,6 +229,8 @@ class Members:
         if len(there) <= len(voters) // 2:
             text = f"only {len(there)} of the {len(voters)} voters that would be left can be reached"
             raise MembershipError(f"{text}: the group would stop", "no-majority")
+        # The member may have joined since `run` last looked.
+        self._seen_members.update(now.members)
         await self._runner.change_members(voters, learners, CHANGE_TIMEOUT_S)
 
     def _must_lead(self) -> None:

@@ -92,6 +92,8 @@ async def test_removed_follower_hears_of_it_and_ends(tmp_path: Path) -> None:
 async def test_node_that_joined_ends_at_its_removal(role: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     if role == "learner":
         monkeypatch.setattr("quartet_raft.network.members.next_change", lambda node, member_at: None)
+        # It comes and goes between two looks at the members.
+        monkeypatch.setattr("quartet_raft.network.members.POLL_S", 1.0)
     async with nodes_in(tmp_path, 2) as nodes:
         await nodes.start(1)
         await nodes.start(2, among=(1, 2), joins=True)
