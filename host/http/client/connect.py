@@ -15,6 +15,7 @@ from host.http.watched_socket import SocketWatch
 SocketOption = tuple[int, int, int | bytes]
 Connect = Callable[[str, str, int], Awaitable[trio.SocketStream]]
 """Opens a connection to a scheme, host and port, or raises `OSError`."""
+_PORT_MAX = 65_535
 
 
 class Origin(NamedTuple):
@@ -71,6 +72,9 @@ class Connector:
         return PlainWire(stream, self.watch)
 
     async def _open_stream(self, origin: Origin) -> trio.SocketStream:
+        if origin.port_number > _PORT_MAX:
+            # httpx takes any number, and the resolver would wrap it round to another port.
+            raise httpx.ConnectError(f"Cannot connect to {origin}: a port is at most {_PORT_MAX}")
         try:
             if self.uds is not None:
                 stream = await trio.open_unix_socket(self.uds)
