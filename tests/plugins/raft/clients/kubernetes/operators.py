@@ -2,7 +2,6 @@
 
 import os
 import re
-import signal
 import subprocess
 import sys
 from pathlib import Path
@@ -81,8 +80,9 @@ class Operator:
             self._started.append(process)
 
     def interrupt_last(self) -> None:
+        """Stands for Ctrl-C. It sends SIGTERM, because the children of a background job ignore SIGINT."""
         with self._started.pop() as process:
-            process.send_signal(signal.SIGINT)
+            process.terminate()
 
     def kill_started(self) -> None:
         while self._started:
