@@ -206,6 +206,8 @@ def _order(url: str) -> str:
 
 
 def _door_list(url: str) -> str:
+    """The list has tickets, whichever tests ran before."""
+    _order(url)
     return f"/frontrow/door/lists/{event(url, THEATRE)['id']}"
 
 
