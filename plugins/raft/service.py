@@ -4,6 +4,7 @@ import shutil
 import time
 from collections.abc import Sequence
 from functools import partial
+from pathlib import Path
 from typing import Final
 
 import trio
@@ -105,16 +106,13 @@ class RaftLab:
 
     async def check_disk(self) -> None:
         """The real disk has room. A visitor's simulated fault does not count."""
-        if not await self._has_room():
+        if not await _has_room(self.ctx.data_dir):
             raise HostError("writes fail, because the disk of the data folder is full")
-
-    async def _has_room(self) -> bool:
-        return (await trio.to_thread.run_sync(shutil.disk_usage, self.ctx.data_dir)).free >= 2**20
 
     async def _keep(self) -> None:
         """Once per second, start nodes whose disk has room again, heal an idle lab, and let an unused one rest."""
         while True:
-            if any(node.waits_for_disk for node in self.cluster.nodes.values()) and await self._has_room():
+            if any(node.waits_for_disk for node in self.cluster.nodes.values()) and await _has_room(self.ctx.data_dir):
                 await self.operator.revive_repaired()
             await self._heal_if_idle()
             if not self.visitors.has_keys:
@@ -152,3 +150,7 @@ class RaftLab:
             "viewers": cluster.feed.viewers,
             "resting": int(cluster.time.is_stopped),
         }
+
+
+async def _has_room(folder: Path) -> bool:
+    return (await trio.to_thread.run_sync(shutil.disk_usage, folder)).free >= 2**20
