@@ -84,9 +84,11 @@ def test_branch_in_which_the_leader_dies_elects_another_and_takes_writes(life: R
 @pytest.mark.parametrize(("stop", "state"), [("propose", "up"), ("restart", "up"), ("kill", "down")])
 def test_room_on_a_disk_starts_only_a_node_that_the_disk_stopped(life: Recording, stop: str, state: str) -> None:
     arguments = {"key": "k", "value": "v"} if stop == "propose" else {"node": 1}
-    steps = [{"action": "disk", "node": 1, "state": "full"}, {"after_ms": 10, "action": stop, **arguments}]
+    # The recording may end with a write under way, which would meet the full disk before the kill does.
+    full = {"after_ms": 300, "action": "disk", "node": 1, "state": "full"}
+    steps = [full, {"after_ms": 310, "action": stop, **arguments}]
     assert end_of(branch(life, len(life.steps), *steps))["nodes"]["1"]["state"] == "down"
-    room = {"after_ms": 500, "action": "disk", "node": 1, "state": "ok"}
+    room = {"after_ms": 800, "action": "disk", "node": 1, "state": "ok"}
     assert end_of(branch(life, len(life.steps), *steps, room))["nodes"]["1"]["state"] == state
 
 
