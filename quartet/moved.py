@@ -400,6 +400,8 @@ MOVED_NAMES: Final = {
     "plugins.raft.process.store_routes:EXPIRY_S run_expiry": "plugins.raft.process.upkeep",
     "plugins.raft.process.watch:KEPT_MAX Feed.since": "quartet.former.raft",
     "plugins.raft.process.watch:PASS_MAX": "quartet_raft.core.store.history",
+    "plugins.raft.process.gate:FOR_OPERATORS": "plugins.raft.process.withdrawal",
+    "plugins.raft.process.store_client:StoreClient.is_open": "quartet.former.raft",
     "plugins.raft.sim.clients:Client.reads_from_log": "quartet.former.raft",
     "plugins.raft.process.etcd.protobuf:write_operation": "quartet.former.raft",
     "plugins.raft.sim.world:MESSAGE TICK SYNCED CLIENT FAULT END": "quartet.former.raft",

@@ -371,8 +371,6 @@ class NodeRunner:
                 self.applier.apply_slice()
             if node.last_applied != applied or node.snapshot is not snapshot:
                 self.snapshots.start_if_due()
-            if self._persists and self._may_write():
-                self._disk.write(self._take_persists())
         except Exception as error:
             self._failure = error
         finally:
@@ -395,7 +393,8 @@ class NodeRunner:
             deadline_us = node.deadline_us
         self._transport.flush()
         if self._persists and self._may_write():
-            persists = self._take_persists()
+            persists = self._persists
+            self._persists = []
             if self._in_background and len(persists) == len(persists[0].entries) == 1 and not inbox.events:
                 self._disk.write_and_wait(persists)
             else:
@@ -406,11 +405,6 @@ class NodeRunner:
     def _may_write(self) -> bool:
         """While a snapshot or `apply` cannot keep up, the log waits for it as for a slow disk, and so do writers."""
         return not (self.snapshots.is_overdue or (self.applier and self.applier.is_overdue))
-
-    def _take_persists(self) -> list[Persist]:
-        persists = self._persists
-        self._persists = []
-        return persists
 
     def _give_signs_of_life(self, node: PacedNode) -> None:
         for message in node.signs_of_life():

@@ -31,6 +31,7 @@ ROUNDS: Final = 4
 KEPT_MAX: Final = KEPT_BYTES_MAX // CHANGE_OVERHEAD_BYTES
 MESSAGE, TICK, SYNCED, CLIENT, FAULT, END = range(6)
 
+is_open: Final = property(lambda self: self.store.is_upgraded and not self.is_withdrawn)
 reads_from_log: Final = property(lambda self: self.operation.kind == "get" and self.command is not None)
 
 

@@ -12,7 +12,6 @@ from plugins.raft.process.etcd.errors import UNAVAILABLE, EtcdError
 from plugins.raft.process.etcd.gateway import is_for_gateway
 from plugins.raft.process.etcd.grpc import is_grpc
 from plugins.raft.process.etcd.meters import new_meters
-from plugins.raft.process.withdrawal import FOR_OPERATORS as FOR_OPERATORS
 from plugins.raft.process.withdrawal import REFUSAL, is_for_operators
 from quartet_raft.health import POLL_S
 from quartet_raft.replica import Replica

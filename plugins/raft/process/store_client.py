@@ -66,11 +66,6 @@ class StoreClient:
         """Writes that got no result from the log."""
 
     @property
-    def is_open(self) -> bool:
-        """Whether the store is upgraded, and not proven to differ from the majority's."""
-        return self.store.is_upgraded and not self.is_withdrawn
-
-    @property
     def is_withdrawn(self) -> bool:
         """Whether the store is proven to differ from the majority's."""
         return self._runner.is_withdrawn
