@@ -1,6 +1,6 @@
-"""Serves the site's own scripts: only to pages that they fit, and without their opening and JSDoc comments.
+"""Serves the site's own scripts: only to pages that they fit, and without JSDoc comments and comment lines.
 
-These comments hold the types, and make up a quarter of the compressed bytes. Line numbers stay, for stack traces. The
+These comments make up more than a quarter of the compressed bytes. Line numbers stay, for stack traces. The
 pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
 """
 
@@ -13,7 +13,7 @@ from typing import Final
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
 _BOARD: Final = f"{_WEB}liveboard{os.sep}"
 _JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
-_COMMENTS: Final = re.compile(rb"\A(?:// [^\n]*\n)+|" + _JSDOC.pattern, re.DOTALL)
+_COMMENTS: Final = re.compile(rb"^ *// [^\n]*|" + _JSDOC.pattern, re.DOTALL | re.MULTILINE)
 
 
 def as_served(real_path: str, content: bytes) -> bytes:
