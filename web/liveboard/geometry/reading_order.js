@@ -1,0 +1,87 @@
+// Sorts boxes as a person reads them: row by row, and each row from left to right.
+
+/** @typedef {import("./boxes.js").Box} Box */
+/** `isDocument`: a column of a PDF's pages. @typedef {{box: Box, isDocument: boolean}} Block */
+/** @typedef {{start: "x0" | "y0", end: "x1" | "y1"}} Axis */
+
+/** @type {Axis} */
+const ACROSS = { start: "x0", end: "x1" };
+/** @type {Axis} */
+const DOWN = { start: "y0", end: "y1" };
+
+/**
+ * Blocks that start at the same point keep their given order.
+ * @template {Block} T @param {T[]} blocks @returns {T[]}
+ */
+export function inReadingOrder(blocks) {
+  if (blocks.length < 2) return blocks;
+  const rows = rowsOf(blocks);
+  if (rows.length > 1) return rows.flatMap(inReadingOrder);
+  const columns = bandsOf(blocks, ACROSS);
+  if (columns.length === 1) return alongTheirSpread(blocks);
+  const parts = withGridsJoined(columns);
+  return (parts.length > 1 ? parts : columns).flatMap(inReadingOrder);
+}
+
+/**
+ * All documents share one row, so that they keep their order when one of them loses its first pages.
+ * @template {Block} T @param {T[]} blocks
+ */
+function rowsOf(blocks) {
+  const rows = bandsOf(blocks, DOWN);
+  const hasDocument = rows.map((row) => row.some((block) => block.isDocument));
+  const first = hasDocument.indexOf(true);
+  const last = hasDocument.lastIndexOf(true);
+  if (first === last) return rows;
+  const shared = rows.slice(first, last + 1).flat();
+  return [...rows.slice(0, first), shared, ...rows.slice(last + 1)];
+}
+
+/** Rows or columns. A block joins a band if it is in line with one of its blocks. @template {Block} T @param {T[]} blocks @param {Axis} axis */
+function bandsOf(blocks, axis) {
+  /** @type {T[][]} */
+  const bands = [];
+  for (const block of sortedAlong(blocks, axis)) {
+    const band = bands.at(-1);
+    if (band?.findLast((other) => areInLine(block.box, other.box, axis))) band.push(block);
+    else bands.push([block]);
+  }
+  return bands;
+}
+
+/** Whether two boxes share more than half of the shorter one's length. @param {Box} one @param {Box} other @param {Axis} axis */
+function areInLine(one, other, { start, end }) {
+  const shared = Math.min(one[end], other[end]) - Math.max(one[start], other[start]);
+  const shorter = Math.min(one[end] - one[start], other[end] - other[start]);
+  return 2 * shared > shorter;
+}
+
+/** A grid beside a tall block is still read row by row, so its columns become one part. @template {Block} T @param {T[][]} columns */
+function withGridsJoined(columns) {
+  /** @type {T[][]} */
+  const parts = [];
+  let followsGrid = false;
+  for (const column of columns) {
+    const isOfGrid = rowsOf(column).length > 1;
+    if (isOfGrid && followsGrid) parts.at(-1)?.push(...column);
+    else parts.push([...column]);
+    followsGrid = isOfGrid;
+  }
+  return parts;
+}
+
+/** Blocks that overlap like a fan of cards are read in the fan's direction. @template {Block} T @param {T[]} blocks */
+function alongTheirSpread(blocks) {
+  const spreadOf = (/** @type {Axis} */ { start }) => {
+    const starts = blocks.map(({ box }) => box[start]);
+    return Math.max(...starts) - Math.min(...starts);
+  };
+  return sortedAlong(blocks, spreadOf(ACROSS) > spreadOf(DOWN) ? ACROSS : DOWN);
+}
+
+/** @template {Block} T @param {T[]} blocks @param {Axis} axis */
+function sortedAlong(blocks, { start }) {
+  return blocks.toSorted(
+    ({ box: one }, { box: other }) => one[start] - other[start] || one.y0 - other.y0 || one.x0 - other.x0,
+  );
+}
