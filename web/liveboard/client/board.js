@@ -2,6 +2,7 @@
 
 import { idOf, isServers, keyOf, partsOf } from "../core/operations.js";
 import { Author } from "./authors.js";
+import { RefusedEdit, whyRefused } from "./edit_rules.js";
 import { openOutbox } from "./outbox.js";
 import { offersOf, Replica } from "./replica.js";
 import { BYE, Connection } from "./connection.js";
@@ -13,6 +14,7 @@ import { Viewing } from "./viewing.js";
 /** @typedef {import("./outbox.js").Outbox} Outbox */
 /** `token` makes a browser's visits one author. @typedef {{key: string, password: string, name: string, color: number, token?: string}} Person */
 /** @typedef {import("./undo_history.js").Turn} Turn */
+/** @typedef {import("./edit_rules.js").Rights} Rights */
 /** What the next load of this page needs to go on as this one. @typedef {{identity: import("./replica.js").Identity, seq: number, steps: ReturnType<UndoHistory["toJSON"]>}} Past */
 
 const REPORT_EVERY_MS = 300;
@@ -23,7 +25,9 @@ const TAKE_OVER_EVERY_MS = 5000;
  * Dispatches `picture` (detail: keys) when marks look different, `people` when somebody came, moved or reported, `change`
  * for anything else that shows in words, `fresh` (detail: others' operations that came), `saved` (detail: keys), `lost`
  * (detail: reasons), `arrived` (detail: any operations since the board was loaded), `renamed` (detail: new ids by key), `state` (detail as of the link), `bye` (detail: the frame),
- * `joined` when somebody came, `rules` (detail: the rules before).
+ * `joined` when somebody came, `rules` (detail: the rules before), `say` (detail: words).
+ *
+ * Each edit that the person may not make throws `RefusedEdit`, so no tool checks the freeze or the limit itself.
  */
 export class Board extends EventTarget {
   others = new Others();
@@ -51,6 +55,8 @@ export class Board extends EventTarget {
   #againTimer = 0;
   #author;
   #viewing;
+  /** @type {Rights | null} */
+  #rightsAtStart = null;
 
   /** @param {string} url of the socket @param {() => Promise<any>} explain @param {Person} person */
   constructor(url, explain, person) {
@@ -103,6 +109,26 @@ export class Board extends EventTarget {
     return Boolean(this.rules?.frozen) && !isOwner(this.me);
   }
 
+  /** @returns {Rights} */
+  get rights() {
+    return { isViewer: this.role === 0, isFrozen: this.isFrozen, mayChangeOthers: this.mayChangeOthers };
+  }
+
+  /**
+   * Ends a gesture or a text under the rights that it began with, so that a new rule discards no work.
+   * The operations wait for the end of a freeze, and the page offers back what the server refuses.
+   * @param {Rights} rightsAtStart @param {() => void} action
+   */
+  finishWork(rightsAtStart, action) {
+    const outer = this.#rightsAtStart;
+    this.#rightsAtStart = rightsAtStart;
+    try {
+      action();
+    } finally {
+      this.#rightsAtStart = outer;
+    }
+  }
+
   /** Whether this person made the operations of a site. @param {string} site */
   isMine(site) {
     return site === this.replica.identity.site || this.#author.owns(site);
@@ -152,11 +178,14 @@ export class Board extends EventTarget {
    * @returns {Turn | null} a step that cannot be turned like this: its site is not this page's any more
    */
   undo() {
+    // The step stays in its place during a freeze. Under the limit it is passed over, or it would block all earlier steps.
+    this.requireEditable();
     return this.#turn(this.undoHistory.undo());
   }
 
   /** The same for doing it again. */
   redo() {
+    this.requireEditable();
     return this.#turn(this.undoHistory.redo());
   }
 
@@ -171,8 +200,22 @@ export class Board extends EventTarget {
     return null;
   }
 
+  /** Throws `RefusedEdit` if the board takes no edit at all now. Call it before slow work, such as an upload. */
+  requireEditable() {
+    this.#check([]);
+  }
+
+  /** @param {Body[]} bodies */
+  #check(bodies) {
+    const reason = whyRefused(this, this.#rightsAtStart ?? this.rights, bodies);
+    if (!reason) return;
+    this.#tell("say", reason);
+    throw new RefusedEdit(reason);
+  }
+
   /** @param {Body[]} bodies @param {number} [lamport] */
   #make(bodies, lamport) {
+    this.#check(bodies);
     /** @type {Set<string>} */
     const keys = new Set();
     const made = bodies.map((body, at) => {

@@ -28,7 +28,7 @@ const ALIGNED = {
 export function arrange(editor, what) {
   const { selected, stage, board } = editor;
   const marks = editor.marksOf(selected);
-  if (!marks.length || !editor.canEdit) return;
+  if (!marks.length || editor.isReadOnly) return;
   const set = (/** @type {import("../core/types.d.ts").Values} */ values) => editor.change(selected, (targets) => ({ kind: "arrange", targets, ...values }));
   if (what === "front") set({ rank: Math.min(board.replica.nextLamport, RANK_MAX) });
   else if (what === "back") set({ rank: Math.max(lowest(stage.scene.marks()) - 1, -RANK_MAX) });

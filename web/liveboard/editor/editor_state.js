@@ -1,5 +1,6 @@
 // The state that tools share: board, view, selection, style and draft.
 
+import { NOT_YOURS } from "../client/edit_rules.js";
 import { bounded, byName, idOf, keyOf, partsOf, PLACED_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 import { withContents } from "../geometry/groups.js";
 
@@ -33,7 +34,6 @@ import { withContents } from "../geometry/groups.js";
  */
 
 export const LOCKED = "This object is locked. Unlock it first.";
-const NOT_YOURS = "On this board you can only edit your own drawings.";
 
 export class EditorState extends EventTarget {
   /** `width` in pixels at zoom 1; `fill` as in operations; `isPart`: the eraser takes points, not strokes. `dash` and `heads` are those of `arrange`. `letters` is the height of new text in units; 0 follows the width. `route` is the form of new lines. */
@@ -86,7 +86,7 @@ export class EditorState extends EventTarget {
     return Math.max(1, Math.round(this.style.width * UNITS_PER_PIXEL));
   }
 
-  /** Whether one may change anything here, now. */
+  /** Whether the page offers its editing controls now. The board itself refuses edits. */
   get canEdit() {
     return this.board.role !== 0 && !this.board.isFrozen && !this.isReadOnly;
   }

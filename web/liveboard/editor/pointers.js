@@ -18,6 +18,8 @@ const POINTING = ["select", "hand"];
 export class Pointers {
   #canvas;
   #editor;
+  /** @type {import("../client/edit_rules.js").Rights | null} */
+  #rightsAtPress = null;
   #toolOf;
   #viewChanged;
   /** @type {Map<number, {left: number, top: number}>} pointers that are down */
@@ -87,7 +89,13 @@ export class Pointers {
   finish() {
     const [tool, latest] = [this.#tool, this.#latest];
     this.#end();
-    if (latest) tool?.lift(this.#spotOf(latest));
+    if (latest) this.#drop(tool, latest);
+  }
+
+  /** @param {import("./editor_state.js").Tool | null} tool @param {PointerEvent} event */
+  #drop(tool, event) {
+    const { board } = this.#editor;
+    board.finishWork(this.#rightsAtPress ?? board.rights, () => tool?.lift(this.#spotOf(event)));
   }
 
   get #mayUseTool() {
@@ -124,6 +132,7 @@ export class Pointers {
     } else if (event.button === 0 || event.buttons & ERASER_END) {
       this.#tool = this.#toolOf(event.buttons & ERASER_END ? "eraser" : this.#editor.tool);
       this.#editor.isDown = true;
+      this.#rightsAtPress = this.#editor.board.rights;
       this.#keys = this.#latest = event;
       this.#tool.press(this.#spotOf(event));
     }
@@ -193,7 +202,7 @@ export class Pointers {
     if (event.pointerId === this.#latest?.pointerId) {
       const tool = this.#tool;
       this.#end();
-      if (isDone) tool?.lift(this.#spotOf(event));
+      if (isDone) this.#drop(tool, event);
       else tool?.cancel();
     }
     if (this.#taps.lift(event) && isDone) this.#twice(event);

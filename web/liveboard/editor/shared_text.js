@@ -28,6 +28,7 @@ export class SharedText extends EventTarget {
   #mark;
   #field;
   #fit;
+  #rightsAtStart;
   /** The letters in the field, without the unsent edit. @type {Letter[]} */
   #letters;
   /** The field's text, with the unsent edit. @type {string[]} */
@@ -55,6 +56,7 @@ export class SharedText extends EventTarget {
     this.#mark = { site: mark.site, seq: mark.seq };
     this.#field = field;
     this.#fit = fit;
+    this.#rightsAtStart = board.rights;
     this.#letters = this.#slots.filter(isInField);
     this.#text = this.#letters.map(({ letter }) => letter);
     field.value = this.#text.join("");
@@ -214,7 +216,7 @@ export class SharedText extends EventTarget {
     this.#unsent = null;
     if (!bodies.length) return;
     this.#busy(() => {
-      this.#board.doAll(bodies);
+      this.#write(bodies);
       const written = undoHistory.nextUndo;
       this.#grow();
       undoHistory.merge([this.#run?.step, written, undoHistory.nextUndo]);
@@ -227,7 +229,12 @@ export class SharedText extends EventTarget {
 
   #grow() {
     const bodies = this.#fit();
-    if (bodies.length) this.#board.doAll(bodies);
+    if (bodies.length) this.#write(bodies);
+  }
+
+  /** @param {import("../core/types.d.ts").Body[]} bodies */
+  #write(bodies) {
+    this.#board.finishWork(this.#rightsAtStart, () => this.#board.doAll(bodies));
   }
 
   /** Puts the board's text into the field. Returns whether the letters are others. */
@@ -258,7 +265,7 @@ export class SharedText extends EventTarget {
     const { undoHistory, replica } = this.#board;
     const step = isRedo ? undoHistory.nextRedo : undoHistory.nextUndo;
     // Only its own site can hide an operation.
-    if (!step || this.#isPaused || this.#field.readOnly || !this.steps.has(step) || Object.keys(step.sites).join() !== replica.identity.site) return;
+    if (!step || this.#isPaused || !this.steps.has(step) || Object.keys(step.sites).join() !== replica.identity.site) return;
     const before = this.#letters.map(nameOf);
     this.#busy(() => (isRedo ? this.#board.redo() : this.#board.undo()));
     this.sync();

@@ -68,7 +68,7 @@ export function showTemplates(app) {
 
 /** Puts a template in the middle of the view, or beside the marks that are there. @param {import("../page/commands.js").App} app @param {Shape[]} marks */
 function insert({ editor, look }, marks) {
-  if (!editor.canEdit) return;
+  if (editor.isReadOnly) return;
   const [x, y] = middleOf(editor.view.sight);
   add(editor, centred(editor, marks, { x, y }), true);
   const box = editor.stage.around(editor.selected);

@@ -1,6 +1,7 @@
 // Images on the board: fetched when a mark shows one, put there by paste, by drop, or from a file.
 
 import { explain } from "/assets/fetch.js";
+import { RefusedEdit } from "../client/edit_rules.js";
 import { Images } from "../client/images.js";
 import { shiftOffStack } from "../editor/sight.js";
 import { whyUnreadable } from "../formats/unreadable.js";
@@ -89,6 +90,10 @@ export class BoardImages {
         keys.push(editor.board.do({ kind: "image", type: /** @type {ImageType} */ (type), sha256, fileBytes: bytes, ...box }));
         if (isReduced) notes.add("An image was reduced to fit 16 megapixels and 2 MiB. To keep all its detail, add it in parts.");
       } catch (error) {
+        if (error instanceof RefusedEdit) {
+          notes.add(`${file.name}: ${error.message}`);
+          continue;
+        }
         const { headline, detail } = explain(error);
         notes.add(error instanceof DOMException ? whyUnreadable(file, "The browser cannot read this image.") : `${headline}. ${detail}`);
       }

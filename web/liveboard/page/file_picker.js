@@ -6,7 +6,8 @@ const DRAWINGS = ".json,.excalidraw,.excalidrawlib,.tldr,application/json,";
 
 /** @param {import("./commands.js").App} app @param {boolean} onlyImages */
 export function pickFiles(app, onlyImages) {
-  if (!app.editor.canEdit) return;
+  if (app.editor.isReadOnly) return;
+  app.editor.board.requireEditable();
   const field = fieldById("file");
   field.accept = `${onlyImages ? "" : DRAWINGS}application/pdf,image/*`;
   field.multiple = true;

@@ -6,6 +6,7 @@ import { explain, Problem, requestJson, signIn } from "/assets/fetch.js";
 import { session } from "/assets/storage.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { Board } from "../client/board.js";
+import { RefusedEdit } from "../client/edit_rules.js";
 import { commandsOf } from "./commands.js";
 import { byId, fieldById, panel, popup, showTitle } from "./elements.js";
 import { announceChanges } from "./announcements.js";
@@ -197,11 +198,13 @@ function shortcut(event) {
   if (!meaning || (meaning.command === "edit-words" && event.target !== above)) return;
   // These keys scroll a drawer.
   if (event.key.startsWith("Page") && /** @type {Element} */ (event.target).closest(".panel")) return;
+  const command = commands[meaning.command ?? ""];
   if (meaning.tool && (board.role !== 0 || TOOLS[meaning.tool]?.isForViewers)) editor.choose(meaning.tool);
   else if (meaning.colour !== undefined) toolbar.colourAt(meaning.colour);
-  else if (!commands[meaning.command ?? ""]) return;
-  else commands[meaning.command ?? ""]?.();
+  else if (!command) return;
+  // The browser must not act on the key, also if the board refuses the command.
   event.preventDefault();
+  command?.();
 }
 
 for (const button of frame.querySelectorAll("[data-command]")) {
@@ -326,6 +329,9 @@ editor.addEventListener("menu", async (event) => {
 });
 editor.addEventListener("writing", async () => showStatus({ isWriting: (await editing()).textEditor.hasUnsavedText }));
 for (const each of [editor, board]) each.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
+// A refused edit is no fault of the page, and the board has said why.
+addEventListener("error", (event) => event.error instanceof RefusedEdit && event.preventDefault(), { capture: true });
+addEventListener("unhandledrejection", (event) => event.reason instanceof RefusedEdit && event.preventDefault());
 addEventListener("keydown", shortcut);
 // Whoever draws may want to change it next.
 above.addEventListener("pointerdown", () => Promise.all([editing(), toolbar.panel()]).catch(() => {}), { once: true });

@@ -6,7 +6,7 @@ import { isTyping } from "./shortcuts.js";
 export function acceptPasteAndDrop(app, canvas) {
   const { editor, pointers } = app;
   addEventListener("paste", (event) => {
-    if (isTyping(event.target) || !editor.canEdit || !event.clipboardData) return;
+    if (isTyping(event.target) || editor.isReadOnly || !event.clipboardData) return;
     event.preventDefault();
     give(app, event.clipboardData, pointers.place);
   });
@@ -17,12 +17,13 @@ export function acceptPasteAndDrop(app, canvas) {
     event.preventDefault();
     const { left, top } = canvas.getBoundingClientRect();
     const [x, y] = editor.view.toBoard(event.clientX - left, event.clientY - top);
-    if (editor.canEdit && event.dataTransfer) give(app, event.dataTransfer, { x, y });
+    if (!editor.isReadOnly && event.dataTransfer) give(app, event.dataTransfer, { x, y });
   });
 }
 
 /** @param {import("./commands.js").App} app @param {DataTransfer} data @param {{x: number, y: number}} at */
 function give(app, data, at) {
+  app.editor.board.requireEditable();
   const files = [...data.files];
   // Spreadsheets put a picture of the cells on the clipboard beside their text.
   const text = data.getData("text/plain");

@@ -38,12 +38,13 @@ export const makeRoom = (editor, wish) => createRoom(wish).then(enterRoom, (erro
 
 /** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} wanted */
 export async function renameRoom(editor, room, wanted) {
+  const { rights } = editor.board;
   try {
     const title = await saveTitle(editor.board, wanted, fieldById("board-title").defaultValue);
     byId("naming").hidePopover();
     showTitle((editor.board.title = title));
     rememberBoard(room, { title });
-    editor.board.attach([], "renamed", {});
+    editor.board.finishWork(rights, () => editor.board.attach([], "renamed", {}));
   } catch (error) {
     editor.say(inWords(error));
   }

@@ -1,5 +1,6 @@
 // The text and note tools, and the field that edits text in place.
 
+import { NOT_YOURS } from "../../client/edit_rules.js";
 import { wordsOf } from "../../client/links.js";
 import { keyOf } from "../../core/operations.js";
 import { piecesOf } from "../../geometry/long_text.js";
@@ -70,18 +71,20 @@ export class TextEditor {
   #open = null;
   /** The paper under the field. The canvas draws it, so that colleagues' carets lie above it. @type {Shown[]} */
   #paper = [];
+  #rightsAtStart;
 
   /** @param {EditorState} editor @param {HTMLTextAreaElement} field @param {import("../../page/unapplied.js").Unapplied} [unapplied] */
   constructor(editor, field, unapplied) {
     this.#editor = editor;
     this.#field = field;
     this.#unapplied = unapplied;
+    this.#rightsAtStart = editor.board.rights;
     // On the parent, this runs after the listener of `SharedText`.
     field.parentElement?.addEventListener("input", ({ target }) => target === field && this.#typed());
     document.addEventListener("selectionchange", () => this.#open && this.#tell());
     editor.addEventListener("looked", () => this.place());
     editor.board.addEventListener("picture", (event) => this.#follow(/** @type {CustomEvent} */ (event).detail));
-    editor.board.addEventListener("change", () => (field.readOnly = editor.board.isFrozen));
+    editor.board.addEventListener("change", () => (field.readOnly = !editor.canEdit));
     unapplied?.addEventListener("refused", (event) => {
       const shared = this.#open?.shared;
       if (shared && keyOf(shared.mark) === /** @type {CustomEvent} */ (event).detail) this.#detach("refused");
@@ -122,6 +125,8 @@ export class TextEditor {
     const field = this.#field;
     // The page's stand-in for Escape, from before this script was there, would close the next text too.
     field.onkeydown = null;
+    field.readOnly = !this.#editor.canEdit;
+    this.#rightsAtStart = this.#editor.board.rights;
     if (mark) {
       /** @type {SharedText} */
       const shared = new SharedText(this.#editor.board, mark.operation, field, () => this.#fit(keyOf(shared.mark), mark));
@@ -148,7 +153,7 @@ export class TextEditor {
   /** @param {Shown} shown a text, a note, or a shape that has words or gets some */
   edit(shown) {
     const { operation } = shown;
-    if (!this.#editor.mayChange(operation)) return this.#editor.say(this.#editor.isLocked(operation) ? LOCKED : "On this board you can only edit your own drawings.");
+    if (!this.#editor.mayChange(operation)) return this.#editor.say(this.#editor.isLocked(operation) ? LOCKED : NOT_YOURS);
     if (operation.kind === "shape" || operation.kind === "text") this.open(null, shown);
   }
 
@@ -172,6 +177,10 @@ export class TextEditor {
 
   /** Makes what is written part of the board; nothing written is no mark. */
   close() {
+    this.#editor.board.finishWork(this.#rightsAtStart, () => this.#close());
+  }
+
+  #close() {
     const open = this.#open;
     if (!open) return;
     const [editor, field] = [this.#editor, this.#field];
