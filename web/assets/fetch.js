@@ -76,6 +76,16 @@ export async function requestJson(url, options = {}) {
   }
 }
 
+/** A signal that aborts with the first of these. Safari 16 lacks `AbortSignal.any`. @param {AbortSignal[]} signals */
+function firstOf(signals) {
+  const first = new AbortController();
+  for (const signal of signals) {
+    if (signal.aborted) first.abort(signal.reason);
+    signal.addEventListener("abort", () => first.abort(signal.reason), { signal: first.signal });
+  }
+  return first.signal;
+}
+
 /**
  * @param {string} url
  * @param {RequestOptions} options
@@ -92,7 +102,7 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
       ...adminHeaders(),
       ...headers,
     },
-    signal: signal === undefined ? timeout : AbortSignal.any([signal, timeout]),
+    signal: signal === undefined ? timeout : firstOf([signal, timeout]),
   };
   try {
     const response = await reach(url, options);

@@ -19,6 +19,12 @@ _COLOURS: Final = """body.shop[data-voice] {{
   --voice-ink: light-dark({2}, {3});
   --shop-colour: var(--voice-ink);
 }}
+@supports not (color: light-dark(#000, #fff)) {{
+  body.shop[data-voice] {{
+    --voice: {0};
+    --voice-ink: {2};
+  }}
+}}
 """
 _INITIAL: Final = (
     '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 32 32"><rect width="32" height="32" rx="7" fill="{0}"/>'

@@ -102,7 +102,7 @@ export class Toolbar {
   /** Arrow keys go from tool to tool. @param {KeyboardEvent} event */
   #walk(event) {
     const step = { ArrowDown: 1, ArrowRight: 1, ArrowUp: -1, ArrowLeft: -1 }[event.key];
-    const buttons = this.#all(".board-tools button").filter((button) => button.checkVisibility());
+    const buttons = this.#all(".board-tools button").filter((button) => button.getClientRects().length > 0);
     const at = buttons.indexOf(/** @type {HTMLElement} */ (document.activeElement));
     if (!step || at < 0) return;
     event.preventDefault();
