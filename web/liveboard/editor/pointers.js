@@ -89,13 +89,19 @@ export class Pointers {
   finish() {
     const [tool, latest] = [this.#tool, this.#latest];
     this.#end();
-    if (latest) this.#drop(tool, latest);
+    if (latest) this.#goOn(() => tool?.lift(this.#spotOf(latest)));
   }
 
-  /** @param {import("./editor_state.js").Tool | null} tool @param {PointerEvent} event */
-  #drop(tool, event) {
+  /** Moves this screen's cursor without a pointer. @param {{left: number, top: number}} place on the canvas */
+  pointAt({ left, top }) {
+    this.#last = { left, top };
+    this.#editor.dispatchEvent(new Event("moved"));
+  }
+
+  /** A gesture keeps the rights that it began with. @param {() => void} action */
+  #goOn(action) {
     const { board } = this.#editor;
-    board.finishWork(this.#rightsAtPress ?? board.rights, () => tool?.lift(this.#spotOf(event)));
+    board.finishWork(this.#rightsAtPress ?? board.rights, action);
   }
 
   get #mayUseTool() {
@@ -184,7 +190,8 @@ export class Pointers {
     else if (this.#tool && event.pointerId === this.#latest?.pointerId) {
       this.#latest = event;
       const events = event.getCoalescedEvents?.() ?? [];
-      this.#tool.drag((events.length ? events : [event]).map((each) => this.#spotOf(each)));
+      const spots = (events.length ? events : [event]).map((each) => this.#spotOf(each));
+      this.#goOn(() => this.#tool?.drag(spots));
     } else if (!this.#tool) {
       const tool = this.#toolOf(this.#editor.tool);
       tool.hover?.(this.#spotOf(event));
@@ -202,7 +209,7 @@ export class Pointers {
     if (event.pointerId === this.#latest?.pointerId) {
       const tool = this.#tool;
       this.#end();
-      if (isDone) this.#drop(tool, event);
+      if (isDone) this.#goOn(() => tool?.lift(this.#spotOf(event)));
       else tool?.cancel();
     }
     if (this.#taps.lift(event) && isDone) this.#twice(event);

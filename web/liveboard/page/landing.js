@@ -4,6 +4,7 @@ import { button, html } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { session } from "/assets/storage.js";
 import { BYE } from "../client/connection.js";
+import { hasDrawing } from "../client/greeting.js";
 import { landingRoom, recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
@@ -43,8 +44,12 @@ async function sharedRoom(previous) {
  * Offers the new shared board once visitors no longer come to this one. The drawing stays until the person accepts.
  * @param {import("./commands.js").App} app
  */
-export function watchShared({ editor: { board }, leave }) {
-  board.addEventListener("picture", () => remember(DRAWN, board.room, session), { once: true });
+export function watchShared({ editor: { board, stage }, leave }) {
+  board.addEventListener("picture", function noteDrawing() {
+    if (!hasDrawing(stage.scene)) return;
+    remember(DRAWN, board.room, session);
+    board.removeEventListener("picture", noteDrawing);
+  });
   let isStaying = false;
   const join = button("Open the new board", () => leave(rejoin));
   const stay = button("Stay here", () => {

@@ -7,6 +7,7 @@ import { session } from "/assets/storage.js";
 import { attachmentsOf } from "../client/attachment_index.js";
 import { Board } from "../client/board.js";
 import { RefusedEdit } from "../client/edit_rules.js";
+import { hasDrawing } from "../client/greeting.js";
 import { commandsOf } from "./commands.js";
 import { byId, fieldById, panel, popup, showTitle } from "./elements.js";
 import { announceChanges } from "./announcements.js";
@@ -95,7 +96,7 @@ function captureTyping() {
 
 /** Offers to keep a drawing that will not last, before `go` leaves it. Without `go`, keeps it. @type {typeof app.leave} */
 function leave(go, wish) {
-  if (go && !((isDemo || board.hasEnded) && (stage.scene.size || app.secondBoard?.replica.unsaved.length))) go();
+  if (go && !((isDemo || board.hasEnded) && (hasDrawing(stage.scene) || app.secondBoard?.replica.unsaved.length))) go();
   else void panel(import("../panels/keeping.js")).then(({ offerKeeping }) => offerKeeping(app, go, wish));
 }
 
@@ -136,7 +137,8 @@ function showCounts() {
   setDisabled(/** @type {HTMLButtonElement} */ (byId("redo")), !board.undoHistory.canRedo || board.isFrozen);
   frame.dataset.rev = String(board.replica.rev);
   frame.dataset.digest = board.replica.saved.digest;
-  byId("empty").hidden = stage.scene.size > 0 || board.replica.rev > 0 || editor.draft.length > 0 || !board.replica.isSynced || board.isFrozen;
+  const isUsed = stage.scene.size ? hasDrawing(stage.scene) : board.replica.rev > 0;
+  byId("empty").hidden = isUsed || editor.draft.length > 0 || !board.replica.isSynced || board.isFrozen;
 }
 
 /** @param {{state: string, words: string}} detail */
@@ -303,7 +305,7 @@ board.link.addEventListener("frame", async (event) => {
     board.link.pause();
     showState({ state: "error", words: "The host has emptied this board. Only this page still has the drawing." });
     write(/** @type {Element} */ (byId("trouble").lastElementChild), "Open the new board");
-    if (!stage.scene.size) rejoin();
+    if (!hasDrawing(stage.scene)) rejoin();
   }
   if (reason !== NO_SPACE || detail === FROZEN) return;
   isPostponed = true;

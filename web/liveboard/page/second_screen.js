@@ -2,6 +2,7 @@
 
 import { write } from "/assets/dom.js";
 import { Board } from "../client/board.js";
+import { hasDrawing } from "../client/greeting.js";
 import { remember } from "./address.js";
 import { byId } from "./elements.js";
 import { createScreen } from "./screen.js";
@@ -38,7 +39,7 @@ export function showSecondScreen(app) {
   };
   const compare = () => {
     const [one, other] = [editor.board.replica, board.replica];
-    [one, other].forEach(({ saved, rev, unsaved }, at) => write(byId(`digest-${at}`), `${saved.digest.slice(0, 8)} · revision ${rev}${unsaved.length ? ` + ${unsaved.length}` : ""}`));
+    [one, other].forEach((replica, at) => write(byId(`digest-${at}`), summaryOf(replica)));
     const isWaiting = !one.isSynced || !other.isSynced || one.rev !== other.rev || one.unsaved.length || other.unsaved.length;
     const [verdict, text] = isWaiting ? ["", board.link.faults.cut ? "Draw on both, then reconnect" : "Syncing …"] : one.saved.digest === other.saved.digest ? ["holds", "✓ Same digest"] : ["broke", "✗ Different digests"];
     byId("screens-verdict").dataset.match = verdict;
@@ -51,6 +52,16 @@ export function showSecondScreen(app) {
   };
   for (const each of [editor.board, board]) for (const name of ["change", "state"]) each.addEventListener(name, compare);
   editor.board.addEventListener("people", arrange);
+  let hasGreeted = false;
+  const isGreetingWanted = () => "twoScreens" in root.dataset && !isPressed && !hasDrawing(editor.stage.scene);
+  const greetOnce = () => {
+    const isBlank = [editor.board, board].every(({ replica }) => replica.isSynced && !replica.rev && !replica.unsaved.length);
+    if (hasGreeted || !isBlank || document.hidden || !isGreetingWanted()) return;
+    hasGreeted = true;
+    import("./greet.js").then(({ greet }) => greet(second, isGreetingWanted), () => {});
+  };
+  for (const each of [editor.board, board]) each.addEventListener("change", greetOnce);
+  document.addEventListener("visibilitychange", greetOnce);
   for (const name of ["pointerdown", "pointerup", "pointercancel"]) {
     addEventListener(name, () => ((isPressed = name === "pointerdown"), setTimeout(arrange)), { capture: true });
   }
@@ -65,4 +76,10 @@ export function showSecondScreen(app) {
   };
   byId("second").inert = byId("screens").inert = false;
   void board.keep(place.room).finally(() => board.link.connect());
+}
+
+/** @param {Board["replica"]} replica */
+function summaryOf({ saved, rev, unsaved }) {
+  const waiting = unsaved.length ? ` + ${unsaved.length}` : "";
+  return rev ? `${saved.digest.slice(0, 8)} · revision ${rev}${waiting}` : `empty${waiting}`;
 }
