@@ -37,6 +37,8 @@ const [WRONG_SITE, NO_SPACE, FROZEN] = [2, 11, 4];
 /** The server gives another colour to whoever asks for one that is taken. */
 const COLOURS = [0x2468cf, 0x0c8577, 0x7247d6, 0xb97300, 0xc2417c];
 
+if (!("popover" in HTMLElement.prototype)) await import("./popovers.js");
+
 const frame = /** @type {HTMLElement} */ (document.querySelector(".board"));
 const above = /** @type {HTMLCanvasElement} */ (byId("above"));
 
@@ -191,10 +193,12 @@ function showMessage(words) {
   sayTimer = setTimeout(() => (document.hidden ? showMessage(words) : (byId("say").textContent = "")), SAID_MS + SAID_MS_A_LETTER * words.length);
 }
 
+const hasOpenMenu = () => [...frame.querySelectorAll("[popover]")].some((menu) => menu.getClientRects().length > 0);
+
 /** @param {KeyboardEvent} event */
 function shortcut(event) {
   // Escape closes an open menu first.
-  if (isTyping(event.target) || (event.key === "Escape" && frame.querySelector(":popover-open"))) return;
+  if (isTyping(event.target) || (event.key === "Escape" && hasOpenMenu())) return;
   const meaning = shortcutOf(event);
   // Where a button has the focus, Enter presses it.
   if (!meaning || (meaning.command === "edit-words" && event.target !== above)) return;
