@@ -12,6 +12,7 @@ from playwright.sync_api import Page, expect
 from tests.browser.conftest import Open
 
 BOARD = ".board"
+GREETING_OPERATIONS = 8
 POLL_MS = 100
 POLLS_MAX = 600
 
@@ -25,6 +26,13 @@ def enter(open_page: Open, room: str, **options: object) -> Page:
 def private_demo() -> str:
     """The path of the page with two screens, on a board that no other test draws on."""
     return f"/liveboard?board=landing-{secrets.token_hex(16)}"
+
+
+def greeted(page: Page) -> int:
+    """Wait until the second screen has drawn its greeting on an empty demo board. Returns the revision."""
+    expect_revision(page, GREETING_OPERATIONS)
+    expect(page.locator("#screens-verdict")).to_have_text("✓ Same digest")
+    return GREETING_OPERATIONS
 
 
 def draw(page: Page, *points: tuple[int, int]) -> None:
