@@ -3,6 +3,7 @@
 import io
 import math
 import time
+from dataclasses import dataclass
 from typing import Any, Final
 
 from host.api import HttpProblem, JobLimits
@@ -15,13 +16,62 @@ _SIDE_MAX: Final = 16_000
 _BATCH_S: Final = 10.0
 """No further page starts after this time, so that proxies and other people do not wait too long."""
 _QUALITIES: Final = (80, 40, 5)
+_USER_UNIT_MAX: Final = 75_000
+"""Acrobat's limit."""
 
 _Page = tuple[bytes, int, int]
 
 
+@dataclass(frozen=True, slots=True)
+class PageImage:
+    """A WebP file with its size in pixels, and the page's size in points as a reader shows it: cropped and rotated."""
+
+    file: bytes
+    width: int
+    height: int
+    width_pt: float
+    height_pt: float
+
+
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """The next pages of a PDF that has `total` pages."""
+
+    total: int
+    pages: list[PageImage]
+
+
+def render_batch(data: bytes, first: int, bytes_max: int) -> Batch:
+    """The next pages from number `first` on, with their sizes on paper."""
+    import pypdfium2  # type: ignore[import-untyped]
+
+    total, rendered = render_pages(data, first, bytes_max)
+    units = _user_units(data, total)
+    pages = []
+    with pypdfium2.PdfDocument(data) as document:
+        for index, (file, width, height) in enumerate(rendered, first - 1):
+            width_pt, height_pt = (round(side * units[index], 3) for side in document.get_page_size(index))
+            pages.append(PageImage(file, width, height, width_pt, height_pt))
+    return Batch(total, pages)
+
+
+def _user_units(data: bytes, total: int) -> list[float]:
+    """The points per unit of each page. Posters and plans use this entry, which PDFium does not read."""
+    import pypdf
+
+    try:
+        units = [float(page.user_unit) for page in pypdf.PdfReader(io.BytesIO(data)).pages]
+    except Exception:
+        # pypdf fails in many ways on files that PDFium repairs. Their pages get the size at which PDFium shows them.
+        units = []
+    if len(units) != total:
+        return [1.0] * total
+    return [unit if 0 < unit <= _USER_UNIT_MAX else 1.0 for unit in units]
+
+
 def render_pages(data: bytes, first: int, bytes_max: int) -> tuple[int, list[_Page]]:
     """The number of pages, and the WebP file, width and height of the next pages from number `first` on."""
-    import pypdfium2  # type: ignore[import-untyped]
+    import pypdfium2
 
     deadline = time.monotonic() + _BATCH_S
     pages: list[_Page] = []

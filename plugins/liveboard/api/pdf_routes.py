@@ -6,7 +6,7 @@ from pydantic import BaseModel, Field
 
 from host.api import ChildProcess, HttpProblem, Operation, OverLimit, RateLimit, Request, Response, Turns, json_response
 from plugins.liveboard.api.room_routes import RoomRoutes
-from plugins.liveboard.pdf_pages import PDF_LIMITS, render_pages
+from plugins.liveboard.pdf_pages import PDF_LIMITS, render_batch
 
 _SHARE_MS: Final = RateLimit(per_s=200, burst=600_000)
 """The teachers of a school share one address, and start their lessons at the same time."""
@@ -31,7 +31,7 @@ class PdfRoutes:
         raw_body=True,
         parameters=({"name": "first", "in": "query", "schema": _Query.model_json_schema()["properties"]["first"]},),
         responses={
-            201: "The total number of pages, and the images of the next ones.",
+            201: "The total number of pages, and the next ones as images with their sizes in points.",
             403: "This needs the room's edit key or its password, or the host opens no PDFs.",
             404: "There is no such room.",
             413: "The file is too large, or the storage is full.",
@@ -48,16 +48,17 @@ class PdfRoutes:
             data = await request.body(settings.pdf_bytes_max)
             try:
                 async with self._turns.take(request.scope):
-                    total, pages = await self.renderer.call(render_pages, data, first, settings.image_bytes_max)
+                    batch = await self.renderer.call(render_batch, data, first, settings.image_bytes_max)
             except OverLimit as limit:
                 raise HttpProblem(422, f"this PDF is too complex: it needs more than {limit}") from None
             images = []
             try:
-                for file, width, height in pages:
-                    image = await routes.keep_image(request, row, "image/webp", file)
-                    images.append(image | {"width": width, "height": height})
+                for page in batch.pages:
+                    image = await routes.keep_image(request, row, "image/webp", page.file)
+                    paper = {"width_pt": page.width_pt, "height_pt": page.height_pt}
+                    images.append(image | {"width": page.width, "height": page.height} | paper)
             except HttpProblem:
                 # Stored pages take up space, so the client gets them. Its next call gets the refusal.
                 if not images:
                     raise
-        return json_response({"total": total, "pages": images}, status=201)
+        return json_response({"total": batch.total, "pages": images}, status=201)

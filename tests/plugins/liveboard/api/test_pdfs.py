@@ -6,9 +6,10 @@ import pytest
 from fpdf import FPDF
 from PIL import Image
 from pypdf import PdfWriter
+from pypdf.generic import FloatObject, NameObject, RectangleObject
 
 from host.api import HttpProblem, JobLimits
-from plugins.liveboard.pdf_pages import render_pages
+from plugins.liveboard.pdf_pages import render_batch, render_pages
 from tests.plugins.liveboard.api.kit import make
 from tests.plugins.liveboard.open_rooms import host, open_host
 
@@ -52,6 +53,7 @@ async def test_pages_become_images_that_viewers_see(host):
         assert image.size == (page["width"], page["height"])
         seen.append((image.width > image.height, *(image.getpixel((x, 50)) < 50 for x in (50, image.width - 50))))
     assert (answer["total"], seen) == (2, [(False, True, False), (True, False, True)])
+    assert [(page["width_pt"], page["height_pt"]) for page in answer["pages"]] == [(595.28, 841.89), (841.89, 595.28)]
     assert (await _post(host, board, data, first=2)).json()["pages"] == answer["pages"][1:]
     assert (await _post(host, board, data, first=0)).status_code == 422
 
@@ -117,3 +119,18 @@ def test_batch_ends_with_its_time(monkeypatch):
     monkeypatch.setattr("plugins.liveboard.pdf_pages._BATCH_S", 0)
     total, pages = render_pages(worksheet(3), 1, 2**20)
     assert (total, len(pages)) == (3, 1)
+
+
+@pytest.mark.parametrize(
+    ("entries", "size"),
+    [
+        ({"/CropBox": RectangleObject([100, 100, 400, 300])}, (300, 200)),
+        ({"/CropBox": RectangleObject([0, 0, 300, 200]), "/UserUnit": FloatObject(2.5)}, (750, 500)),
+        ({"/UserUnit": FloatObject(-1)}, (595.28, 841.89)),
+        ({"/UserUnit": NameObject("/Large")}, (595.28, 841.89)),
+    ],
+)
+def test_page_has_the_size_that_a_reader_shows(entries, size):
+    data = _changed(lambda pdf: pdf.pages[1].update({NameObject(name): value for name, value in entries.items()}))
+    [page] = render_batch(data, 2, 2**20).pages
+    assert (page.width_pt, page.height_pt) == size
