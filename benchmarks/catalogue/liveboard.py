@@ -137,4 +137,23 @@ LIVEBOARD: Final = (
         limit_s=1800,
         is_detail=True,
     ),
+    Entry(
+        "liveboard_pdf",
+        "liveboard",
+        "Exporting an opened PDF",
+        "Chromium without a graphics processor exports 20 pages of A4. All its processes count until they are quiet.",
+        (
+            Measure(
+                "exporting a page",
+                "cpu_s",
+                "s of processor time",
+                is_less_better=True,
+                beside=(release("release.cpu_s"),),
+            ),
+            Measure("size of an exported page", "kb", "kB", is_less_better=True, beside=(release("release.kb"),)),
+        ),
+        quick=("--pages", "2", "--rounds", "1"),
+        limit_s=900,
+        is_detail=True,
+    ),
 )

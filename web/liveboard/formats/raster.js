@@ -1,132 +1,232 @@
 // Paints marks for PNG and PDF: on white, and with images decoded from their files one at a time.
 
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
+import { meets } from "../geometry/boxes.js";
 import { isPage } from "../geometry/groups.js";
-import { Scene } from "../geometry/scene.js";
 import { Painter } from "../render/painter.js";
+import { sizeOfBox, storedSizeOf } from "./paper.js";
 import { pdfOf } from "./pdf_export.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
-/** `scale` is in pixels per unit. @typedef {{box: Box, scale: number}} Part */
+/** @typedef {import("./sheets.js").Layer} Layer */
+/** @typedef {import("./sheets.js").Sheet} Sheet */
+/** One picture. `scale` is in pixels per unit. @typedef {Layer & {scale: number}} Part */
 
 const PNG_SCALE = 2 / UNITS_PER_PIXEL;
 /** What browsers can draw and show. */
 const [PNG_PIXELS_MAX, PNG_SIDE_MAX] = [2 ** 26, 32_767];
 /** For paper: 288 pixels per inch. The pages of an opened PDF have fewer, and keep them. */
 const PDF_SCALE = 3 / UNITS_PER_PIXEL;
-/** A page consists of at most so many pictures, of at most this side. */
+/** A layer consists of at most so many pictures, of at most this side. */
 const [PATCHES_MAX, PATCH_SIDE_MAX] = [512, 4096];
+/** An extra sheet has the size of one page, however much it shows. */
+const EXTRA_PATCHES_MAX = 64;
 /** A pixel at zoom 1 is a 96th of an inch, a point a 72nd. */
 const POINTS_PER_UNIT = 0.75 / UNITS_PER_PIXEL;
+/** The picture of a page was rounded up to whole pixels, so its proportions differ from the paper's by up to two pixels. */
+const ROUNDING_UNITS = 2 / PNG_SCALE;
+/** Less than this is an error of floating point, and needs no further pixel. */
+const EPSILON_PX = 1e-6;
+/** The page handles input after so much painting. */
+const SLICE_MS = 30;
 
 export class Raster {
   /** The share of the full detail that the result has, from 0 to 1. */
   detail = 1;
+  /** The hashes of the images that the browser could not decode. @type {Set<string>} */
+  undecoded = new Set();
   #scene;
   #painter;
   #files;
-  /** @type {ImageBitmap | undefined} */
+  /** Only the image that was needed last is decoded. @type {{hash: string, bitmap: ImageBitmap | undefined} | undefined} */
   #image;
-  /** The scale at which an image keeps all its pixels. @type {Map<Shown, number>} */
-  #scales = new Map();
+  /** In pixels, by hash. @type {Map<string, {width: number, height: number}>} */
+  #sizes = new Map();
+  /** Most pages have the same size, and fresh memory for each would cost a tenth of the time. */
+  #canvas = new OffscreenCanvas(0, 0);
+  #sliceEnd = 0;
 
-  /** @param {Shown[]} marks @param {import("../render/stage.js").Stage} stage @param {Map<string, Uint8Array<ArrayBuffer>>} files by hash */
-  constructor(marks, { font, measure }, files) {
-    this.#scene = new Scene(measure);
-    for (const shown of marks) this.#scene.put(keyOf(shown.operation), shown);
-    this.#painter = new Painter(font, measure, () => this.#image);
+  /** @param {import("../geometry/scene.js").Scene} scene @param {string} font @param {Map<string, Uint8Array<ArrayBuffer>>} files by hash */
+  constructor(scene, font, files) {
+    this.#scene = scene;
+    this.#painter = new Painter(font, scene.measure, () => this.#image?.bitmap);
     this.#files = files;
   }
 
-  /** @param {Box} box */
-  async png(box) {
-    await this.#measureImages();
-    const [width, height] = [box.x1 - box.x0, box.y1 - box.y0];
+  /** @param {Layer} layer */
+  async png({ box, marks }) {
+    await this.#measureImages(marks);
+    const { width, height } = sizeOfBox(box);
     const most = Math.min(Math.sqrt(PNG_PIXELS_MAX / (width * height)), (PNG_SIDE_MAX - 2) / Math.max(width, height));
-    const sharp = this.#scaleOf(this.#scene.in(box), 1 / UNITS_PER_PIXEL);
+    const sharp = this.#scaleOf(marks, 1 / UNITS_PER_PIXEL);
     this.detail = Math.min(1, most / sharp);
-    return (await this.#paint({ box, scale: Math.min(most, Math.max(sharp, PNG_SCALE)) }, "image/png")).blob;
+    const scale = Math.min(most, Math.max(sharp, PNG_SCALE));
+    const { blob } = await this.#paint({ box, marks, scale }, "image/png");
+    this.#free();
+    return blob;
   }
 
-  /** @param {Box[]} pages @param {(number: number, total: number) => void} [onPage] */
-  async pdf(pages, onPage) {
-    await this.#measureImages();
-    const sheets = [];
-    for (const page of pages) {
-      onPage?.(sheets.length + 1, pages.length);
-      const patches = [];
-      for (const part of this.#partsOf(page, 1)) {
-        const { blob, x, y, ...pixels } = await this.#paint(part, "image/jpeg");
-        const points = POINTS_PER_UNIT / part.scale;
-        const place = { x: x * points - page.x0 * POINTS_PER_UNIT, y: y * points - page.y0 * POINTS_PER_UNIT };
-        const jpeg = new Uint8Array(await blob.arrayBuffer());
-        patches.push({ jpeg, pixels, ...place, width: pixels.width * points, height: pixels.height * points });
-      }
-      const [width, height] = [(page.x1 - page.x0) * POINTS_PER_UNIT, (page.y1 - page.y0) * POINTS_PER_UNIT];
-      sheets.push({ width, height, patches });
+  /** @param {Sheet[]} sheets @param {(done: number) => void} onProgress */
+  async pdf(sheets, onProgress) {
+    const pages = [];
+    for (const sheet of sheets) {
+      onProgress(pages.length);
+      pages.push(await this.#pageOf(sheet));
     }
-    return pdfOf(sheets);
+    this.#free();
+    return pdfOf(pages);
   }
 
-  /** Halves a page until each part fits into one picture. Empty parts need none. @param {Box} page @param {number} detail @returns {Part[]} */
-  #partsOf(page, detail) {
+  #free() {
+    this.#image?.bitmap?.close();
+    this.#image = undefined;
+    this.#canvas.width = 0;
+  }
+
+  /** @param {Sheet} sheet @returns {Promise<import("./pdf_export.js").PdfPage>} */
+  async #pageOf(sheet) {
+    const { width, height, across, down, left, top } = placementOf(sheet);
+    const patches = [];
+    for (const layer of sheet.layers) {
+      await this.#measureImages(layer.marks);
+      for (const part of this.#partsOf(layer, sheet.kind === "extra" ? EXTRA_PATCHES_MAX : PATCHES_MAX, 1)) {
+        const { blob, pixels } = await this.#paint(part, "image/jpeg");
+        patches.push({
+          jpeg: blob,
+          pixels,
+          x: left + (part.box.x0 - sheet.view.x0) * across,
+          y: top + (part.box.y0 - sheet.view.y0) * down,
+          width: (pixels.width / part.scale) * across,
+          height: (pixels.height / part.scale) * down,
+        });
+      }
+    }
+    return { width, height, patches, keepsSize: Boolean(sheet.paper) };
+  }
+
+  /**
+   * Halves a layer until each part fits into one picture. Empty parts need none.
+   * @param {Layer} layer @param {number} partsMax @param {number} detail @returns {Part[]}
+   */
+  #partsOf(layer, partsMax, detail) {
     const parts = [];
-    const open = [page];
-    for (let box = open.pop(); box; box = open.pop()) {
-      const marks = this.#scene.in(box);
+    const open = [layer];
+    for (let next = open.pop(); next; next = open.pop()) {
+      const { box } = next;
+      const marks = next.marks.filter((shown) => meets(this.#boxOf(shown), box));
       if (!marks.length) continue;
-      const scale = detail * this.#scaleOf(marks, marks.some(isPage) ? PNG_SCALE : PDF_SCALE);
-      const [width, height] = [box.x1 - box.x0, box.y1 - box.y0];
-      if (Math.max(width, height) * scale <= PATCH_SIDE_MAX) parts.push({ box, scale });
-      else if (width > height) open.push({ ...box, x1: box.x0 + width / 2 }, { ...box, x0: box.x0 + width / 2 });
-      else open.push({ ...box, y1: box.y0 + height / 2 }, { ...box, y0: box.y0 + height / 2 });
-      if (parts.length > PATCHES_MAX) return this.#partsOf(page, detail / 2);
+      const hasPage = marks.some((shown) => isPage(shown) || storedSizeOf(shown));
+      const scale = detail * this.#scaleOf(marks, hasPage ? PNG_SCALE : PDF_SCALE);
+      const { width, height } = sizeOfBox(box);
+      if (Math.max(width, height) * scale <= PATCH_SIDE_MAX) parts.push({ box, marks, scale });
+      else open.push(...halvesOf(box, scale).map((half) => ({ box: half, marks })));
+      if (parts.length > partsMax) return this.#partsOf(layer, partsMax, detail / 2);
     }
     this.detail = Math.min(this.detail, detail);
     return parts;
   }
 
-  /** @param {Shown[]} marks @param {number} least */
-  #scaleOf(marks, least) {
-    return marks.reduce((scale, shown) => Math.max(scale, this.#scales.get(shown) ?? 0), least);
+  /** @param {Shown} shown */
+  #boxOf(shown) {
+    return /** @type {Box} */ (this.#scene.boxOf(keyOf(shown.operation)));
   }
 
-  async #measureImages() {
-    for (const shown of this.#scene.marks()) {
-      const { operation } = shown;
+  /** The scale at which the images keep all their pixels. @param {Shown[]} marks @param {number} least */
+  #scaleOf(marks, least) {
+    let scale = least;
+    for (const { operation } of marks) {
       if (operation.kind !== "image") continue;
-      const image = await this.#decode(operation.sha256);
-      if (image) this.#scales.set(shown, Math.max(image.width / operation.width, image.height / operation.height));
-      image?.close();
+      const pixels = this.#sizes.get(operation.sha256);
+      if (pixels) scale = Math.max(scale, pixels.width / operation.width, pixels.height / operation.height);
+    }
+    return scale;
+  }
+
+  /** From the top down, so that the lowest image is still decoded when painting begins. @param {Shown[]} marks */
+  async #measureImages(marks) {
+    for (const { operation } of marks.toReversed()) {
+      if (operation.kind === "image" && !this.#sizes.has(operation.sha256)) await this.#decode(operation.sha256);
     }
   }
 
   /** @param {string} hash */
   async #decode(hash) {
+    if (this.#image?.hash === hash) return;
+    this.#image?.bitmap?.close();
     const file = this.#files.get(hash);
-    return file && createImageBitmap(new Blob([file])).catch(() => undefined);
+    const bitmap = file && (await createImageBitmap(new Blob([file])).catch(() => undefined));
+    this.#image = { hash, bitmap };
+    if (bitmap) this.#sizes.set(hash, { width: bitmap.width, height: bitmap.height });
+    else if (file) this.undecoded.add(hash);
   }
 
-  /** @param {Part} part @param {string} type of the file */
-  async #paint({ box, scale }, type) {
-    const [x, y] = [Math.floor(box.x0 * scale), Math.floor(box.y0 * scale)];
-    const [width, height] = [Math.ceil(box.x1 * scale) - x, Math.ceil(box.y1 * scale) - y];
-    const canvas = new OffscreenCanvas(width, height);
+  /** The picture starts exactly at the box's corner, so the pixels of a page are copied and not resampled. @param {Part} part @param {string} type of the file */
+  async #paint({ box, marks, scale }, type) {
+    const size = sizeOfBox(box);
+    const width = Math.max(1, Math.ceil(size.width * scale - EPSILON_PX));
+    const height = Math.max(1, Math.ceil(size.height * scale - EPSILON_PX));
+    const canvas = this.#canvas;
+    if (canvas.width !== width || canvas.height !== height) Object.assign(canvas, { width, height });
     const context = /** @type {OffscreenCanvasRenderingContext2D} */ (
       canvas.getContext("2d", { willReadFrequently: true })
     );
+    context.resetTransform();
+    context.globalAlpha = 1;
     context.fillStyle = "#fff";
     context.fillRect(0, 0, width, height);
-    for (const shown of this.#scene.in(box)) {
-      this.#image = shown.operation.kind === "image" ? await this.#decode(shown.operation.sha256) : undefined;
-      this.#painter.draw(context, shown, { scale, left: -x, top: -y });
-      // A canvas holds on to an image until it has to paint it.
-      if (this.#image) context.getImageData(0, 0, 1, 1);
-      this.#image?.close();
+    for (const shown of marks) {
+      const { operation } = shown;
+      if (operation.kind === "image") await this.#decode(operation.sha256);
+      this.#painter.draw(context, shown, { scale, left: -box.x0 * scale, top: -box.y0 * scale });
+      const isSliceOver = performance.now() > this.#sliceEnd;
+      // A canvas puts off its painting, and holds on to an image until then.
+      if (operation.kind === "image" || isSliceOver) context.getImageData(0, 0, 1, 1);
+      if (isSliceOver) await this.#pause();
     }
     const blob = await canvas.convertToBlob({ type, quality: 0.92 });
-    canvas.width = 0;
-    return { blob, x, y, width, height };
+    return { blob, pixels: { width, height } };
   }
+
+  /** A timer would wait for a second or more in a hidden tab. */
+  async #pause() {
+    const { port1, port2 } = new MessageChannel();
+    await new Promise((resolve) => {
+      port1.onmessage = resolve;
+      port2.postMessage(null);
+    });
+    port1.close();
+    this.#sliceEnd = performance.now() + SLICE_MS;
+  }
+}
+
+/** The halves overlap by a pixel, so that no reader shows a gap between them. @param {Box} box @param {number} scale @returns {Box[]} */
+function halvesOf(box, scale) {
+  const { width, height } = sizeOfBox(box);
+  const half = Math.round((Math.max(width, height) * scale) / 2) / scale;
+  const overlap = 1 / scale;
+  if (width > height)
+    return [
+      { ...box, x1: box.x0 + half + overlap },
+      { ...box, x0: box.x0 + half },
+    ];
+  return [
+    { ...box, y1: box.y0 + half + overlap },
+    { ...box, y0: box.y0 + half },
+  ];
+}
+
+/** A sheet's size, the points per unit along both axes, and the corner of its view. A view lies in the middle of its paper. @param {Sheet} sheet */
+function placementOf({ view, paper }) {
+  const size = sizeOfBox(view);
+  const { width, height } = paper ?? { width: size.width * POINTS_PER_UNIT, height: size.height * POINTS_PER_UNIT };
+  const fitting = Math.min(width / size.width, height / size.height);
+  const filling = Math.max(width / size.width, height / size.height);
+  const fillsPaper =
+    (size.width - ROUNDING_UNITS) * filling <= width && (size.height - ROUNDING_UNITS) * filling <= height;
+  const across = fillsPaper ? width / size.width : fitting;
+  const down = fillsPaper ? height / size.height : fitting;
+  const left = (width - size.width * across) / 2;
+  const top = (height - size.height * down) / 2;
+  return { width, height, across, down, left, top };
 }

@@ -1,6 +1,7 @@
 // Saves the board or the selection as a file, or copies it, and says what the result holds and lacks.
 
 import { exportBoard } from "../client/board_file.js";
+import { titleOf, UNTITLED } from "../client/title.js";
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
 import { decodeCaret } from "../editor/caret_bytes.js";
@@ -8,19 +9,21 @@ import { pngWithScene, sceneElements } from "../formats/embedded.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { csvOf, markdownOf, sectionsOf } from "../formats/notes_export.js";
 import { Raster } from "../formats/raster.js";
+import { pictureOf, sheetsOf } from "../formats/sheets.js";
 import { fontElements } from "../formats/svg/fonts.js";
 import { svgOf } from "../formats/svg_export.js";
-import { boxOf, grown, holds, united } from "../geometry/boxes.js";
-import { framesOf, isPage, withContents } from "../geometry/groups.js";
+import { withContents } from "../geometry/groups.js";
+import { pagesOf } from "../geometry/page_order.js";
+import { Scene } from "../geometry/scene.js";
 import { pollsForFile, voteLabels } from "../meeting/results.js";
 import { pollOf } from "../meeting/state.js";
 import { counted } from "./describe.js";
+import { ExportProgress } from "./export_progress.js";
+import { notesOnSheets } from "./export_report.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
-const MARGIN_UNITS = 320;
-const NOWHERE = { x0: 0, y0: 0, x1: 0, y1: 0 };
 /** File systems allow 255 bytes, and a letter takes up to four. */
 const NAME_LETTERS_MAX = 55;
 const NO_FONTS = "The server did not send the fonts, so the file has none. Try again later.";
@@ -47,9 +50,12 @@ function contentOf(editor, isSelection) {
 }
 
 /** The title without the characters that file systems refuse. @param {{title: string, room: string}} board */
-export function fileNameOf({ title, room }) {
-  const letters = [...title.replace(/[\s\p{Cc}\p{Bidi_Control}<>:"/\\|?*]+/gu, " ")].slice(0, NAME_LETTERS_MAX);
-  return letters.join("").replace(/^[ .]+|[ .]+$/g, "") || room;
+export function fileNameOf(board) {
+  const letters = [...titleOf(board).replace(/[\s\p{Cc}\p{Bidi_Control}<>:"/\\|?*]+/gu, " ")].slice(
+    0,
+    NAME_LETTERS_MAX,
+  );
+  return letters.join("").replace(/^[ .]+|[ .]+$/g, "") || UNTITLED;
 }
 
 /** @param {App} app @param {"md" | "csv"} format @param {boolean} isSelection @param {boolean} isCopy */
@@ -57,7 +63,7 @@ export async function exportNotes({ editor }, format, isSelection, isCopy) {
   const { marks, totals, notes, name } = contentOf(editor, isSelection);
   const sections = sectionsOf(marks, editor.stage.scene, totals);
   if (!sections.length) return editor.say(`The ${isSelection ? "selection" : "board"} has no notes.`);
-  const text = format === "md" ? markdownOf(sections, editor.board.title || name) : csvOf(sections);
+  const text = format === "md" ? markdownOf(sections, titleOf(editor.board)) : csvOf(sections);
   const isCopied = isCopy && (await copied("text/plain", new Blob([text], { type: "text/plain" }), notes));
   // Excel reads UTF-8 only after a byte-order mark.
   const [start, type] = format === "md" ? ["", "text/markdown"] : ["\ufeff", "text/csv"];
@@ -85,14 +91,11 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
   if (!marks.length && isSelection) return editor.say("Nothing is selected.");
   if (!marks.length && format !== "json" && format !== "excalidraw")
     return editor.say("There is nothing on the board.");
-  const labelled = (/** @type {Shown[]} */ some) => [...some, ...voteLabels(some, totals, scene)];
-  const around = (/** @type {Shown[]} */ some) =>
-    grown(united(labelled(some).map((shown) => boxOf(shown, measure))) ?? NOWHERE, MARGIN_UNITS);
-  const pageOf = (/** @type {Shown} */ { operation }) =>
-    around(editor.marksOf(withContents(scene, [keyOf(operation)])));
-  const [drawn, box, frames] = [labelled(marks), around(marks), isSelection ? [] : framesOf(scene).map(pageOf)];
-  const isDocument = () =>
-    marks.some(isPage) && marks.every((shown) => frames.some((page) => holds(page, boxOf(shown, measure))));
+  const drawn = [...marks, ...voteLabels(marks, totals, scene)];
+  // The board may change while the file is made.
+  const exported = new Scene(measure);
+  for (const shown of drawn) exported.put(keyOf(shown.operation), shown);
+  const pages = pagesOf(scene);
   const polls = pollsForFile(editor.picture, marks);
   const about = { title: board.title, rev: board.replica.rev, digest: board.replica.saved.digest, polls };
   const what = isSelection
@@ -102,11 +105,11 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
       : "the whole board";
   const hasComments = marks.some(({ features }) => features?.said.some(({ key }) => key === "comment"));
   if (hasComments && format !== "json") notes.push("Only JSON keeps the comments.");
-  let step = what;
-  const progress = setInterval(() => editor.say(`Saving ${step} …`), 1000);
+  const progress = new ExportProgress(editor, what);
   try {
-    const files = await imageFiles(marks, images);
-    const raster = new Raster(drawn, stage, files);
+    const files = await imageFiles(marks, images, (done, total) => progress.report("Loading image", done, total));
+    progress.start(`Saving ${what}`);
+    const raster = new Raster(exported, stage.font, files);
     const json = (/** @type {unknown} */ value, /** @type {string} */ type) =>
       new Blob([JSON.stringify(value)], { type });
     const writers = {
@@ -114,11 +117,23 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
       excalidraw: () => json(toExcalidraw(drawn, measure, files), "application/vnd.excalidraw+json"),
       svg: async () => {
         const fonts = extras.hasFonts ? await fontElements(drawn).catch(() => void notes.push(NO_FONTS)) : "";
-        const text = svgOf(drawn, box, measure, files, (fonts ?? "") + (extras.hasScene ? sceneElements(marks) : ""));
+        const picture = pictureOf(exported, pages);
+        const text = svgOf(
+          picture.marks,
+          picture.box,
+          measure,
+          files,
+          (fonts ?? "") + (extras.hasScene ? sceneElements(marks) : ""),
+        );
         return new Blob([text], { type: isCopy ? "text/plain" : "image/svg+xml" });
       },
-      png: () => raster.png(box).then((png) => (extras.hasScene ? pngWithScene(png, marks, files) : png)),
-      pdf: () => raster.pdf(isDocument() ? frames : [box, ...frames], (at, total) => (step = `page ${at} of ${total}`)),
+      png: () =>
+        raster.png(pictureOf(exported, pages)).then((png) => (extras.hasScene ? pngWithScene(png, marks, files) : png)),
+      pdf: () => {
+        const sheets = sheetsOf(exported, pages, isSelection);
+        notes.push(...notesOnSheets(sheets));
+        return raster.pdf(sheets, (done) => progress.report("Saving page", done, sheets.length));
+      },
     };
     const blob = writers[format]();
     const isCopied = isCopy && (await copied(format === "png" ? "image/png" : "text/plain", blob, notes));
@@ -127,6 +142,8 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
     notes.unshift(`${isCopied ? "Copied" : "Saved"} ${what}: ${counted(marks.length, "object")}.`);
     const missing = marks.filter(({ operation }) => operation.kind === "image" && !files.has(operation.sha256)).length;
     if (missing) notes.push(`Images that the server did not send are missing (${missing}). Try again later.`);
+    if (raster.undecoded.size)
+      notes.push(`Images that this browser cannot read are missing (${raster.undecoded.size}).`);
     if (raster.detail < 1) {
       const better = format === "png" ? "PDF or SVG" : "SVG";
       notes.push(
@@ -138,18 +155,19 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
     editor.say("The browser could not make this file. Select a part of the board, and save only the selection.");
     throw error;
   } finally {
-    clearInterval(progress);
+    progress.close();
   }
 }
 
-/** The files that can be had, by hash. @param {Shown[]} marks @param {App["images"]} images */
-export async function imageFiles(marks, images) {
+/** The files that can be had, by hash. @param {Shown[]} marks @param {App["images"]} images @param {(done: number, total: number) => void} [onProgress] */
+export async function imageFiles(marks, images, onProgress) {
   /** @type {Map<string, Uint8Array<ArrayBuffer>>} */
   const files = new Map();
-  for (const { operation } of marks) {
-    if (operation.kind !== "image" || files.has(operation.sha256)) continue;
-    const file = await (await images()).detail.file(operation.sha256);
-    if (file) files.set(operation.sha256, new Uint8Array(await file.arrayBuffer()));
+  const hashes = [...new Set(marks.flatMap(({ operation }) => (operation.kind === "image" ? operation.sha256 : [])))];
+  for (const [done, hash] of hashes.entries()) {
+    onProgress?.(done, hashes.length);
+    const file = await (await images()).detail.file(hash);
+    if (file) files.set(hash, new Uint8Array(await file.arrayBuffer()));
   }
   return files;
 }
