@@ -8,7 +8,7 @@ import { recordVisit } from "../page/visit.js";
 import { createComments } from "./comments.js";
 import { createTimer } from "./timer.js";
 import { createVoting } from "./voting.js";
-import { currentMark, render } from "./widgets.js";
+import { currentMark, render, stylesLoaded } from "./widgets.js";
 
 /** A count at the corner of a mark. @typedef {{key: string, kind: "comment" | "vote", count: number}} Badge */
 /** @typedef {Record<"comments" | "voting" | "timer", {open: () => void}>} Meeting */
@@ -17,6 +17,7 @@ const KEYS = ["comment", "resolved", "poll", "vote", "timer", "renamed"];
 
 /** @param {import("../page/commands.js").App} app @returns {Promise<Meeting>} */
 export async function startMeeting(app) {
+  await stylesLoaded;
   const { editor, editor: { board, stage, view }, frame } = app;
   const [layer, bar] = [html("div", { class: "badges" }), html("div", { class: "meeting-bar" })];
   byId("above").after(layer);

@@ -16,7 +16,8 @@ export const randomId = () => toHex(crypto.getRandomValues(new Uint8Array(8)));
 export const me = recall("liveboard-person") || randomId();
 remember("liveboard-person", me);
 
-await Promise.all([panelStyles(), loadStyle(new URL("../styles/meeting.css", import.meta.url))]);
+/** Starts to load at once, so that an offline board has the styles. A panel waits for it before it shows. */
+export const stylesLoaded = Promise.all([panelStyles(), loadStyle(new URL("../styles/meeting.css", import.meta.url))]);
 
 /** A form with one field. @param {string} label @param {HTMLElement} field @param {string} verb @param {() => void} submit */
 export function form(label, field, verb, submit) {
