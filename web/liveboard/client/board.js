@@ -167,6 +167,12 @@ export class Board extends EventTarget {
     return ids.map(keyOf);
   }
 
+  /** Makes changes that follow from somebody else's step. They are not an undo step. @param {Body[]} bodies */
+  adjust(bodies) {
+    this.#make(bodies);
+    this.#tell("change");
+  }
+
   /** Attaches a value to marks, or to the board. This is not an undo step. @param {import("../core/types.d.ts").OpId[]} targets @param {string} key @param {object} value */
   attach(targets, key, value) {
     this.#make([{ kind: "attach", targets, key, value: JSON.stringify(value) }]);
