@@ -2,8 +2,9 @@
 
 import { wordsOf } from "../client/links.js";
 import { keyOf } from "../core/operations.js";
-import { areaOf, framesOf, withContents } from "../geometry/groups.js";
 import { authorOf } from "../geometry/labels.js";
+import { homesOf } from "../geometry/page_contents.js";
+import { nameOf, pagesOf } from "../geometry/page_order.js";
 import { isOpenLine } from "../geometry/shapes.js";
 import { votesInWords } from "../meeting/state.js";
 import { describe } from "../page/describe.js";
@@ -13,29 +14,23 @@ import { describe } from "../page/describe.js";
 /** `frame` is "" outside of frames. @typedef {{frame: string, notes: {text: string, author: string, votes: number}[]}} Section */
 
 /**
- * Notes, texts, labelled shapes and whatever has votes, each under the smallest frame around it. Most votes come first.
+ * Notes, texts, labelled shapes and whatever has votes, under their pages, in the order of the pages. Most votes come first.
  * @param {Shown[]} marks @param {import("../geometry/scene.js").Scene} scene @param {Map<string, number>} totals
  * @returns {Section[]}
  */
 export function sectionsOf(marks, scene, totals) {
   const boxOf = (/** @type {Shown} */ { operation }) => /** @type {Box} */ (scene.boxOf(keyOf(operation)));
-  const frames = framesOf(scene).map((shown, at) => ({
-    shown,
-    section: /** @type {Section} */ ({ frame: wordsOf(shown).trim() || `Frame ${at + 1}`, notes: [] }),
-  }));
-  /** @type {Section} */
-  const outside = { frame: "", notes: [] };
-  /** @type {Map<string, Section>} */
-  const homes = new Map();
-  for (const { shown, section } of frames.toSorted((a, b) => areaOf(boxOf(b.shown)) - areaOf(boxOf(a.shown)))) {
-    for (const key of withContents(scene, [keyOf(shown.operation)])) homes.set(key, section);
-  }
+  const pages = pagesOf(scene);
+  const homes = homesOf(scene, pages);
+  /** @type {Map<import("../geometry/page_order.js").Page | undefined, Section>} */
+  const byPage = new Map(pages.map((page) => [page, { frame: nameOf(page), notes: [] }]));
+  byPage.set(undefined, { frame: "", notes: [] });
   for (const shown of inReadingOrder(marks.filter(isListed), boxOf)) {
     const key = keyOf(shown.operation);
     const text = wordsOf(shown).trim() || `(${describe(shown.operation)})`;
-    (homes.get(key) ?? outside).notes.push({ text, author: authorOf(shown), votes: totals.get(key) ?? 0 });
+    byPage.get(homes.get(key)?.page)?.notes.push({ text, author: authorOf(shown), votes: totals.get(key) ?? 0 });
   }
-  const sections = [...frames.map(({ section }) => section), outside].filter(({ notes }) => notes.length);
+  const sections = [...byPage.values()].filter(({ notes }) => notes.length);
   for (const { notes } of sections) notes.sort((one, other) => other.votes - one.votes);
   return sections;
 

@@ -1,7 +1,7 @@
 // Groups: marks that are selected together. A group has the name of the operation that made it. And frames, which take along
 // what lies in them.
 
-import { compare, keyOf } from "../core/operations.js";
+import { keyOf } from "../core/operations.js";
 import { boxAround, cornersOf, grown, headOf, holds, middleOf, rotationOf, turned, united, upright } from "./boxes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -30,9 +30,6 @@ export function withContents(scene, keys) {
   return all;
 }
 
-/** The frames, oldest first. @param {Scene} scene */
-export const framesOf = (scene) => [...scene.marks()].filter(({ features }) => features?.values.frame).sort((one, other) => compare(one.operation, other.operation));
-
 /** A locked image, such as a page of a PDF, is paper to work on. @param {Shown} shown */
 export const isPage = ({ operation, features }) => operation.kind === "image" && Boolean(features?.values.locked);
 
@@ -48,8 +45,8 @@ function contentsOf(frame, scene) {
     return isSmall && holds(grown(sides, holds(outer, box) ? 0 : -frame.size), { x0: x, y0: y, x1: x, y1: y });
   };
   const [near, found] = [scene.in(outer), /** @type {Set<string>} */ (new Set())];
-  /** @type {Map<string, Shown[]>} */
-  const groups = new Map();
+  /** @type {Set<string>} */
+  const groups = new Set();
   for (const shown of near) {
     const box = outerOf(shown, scene);
     const { start, end, values } = shown.features ?? {};
@@ -59,15 +56,33 @@ function contentsOf(frame, scene) {
     const leadsOut = [start, end].some((anchor) => anchor && !isIn(scene.boxOf(keyOf(anchor)) ?? box));
     if (!isIn(box) || (sticksOut && (isNeighbour || leadsOut))) continue;
     found.add(keyOf(shown.operation));
-    if (groupOf(shown)) groups.set(groupOf(shown), []);
+    if (groupOf(shown)) groups.add(groupOf(shown));
     // A note or a picture takes along what is drawn on it.
     if (sticksOut && (shown.fill || shown.operation.kind === "image")) for (const { operation } of scene.within(box)) found.add(keyOf(operation));
   }
-  if (groups.size) for (const shown of scene.marks()) groups.get(groupOf(shown))?.push(shown);
-  for (const members of groups.values()) {
+  for (const group of groups) {
+    const members = groupsIn(scene).get(group) ?? [];
     if (isIn(/** @type {Box} */ (united(members.map((shown) => outerOf(shown, scene)))))) for (const { operation } of members) found.add(keyOf(operation));
   }
   return found;
+}
+
+/** @type {WeakMap<Scene, {version: number, groups: Map<string, Shown[]>}>} */
+const knownGroups = new WeakMap();
+
+/** The members of each group. Every page of a PDF is a group, so one pass serves all pages. @param {Scene} scene */
+function groupsIn(scene) {
+  const known = knownGroups.get(scene);
+  if (known?.version === scene.version) return known.groups;
+  /** @type {Map<string, Shown[]>} */
+  const groups = new Map();
+  for (const shown of scene.marks()) {
+    const group = groupOf(shown);
+    if (!groups.has(group)) groups.set(group, []);
+    groups.get(group)?.push(shown);
+  }
+  knownGroups.set(scene, { version: scene.version, groups });
+  return groups;
 }
 
 /** A mark's box without its label, and without the room for arrowheads. @param {import("../core/types.d.ts").Shown} shown @param {import("./scene.js").Scene} scene */

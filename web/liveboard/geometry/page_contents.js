@@ -51,8 +51,8 @@ function unitsOf(marks) {
   return units.values();
 }
 
-/** @param {Box} box @param {Page[]} pages */
-function nearestPage(box, pages) {
+/** The nearest page that has a box on it or in its margin. @param {Box} box @param {Page[]} pages */
+export function nearestPage(box, pages) {
   /** @type {Page | undefined} */
   let nearest;
   for (const page of pages) {

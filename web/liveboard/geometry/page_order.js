@@ -50,6 +50,14 @@ export function pagesOf(scene) {
   return ordered;
 }
 
+/** A page's name. A label such as "Page 3" stays with its page, so the name says when it differs from the number. @param {Page} page */
+export function nameOf({ frame, number }) {
+  const label = frame.features?.words.trim() || `Frame ${number}`;
+  const counted = /^(Page|Slide) (\d+)$/.exec(label);
+  if (!counted || Number(counted[2]) === number) return label;
+  return `${counted[1]} ${number} (labelled “${label}”)`;
+}
+
 /** @param {Shown} frame @param {Scene} scene @returns {Page} */
 function pageOf(frame, scene) {
   const box = edgesOf(frame, scene);

@@ -5,9 +5,9 @@
 /** @typedef {{start: "x0" | "y0", end: "x1" | "y1"}} Axis */
 
 /** @type {Axis} */
-const ACROSS = { start: "x0", end: "x1" };
+export const ACROSS = { start: "x0", end: "x1" };
 /** @type {Axis} */
-const DOWN = { start: "y0", end: "y1" };
+export const DOWN = { start: "y0", end: "y1" };
 
 /**
  * Blocks that start at the same point keep their given order.
@@ -50,7 +50,7 @@ function bandsOf(blocks, axis) {
 }
 
 /** Whether two boxes share more than half of the shorter one's length. @param {Box} one @param {Box} other @param {Axis} axis */
-function areInLine(one, other, { start, end }) {
+export function areInLine(one, other, { start, end }) {
   const shared = Math.min(one[end], other[end]) - Math.max(one[start], other[start]);
   const shorter = Math.min(one[end] - one[start], other[end] - other[start]);
   return 2 * shared > shorter;

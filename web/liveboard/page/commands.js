@@ -54,6 +54,7 @@ export function commandsOf(app) {
     share: () => void panel(import("../panels/sharing.js")).then(({ openSharing }) => openSharing(editor.board)),
     travel: () => void panel(import("../panels/history.js")).then(({ showHistory }) => showHistory(app)),
     present: () => void import("../panels/presentation.js").then(({ present }) => present(app)),
+    pages: () => void import("../panels/page_list.js").then(({ showPageList }) => showPageList(app)),
     listing: () => void panel(import("../panels/object_list.js")).then(({ showObjectList }) => showObjectList(app)),
     proof: () => void proof().then((drawer) => drawer.toggle()),
     comments: () => typeAhead(app.meeting().then(({ comments }) => comments.open())),
@@ -71,7 +72,7 @@ export function commandsOf(app) {
 function turn(editor, isUndo) {
   const { board, stage: { scene } } = editor;
   const step = isUndo ? board.undoHistory.nextUndo : board.undoHistory.nextRedo;
-  if (!step || !editor.canEdit) return;
+  if (!step || editor.isReadOnly) return;
   const before = [...scene.marks()];
   const rest = isUndo ? board.undo() : board.redo();
   const after = [...scene.marks()];
@@ -112,10 +113,10 @@ function editing(app) {
   const { editor, pointers } = app;
   return {
     delete: () => {
-      if (editor.selected.size && editor.canEdit) editor.erase(editor.selected);
+      if (editor.selected.size && !editor.isReadOnly) editor.erase(editor.selected);
     },
     duplicate: () => {
-      if (editor.selected.size && editor.canEdit) void import("../editor/clipboard.js").then(({ duplicate }) => duplicate(editor));
+      if (editor.selected.size && !editor.isReadOnly) void import("../editor/clipboard.js").then(({ duplicate }) => duplicate(editor));
     },
     "select-all": () => {
       if (!editor.canEdit) return;

@@ -1,32 +1,39 @@
 // Opens a board where this person left it, or else on its content. A view without content offers the way back.
+// The page bar loads with the first frame.
 
 import { fieldsOf } from "../client/attachments.js";
-import { keyOf } from "../core/operations.js";
 import { fitContent, seesContent } from "../editor/sight.js";
 import { holds } from "../geometry/boxes.js";
-import { framesOf, isPage, withGroups } from "../geometry/groups.js";
+import { isPage } from "../geometry/groups.js";
 import { recall, remember } from "./address.js";
 import { byId } from "./elements.js";
+import { lazy } from "./screen.js";
 
 const CHECK_AFTER_MS = 300;
 
 /** @param {import("./commands.js").App} app */
-export function keepContentInSight({ editor, look, place }) {
+export function keepContentInSight(app) {
+  const { editor, look, place } = app;
   const { board, view, stage } = editor;
   const item = `liveboard-view-${place.room}`;
   const { x, y, zoom } = fieldsOf(recall(item));
   const isReturning = [x, y, zoom].every(Number.isFinite) && Number(zoom) > 0;
   if (isReturning) Object.assign(view, { x, y, zoom });
+  const pager = lazy(async () => (await import("../panels/page_bar.js")).pagerOf(app));
   let [hasOpened, isTouched, timer] = [false, false, 0];
 
   function chooseView() {
     const { bounds } = stage.scene;
     if (isTouched || editor.isDown || editor.draft.length || !bounds) return;
     if (isReturning ? seesContent(editor) : holds(view.sight, bounds)) return;
-    // A PDF opens on its first page.
-    const [frame] = framesOf(stage.scene);
-    const first = frame ? withGroups(stage.scene, [keyOf(frame.operation)]) : [];
-    if (editor.marksOf(first).some(isPage)) view.fit(stage.around(first) ?? bounds);
+    if (editor.marksOf(stage.imageKeys).some(isPage)) pager().then(({ pages }) => open(pages[0]), () => open());
+    else open();
+  }
+
+  /** A PDF opens on its first page. @param {import("../geometry/page_order.js").Page} [first] */
+  function open(first) {
+    if (isTouched || editor.isDown) return;
+    if (first?.document) view.fit(stage.scene.boxOf(first.key) ?? first.box);
     else fitContent(editor);
     look(false);
   }
@@ -48,6 +55,10 @@ export function keepContentInSight({ editor, look, place }) {
   }
 
   board.addEventListener("change", changed);
+  board.addEventListener("picture", (event) => {
+    const keys = [.../** @type {CustomEvent} */ (event).detail];
+    if (keys.some((key) => stage.scene.get(key)?.features?.values.frame)) pager().catch(() => {});
+  });
   // A person who waits on an empty board sees its first content. The scene gets it just after this event.
   board.addEventListener("fresh", () => hasOpened && !stage.scene.size && queueMicrotask(chooseView));
   editor.addEventListener("writing", changed);

@@ -38,6 +38,7 @@ const COLUMNS = [
     ["100 %", "0"],
     ["Zoom to fit", "F", "Shift+1"],
     ["Zoom to selection", "Shift+F", "Shift+2"],
+    ["Previous, next page", "PgUp", "PgDn"],
     ["Open a file", "Ctrl+O"],
     ["Save board as JSON", "Ctrl+S"],
     ["Check the board", "Shift+P"],

@@ -1,0 +1,198 @@
+// Finds the places for a new page and for two pages that change places. Each plan is tried on a copy of the frames,
+// so a plan that is returned gives exactly the wanted order.
+
+import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
+import { grown, holds, meets, middleOf } from "./boxes.js";
+import { moved } from "./extents.js";
+import { pagesOf } from "./page_order.js";
+import { ACROSS, areInLine, DOWN } from "./reading_order.js";
+import { Scene } from "./scene.js";
+
+/** @typedef {import("../core/types.d.ts").Shown} Shown */
+/** @typedef {import("./boxes.js").Box} Box */
+/** @typedef {import("./page_order.js").Page} Page */
+/** @typedef {import("./reading_order.js").Axis} Axis */
+/** @typedef {{scene: Scene, pages: Page[], homes: Map<string, import("./page_contents.js").Home>}} Layout */
+/** The new box of each page that moves. The pages within it go along. @typedef {Map<Page, Box>} Plan */
+
+export const PAGE_GAP_UNITS = 64 * UNITS_PER_PIXEL;
+
+/** A page and the pages that it lies in. @param {Page | undefined} page @returns {Page[]} */
+export const withParents = (page) => (page ? [page, ...withParents(page.parent)] : []);
+
+/** The pages with the same parent, in their order. @param {Page[]} pages @param {Page} page */
+export const siblingsOf = (pages, page) => pages.filter((other) => other.parent === page.parent);
+
+/** Whether two boxes share more than an edge. @param {Box} one @param {Box} other */
+export const overlap = (one, other) => meets(grown(one, -2 * UNITS_PER_PIXEL), other);
+
+/** How far a plan moves a page; null if the page stays. @param {Plan} plan @param {Page | undefined} page */
+export function shiftOf(plan, page) {
+  for (const each of withParents(page)) {
+    const box = plan.get(each);
+    if (box) return { dx: box.x0 - each.box.x0, dy: box.y0 - each.box.y0 };
+  }
+  return null;
+}
+
+/**
+ * Lets a page and its next sibling change places. Where their sizes allow it, no other page moves.
+ * @param {Layout} layout @param {Page} earlier @param {Page} later @returns {Plan | null} null: there is no room
+ */
+export function planSwap(layout, earlier, later) {
+  const wanted = siblingsOf(layout.pages, earlier);
+  wanted.splice(wanted.indexOf(earlier), 2, later, earlier);
+  const axes = axesAt(layout.pages, earlier);
+  for (const axis of axes) {
+    const plan = exchanged(earlier, later, axis);
+    if (isFree(layout, plan) && givesOrder(layout, plan, wanted)) return plan;
+  }
+  for (const axis of axesAt(layout.pages, later)) {
+    const plan = placedAfter(layout, earlier, later, axis);
+    if (givesOrder(layout, plan, wanted)) return plan;
+  }
+  return null;
+}
+
+/**
+ * Finds room for a new page behind another one.
+ * @param {Layout} layout @param {Page} fresh is not on the board yet @param {Page} before @returns {Plan | null} null: there is no room
+ */
+export function planInsertion(layout, fresh, before) {
+  const wanted = siblingsOf(layout.pages, before);
+  wanted.splice(wanted.indexOf(before) + 1, 0, fresh);
+  const withFresh = { ...layout, pages: [...layout.pages, fresh] };
+  for (const axis of axesAt(layout.pages, before)) {
+    const plan = placedAfter(layout, fresh, before, axis);
+    if (givesOrder(withFresh, plan, wanted)) return plan;
+  }
+  return null;
+}
+
+/**
+ * Where a further PDF starts: to the right of everything, with room for the margins of both. It then follows the PDFs that are there.
+ * @param {Scene} scene @param {Page[]} pages @returns {import("./boxes.js").Point | null} null: the board has no PDF
+ */
+export function placeForDocument(scene, pages) {
+  const top = pages.findLast((page) => page.document)?.document?.[0];
+  const { bounds } = scene;
+  if (!top || !bounds) return null;
+  return [bounds.x1 + lengthOf(top.box, ACROSS), top.box.y0];
+}
+
+/** Both axes, and first the one along which the order runs at a page. @param {Page[]} pages @param {Page} page */
+function axesAt(pages, page) {
+  const others = siblingsOf(pages, page).filter((other) => other !== page);
+  const isInRow = !others.length || others.some((other) => areInLine(page.box, other.box, DOWN));
+  return isInRow && !page.document ? [ACROSS, DOWN] : [DOWN, ACROSS];
+}
+
+/** @param {Axis} axis */
+const crossOf = (axis) => (axis === DOWN ? ACROSS : DOWN);
+
+/** @param {Box} box @param {Axis} axis */
+const lengthOf = (box, { start, end }) => box[end] - box[start];
+
+/** @param {Box} box @param {Axis} axis @param {number} start */
+function startingAt(box, axis, start) {
+  const by = start - box[axis.start];
+  return axis === DOWN ? moved(box, 0, by) : moved(box, by, 0);
+}
+
+/** A box of the same size in the upper left corner of another. @param {Box} box @param {Box} other */
+const inCornerOf = (box, other) => moved(box, other.x0 - box.x0, other.y0 - box.y0);
+
+/** The two pages together start and end where they did. @param {Page} earlier @param {Page} later @param {Axis} axis @returns {Plan} */
+function exchanged(earlier, later, axis) {
+  const start = later.box[axis.end] - lengthOf(earlier.box, axis);
+  return new Map([
+    [later, inCornerOf(later.box, earlier.box)],
+    [earlier, startingAt(inCornerOf(earlier.box, later.box), axis, start)],
+  ]);
+}
+
+/**
+ * Puts a page behind another one, and pushes the rest of that row or column on. The pages pass over whatever is in
+ * their way. They also pass over the gap of a deleted page, because Undo may bring that page back.
+ * @param {Layout} layout @param {Page} page @param {Page} before @param {Axis} axis @returns {Plan}
+ */
+function placedAfter(layout, page, before, axis) {
+  const line = before.document && axis === DOWN ? before.document : lineOf(layout.pages, before, axis);
+  const following = line.slice(line.indexOf(before) + 1).filter((other) => other !== page);
+  const gaps = gapsBetween([before, ...following], axis);
+  const moving = new Set([page, ...following]);
+  /** @type {Plan} */
+  const plan = new Map();
+  let end = before.box[axis.end];
+  for (const each of moving) {
+    const start = end + PAGE_GAP_UNITS;
+    if (each !== page && each.box[axis.start] >= start) break;
+    let box = startingAt(each === page ? inCornerOf(page.box, before.box) : each.box, axis, start);
+    for (;;) {
+      const blocking = [...gaps.filter((gap) => overlap(box, gap)), ...obstaclesIn(layout, box, moving)];
+      if (!blocking.length) break;
+      const beyond = blocking.reduce((most, other) => Math.max(most, other[axis.end]), -Infinity);
+      box = startingAt(box, axis, Math.ceil(beyond) + PAGE_GAP_UNITS);
+    }
+    plan.set(each, box);
+    end = box[axis.end];
+  }
+  return plan;
+}
+
+/** The siblings in a page's row or column. @param {Page[]} pages @param {Page} page @param {Axis} axis */
+function lineOf(pages, page, axis) {
+  return siblingsOf(pages, page).filter((other) => other === page || areInLine(page.box, other.box, crossOf(axis)));
+}
+
+/** The spaces between pages that are large enough to have held a page. @param {Page[]} line @param {Axis} axis @returns {Box[]} */
+function gapsBetween(line, axis) {
+  return line.flatMap(({ box }, at) => {
+    const next = line[at + 1];
+    if (!next) return [];
+    const gap = {
+      ...box,
+      [axis.start]: box[axis.end] + PAGE_GAP_UNITS,
+      [axis.end]: next.box[axis.start] - PAGE_GAP_UNITS,
+    };
+    return 4 * lengthOf(gap, axis) > lengthOf(box, axis) ? [gap] : [];
+  });
+}
+
+/** The boxes of the objects that a page would cover or take over there. @param {Layout} layout @param {Box} box @param {Set<Page>} moving */
+function obstaclesIn({ scene, homes }, box, moving) {
+  return scene.in(box).flatMap((shown) => {
+    const key = keyOf(shown.operation);
+    const home = homes.get(key)?.page;
+    if (withParents(home).some((page) => moving.has(page))) return [];
+    const other = /** @type {Box} */ (scene.boxOf(key));
+    if (home?.key === key) {
+      const isAround = [...moving].some((page) => withParents(page).includes(home));
+      return !isAround && overlap(box, home.box) ? [home.box] : [];
+    }
+    const [x, y] = middleOf(other);
+    const isBackground = holds(other, box);
+    const followsItsShapes = shown.features?.start && shown.features.end;
+    return !isBackground && !followsItsShapes && holds(box, { x0: x, y0: y, x1: x, y1: y }) ? [other] : [];
+  });
+}
+
+/** @param {Layout} layout @param {Plan} plan */
+function isFree(layout, plan) {
+  const moving = new Set(plan.keys());
+  return [...plan.values()].every((box) => !obstaclesIn(layout, box, moving).length);
+}
+
+/** @param {Layout} layout @param {Plan} plan @param {Page[]} wanted siblings, in the order that they should have */
+function givesOrder({ scene, pages }, plan, wanted) {
+  const trial = new Scene(scene.measure);
+  for (const page of pages) {
+    const { dx, dy } = shiftOf(plan, page) ?? { dx: 0, dy: 0 };
+    for (const shown of page.picture ? [page.frame, page.picture] : [page.frame]) {
+      trial.put(keyOf(shown.operation), { ...shown, dx: shown.dx + dx, dy: shown.dy + dy });
+    }
+  }
+  const parentKey = wanted[0]?.parent?.key;
+  const found = pagesOf(trial).filter((page) => page.parent?.key === parentKey);
+  return found.length === wanted.length && found.every((page, at) => page.key === wanted[at]?.key);
+}
