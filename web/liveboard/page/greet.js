@@ -12,10 +12,10 @@ const FACE = [
   { x: 0.35, y: -0.2, radius: 0.13, from: 0.5, to: 1 },
   { x: 0, y: 0.05, radius: 0.55, from: 0.42, to: 0.08 },
 ];
-const RADIUS_MAX_PX = 56;
-/** The face lies above the words that invite the visitor to draw. These are shares of the screen's height. */
-const MIDDLE_SHARE = 0.23;
-const RADIUS_SHARE = 0.09;
+/** The face lies above the words that invite the visitor to draw, or on a phone beside them. `x` and `y` are shares of the screen. */
+const ABOVE = { x: 0.5, y: 0.23, radius_px: 44 };
+const BESIDE = { x: 0.19, y: 0.46, radius_px: 30 };
+const PHONE = "(max-width: 700px), (max-height: 560px)";
 const STEP_MS = 16;
 const STEPS_PER_TURN = 48;
 const PAUSE_MS = 120;
@@ -54,13 +54,13 @@ function save({ editor: { board } }, pen) {
 
 /** @param {Arc} arc @param {import("../geometry/view.js").View} view @returns {import("../editor/editor_state.js").Spot[]} */
 function spotsOf(arc, view) {
-  const size = Math.min(RADIUS_MAX_PX, RADIUS_SHARE * view.height);
+  const place = matchMedia(PHONE).matches ? BESIDE : ABOVE;
   const steps = Math.ceil(Math.abs(arc.to - arc.from) * STEPS_PER_TURN * Math.sqrt(arc.radius));
   const hand = { pressure: 0.5, isPen: false, isMany: false, isStraight: false, isCopy: false };
   return Array.from({ length: steps + 1 }, (_, step) => {
     const angle = 2 * Math.PI * (arc.from + ((arc.to - arc.from) * step) / steps);
-    const left = view.width / 2 + size * (arc.x + arc.radius * Math.cos(angle));
-    const top = MIDDLE_SHARE * view.height + size * (arc.y + arc.radius * Math.sin(angle));
+    const left = place.x * view.width + place.radius_px * (arc.x + arc.radius * Math.cos(angle));
+    const top = place.y * view.height + place.radius_px * (arc.y + arc.radius * Math.sin(angle));
     const [x, y] = view.toBoard(left, top);
     return { x, y, left, top, time: step * STEP_MS, ...hand };
   });
