@@ -149,15 +149,15 @@ format: setup
 	@if command -v npm >/dev/null; then npm run --silent format; \
 	else echo "NOT RUN: the scripts are not formatted, because there is no npm here"; fi
 
-## lint: format, lint, types and import rules
+## lint: format, lint, types, import rules, and what the oldest supported browsers lack
 lint: setup
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
 	@$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin & $(BIN)/mypy; status=$$?; wait $$! && exit $$status
 	@$(BIN)/lint-imports
 	@if command -v npm >/dev/null; then \
-	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint; \
-	else echo "NOT RUN: the types, lint and format of the scripts are not checked, for there is no npm here"; fi
+	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint && npm run --silent browsers; \
+	else echo "NOT RUN: the types, lint and format of the scripts and their fit to the oldest browsers are not checked, for there is no npm here"; fi
 
 ## audit: whether pins fit, licences are allowed and nothing installed has a known vulnerability
 audit: setup

@@ -1,0 +1,1 @@
+"""Checks the pages against the oldest supported browsers. `check.js` is the command."""
