@@ -1,13 +1,13 @@
 // One client of a board: its replica, connection and undo history.
 
-import { idOf, isServers, keyOf, partsOf } from "../core/operations.js";
+import { idOf, isServers, keyOf } from "../core/operations.js";
 import { Author } from "./authors.js";
 import { RefusedEdit, whyRefused } from "./edit_rules.js";
 import { openOutbox } from "./outbox.js";
 import { offersOf, Replica } from "./replica.js";
 import { BYE, Connection } from "./connection.js";
 import { isOwner, Others } from "./presence.js";
-import { UndoHistory } from "./undo_history.js";
+import { turning, UndoHistory } from "./undo_history.js";
 import { Viewing } from "./viewing.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -198,10 +198,10 @@ export class Board extends EventTarget {
   /** @param {Turn | null} turn */
   #turn(turn) {
     if (!turn) return null;
-    const [[site, seqs] = ["", []], ...others] = Object.entries(turn.sites);
-    if (site !== this.replica.identity.site || others.length) return turn;
-    const { visible } = turn;
-    this.#make(partsOf(seqs).map((part) => ({ kind: "visibility", visible, seqs: part })));
+    const { site } = this.replica.identity;
+    const { sites, hidden = {}, visible } = turn;
+    if (Object.keys({ ...sites, ...hidden }).some((each) => each !== site)) return turn;
+    this.#make([...turning(sites[site] ?? [], visible), ...turning(hidden[site] ?? [], !visible)]);
     this.#tell("change");
     return null;
   }

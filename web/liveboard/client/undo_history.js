@@ -1,12 +1,13 @@
 // The undo and redo stacks. A step is all operations of one action.
 
-import { keyOf } from "../core/operations.js";
+import { keyOf, partsOf } from "../core/operations.js";
 
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
 /**
  * The numbers by site, ascending: one site, unless the server took that from this page in the middle of the step.
  * `isReversed`: it took another step back, so doing that again is hiding it.
- * @typedef {{sites: Record<string, number[]>, isReversed?: boolean}} Step
+ * `hidden`: the removals that it has taken back. They count exactly while its other operations do not.
+ * @typedef {{sites: Record<string, number[]>, isReversed?: boolean, hidden?: Record<string, number[]>}} Step
  */
 /** A step and whether its operations are to count from now on. @typedef {Step & {visible: boolean}} Turn */
 
@@ -38,10 +39,10 @@ export class UndoHistory {
     return this.#undone.length > 0;
   }
 
-  /** Something new was done: what was undone is not done again any more. @param {OpId[]} ids */
-  did(ids) {
-    if (ids.length === 0 || this.#pauses) return;
-    this.#done.push({ sites: bySite(ids) });
+  /** Something new was done: what was undone is not done again any more. @param {OpId[]} ids @param {OpId[]} [hidden] */
+  did(ids, hidden = []) {
+    if (ids.length + hidden.length === 0 || this.#pauses) return;
+    this.#done.push({ sites: bySite(ids), ...(hidden.length > 0 && { hidden: bySite(hidden) }) });
     if (this.#done.length > STEPS_MAX) this.#done.shift();
     this.#undone = [];
   }
@@ -59,7 +60,7 @@ export class UndoHistory {
   /** Joins those of these steps that are the latest into the first of them. @param {Iterable<Step | undefined>} [steps] the last two by default */
   merge(steps = this.#done.slice(-2)) {
     const related = new Set(steps);
-    const joined = this.#done.splice(this.#done.findLastIndex((step) => !related.has(step) || step.isReversed) + 1);
+    const joined = this.#done.splice(this.#done.findLastIndex((step) => !related.has(step) || step.isReversed || step.hidden) + 1);
     if (joined[0]) this.#done.push(Object.assign(joined[0], { sites: bySite(joined.flatMap(idsOf)) }));
   }
 
@@ -67,6 +68,12 @@ export class UndoHistory {
   tookBack() {
     const step = this.#done.pop();
     if (step) this.#undone.push({ ...step, isReversed: true });
+  }
+
+  /** The last undo or redo could not be made: its step returns to where it was taken from. @param {boolean} wasUndo */
+  putBack(wasUndo) {
+    const step = (wasUndo ? this.#undone : this.#done).pop();
+    if (step) (wasUndo ? this.#done : this.#undone).push(step);
   }
 
   /** @returns {Turn | null} */
@@ -87,10 +94,12 @@ export class UndoHistory {
 
   /** Operations have other names now, or were lost. @param {Map<string, OpId | null>} names by key */
   rename(names) {
+    const current = (/** @type {OpId} */ id) => names.get(keyOf(id)) ?? (names.has(keyOf(id)) ? [] : id);
     const renamed = (/** @type {Step[]} */ steps) =>
       steps.flatMap((step) => {
-        const left = idsOf(step).flatMap((id) => names.get(keyOf(id)) ?? (names.has(keyOf(id)) ? [] : id));
-        return left.length ? Object.assign(step, { sites: bySite(left) }) : [];
+        const left = idsOf(step).flatMap(current);
+        step.hidden &&= bySite(idsOf({ sites: step.hidden }).flatMap(current));
+        return left.length || step.hidden ? Object.assign(step, { sites: bySite(left) }) : [];
       });
     [this.#done, this.#undone] = [renamed(this.#done), renamed(this.#undone)];
   }
@@ -104,6 +113,12 @@ export class UndoHistory {
   continueAs({ done, undone }) {
     [this.#done, this.#undone] = [done, undone];
   }
+}
+
+/** The operations that show or hide some of this site's. @param {number[]} seqs @param {boolean} visible @returns {import("../core/types.d.ts").Body[]} */
+export function turning(seqs, visible) {
+  const sorted = seqs.toSorted((one, other) => one - other);
+  return partsOf(sorted).map((part) => ({ kind: "visibility", visible, seqs: part }));
 }
 
 /** @param {Step} step */

@@ -11,7 +11,7 @@ import { runsOf } from "./text_diff.js";
  */
 export function undoCreation(board, step) {
   const { picture, identity, seq } = board.replica;
-  if (step.isReversed) return false;
+  if (step.isReversed || step.hidden) return false;
   const ids = Object.entries(step.sites).flatMap(([site, seqs]) => seqs.map((each) => ({ site, seq: each })));
   const marks = ids.filter((id) => picture.get(keyOf(id)));
   // A paste, an import or a template is undone as a whole.
