@@ -104,10 +104,13 @@ const inCornerOf = (box, other) => moved(box, other.x0 - box.x0, other.y0 - box.
 
 /** The two pages together start and end where they did. @param {Page} earlier @param {Page} later @param {Axis} axis @returns {Plan} */
 function exchanged(earlier, later, axis) {
-  const start = later.box[axis.end] - lengthOf(earlier.box, axis);
+  // Within one row or column they keep their alignment.
+  const isInLine = areInLine(earlier.box, later.box, crossOf(axis)) && earlier.document === later.document;
+  const first = isInLine ? later.box : inCornerOf(later.box, earlier.box);
+  const second = isInLine ? earlier.box : inCornerOf(earlier.box, later.box);
   return new Map([
-    [later, inCornerOf(later.box, earlier.box)],
-    [earlier, startingAt(inCornerOf(earlier.box, later.box), axis, start)],
+    [later, startingAt(first, axis, earlier.box[axis.start])],
+    [earlier, startingAt(second, axis, later.box[axis.end] - lengthOf(second, axis))],
   ]);
 }
 
@@ -140,9 +143,16 @@ function placedAfter(layout, page, before, axis) {
   return plan;
 }
 
-/** The siblings in a page's row or column. @param {Page[]} pages @param {Page} page @param {Axis} axis */
+/** A page and the later siblings in its row or column. @param {Page[]} pages @param {Page} page @param {Axis} axis */
 function lineOf(pages, page, axis) {
-  return siblingsOf(pages, page).filter((other) => other === page || areInLine(page.box, other.box, crossOf(axis)));
+  const siblings = siblingsOf(pages, page);
+  const line = [page];
+  for (const later of siblings.slice(siblings.indexOf(page) + 1)) {
+    const isInLine = line.some((other) => areInLine(later.box, other.box, crossOf(axis)));
+    const isFurther = later.box[axis.start] >= page.box[axis.start];
+    if (isInLine && isFurther) line.push(later);
+  }
+  return line;
 }
 
 /** The spaces between pages that are large enough to have held a page. @param {Page[]} line @param {Axis} axis @returns {Box[]} */
@@ -180,7 +190,9 @@ function obstaclesIn({ scene, homes }, box, moving) {
 /** @param {Layout} layout @param {Plan} plan */
 function isFree(layout, plan) {
   const moving = new Set(plan.keys());
-  return [...plan.values()].every((box) => !obstaclesIn(layout, box, moving).length);
+  const boxes = [...plan.values()];
+  const coversOwn = (/** @type {Box} */ box) => boxes.some((other) => other !== box && overlap(box, other));
+  return boxes.every((box) => !coversOwn(box) && !obstaclesIn(layout, box, moving).length);
 }
 
 /** @param {Layout} layout @param {Plan} plan @param {Page[]} wanted siblings, in the order that they should have */
