@@ -32,6 +32,7 @@ from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.pages import pages as board_pages
 from plugins.liveboard.api.pdf_routes import PdfRoutes
+from plugins.liveboard.api.revival_routes import REVIVAL_BYTES_MAX, RevivalRoutes
 from plugins.liveboard.core.operations import IMAGE_TYPES
 from plugins.liveboard.for_plugins.boards import BoardService
 from plugins.liveboard.rooms.belongings import OwnedBoards
@@ -129,6 +130,13 @@ def quartet_routes(ctx: PluginContext, state: Liveboard) -> Iterable[Mount | Pag
         tuple(map(room_routes.with_room_headers, operations_of(PdfRoutes))),
         content_types=("application/pdf",),
         body_bytes_max=settings.pdf_bytes_max or None,
+        request_timeout_s=PROOF_TIMEOUT_S,
+    )
+    yield Mount(
+        "/api/liveboard/revivals",
+        state.router,
+        tuple(map(room_routes.with_room_headers, operations_of(RevivalRoutes))),
+        body_bytes_max=REVIVAL_BYTES_MAX,
         request_timeout_s=PROOF_TIMEOUT_S,
     )
     yield from board_pages(settings)

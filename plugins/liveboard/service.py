@@ -25,6 +25,7 @@ from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.demo_routes import DemoRoutes
 from plugins.liveboard.api.fault_routes import BoardFaults, Faults
 from plugins.liveboard.api.pdf_routes import PdfRoutes
+from plugins.liveboard.api.revival_routes import RevivalRoutes
 from plugins.liveboard.api.room_routes import RoomRoutes
 from plugins.liveboard.api.session import WebSocketHandler
 from plugins.liveboard.rooms.registry import Rooms
@@ -87,6 +88,7 @@ class Liveboard:
             self.faults,
             self._demo_routes,
             self._pdf_routes,
+            RevivalRoutes(routes),
             BoardFaults(self.rooms, routes.admit_editor),
         )
         routes.add_to(self.router)

@@ -45,6 +45,8 @@ LEAN: Final = "lean"
 """A client offers this as a second subprotocol to do without spent operations. Older hosts ignore it."""
 _RULES: Final = "rules"
 """A client offers this subprotocol to get the frame `OwnerRules`."""
+_SHARED: Final = "shared"
+"""A client offers this subprotocol to let the server add a `visibility` to its sites; see `core.taking_back`."""
 _POSTPONED_TOLD_MAX: Final = 16
 """Refusals per offer that must wait. One for each operation of a long offline session would overrun the client."""
 BYE_S: Final = 5.0
@@ -132,7 +134,8 @@ class WebSocketHandler:
                 # Somebody takes it for a real board, so it must not expire early or be crashed.
                 await self.rooms.store.end_demo(room.id)
                 await self.rooms.changed(room.id)
-            if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token):
+            is_shared = _SHARED in (request.scope.get("subprotocols") or ())
+            if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token, is_shared=is_shared):
                 raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
         except ServiceError as error:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
@@ -485,7 +488,8 @@ class Session:
             # A page takes a new site after each refusal, so an honest one gets here on a full board.
             raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed", 1000)
         self.rooms.visitors.claims.take(self._socket.scope)
-        if self.role == f.EDIT and await claim(self.rooms, self.room, site, token):
+        is_shared = _SHARED in (self._socket.scope.get("subprotocols") or ())
+        if self.role == f.EDIT and await claim(self.rooms, self.room, site, token, is_shared=is_shared):
             self.sites.add(site)
         else:
             frame = f.Refused(site, 0, int(Refusal.SITE), 0)
@@ -501,14 +505,17 @@ def _wait_ms(problem: HttpProblem) -> int:
     return int(problem.headers["Retry-After"]) * 1000
 
 
-async def claim(rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False) -> bool:
+async def claim(
+    rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False, is_shared: bool = False
+) -> bool:
     """Return whether the token's holder owns the site, claiming the site if it has no owner.
 
     A retired site becomes active again, whatever `may_be_retired` says.
     """
     if site in SERVER_SITES:
         return False
-    return await rooms.store.site_standing(room.id, site, hashlib.sha256(token).digest()) == "active"
+    standing = await rooms.store.site_standing(room.id, site, hashlib.sha256(token).digest(), is_shared=is_shared)
+    return standing == "active"
 
 
 async def next_message(socket: WebSocket, bytes_max: int) -> bytes:

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from typing import Final, Protocol
 
 from plugins.liveboard.core import operations as o
+from plugins.liveboard.core.codec import KINDS
 from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.core.spent import Spent
@@ -20,7 +21,10 @@ use up the numbers; this leaves room for a million strokes drawn offline, and 2^
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """`detail` is a number that helps: the expected seq for GAP, the largest clock for CLOCK, the floor for FLOOR."""
+    """`detail` is a number that helps: the expected seq for GAP, the largest clock for CLOCK, the floor for FLOOR.
+
+    For EQUIVOCATION it is 1 if the board's operation is a `visibility`, which the server may have added to the site.
+    """
 
     reason: Refusal
     detail: int = 0
@@ -99,7 +103,9 @@ def admit(
         return Refused(Refusal.MALFORMED)
     known = board.get(operation.id)
     if known is not None:
-        return None if known.leaf == entry.leaf else Refused(Refusal.EQUIVOCATION)
+        if known.leaf == entry.leaf:
+            return None
+        return Refused(Refusal.EQUIVOCATION, int(known.data[0] == KINDS[o.Visibility]))
     last = board.versions.get(operation.site, 0)
     if operation.site in rules.retired:
         return Refused(Refusal.RETIRED)

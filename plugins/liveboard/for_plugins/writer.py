@@ -83,7 +83,8 @@ class Writer:
         if room.log.board.versions.get(self._site, 0) < self._seq:
             self._renew_site()
         for _ in range(2):
-            if await self._rooms.store.site_standing(room.id, self._site, self._key) == "active":
+            # Each write takes the site's next seq from the board, so the server may add to the site at any time.
+            if await self._rooms.store.site_standing(room.id, self._site, self._key, is_shared=True) == "active":
                 return
             self._renew_site()
         raise BoardError(f"board {room.id!r} does not exist any more", "no_board")

@@ -129,6 +129,7 @@ class Committer:
             self.counts.saved += len(draft.entries)
             # A room that has closed meanwhile has another log.
             if log is self.log:
+                self.on_arriving([entry.data for entry in draft.entries])
                 for entry in draft.entries:
                     log.append(entry)
                 self.on_saved(rev + 1, True)

@@ -100,6 +100,16 @@ class History:
             (site, room),
         )
 
+    async def shared_sites(self, room: str) -> set[bytes]:
+        """The sites to which the server may add a `visibility`."""
+        query = "SELECT site FROM liveboard.sites WHERE room = %s AND is_shared"
+        return {row[0] for row in await self._postgres.fetch_all(query, (room,))}
+
+    async def sites_with_token(self, room: str, token: bytes) -> set[bytes]:
+        """The sites of one author, retired or not. `token` is the hash of the author's secret."""
+        query = "SELECT site FROM liveboard.sites WHERE room = %s AND token = %s"
+        return {row[0] for row in await self._postgres.fetch_all(query, (room, token))}
+
     async def count_purge(self, room: str) -> None:
         """Ask every host that has the room open to compact it."""
         query = "UPDATE liveboard.rooms SET purges = purges + 1, version = version + 1 WHERE id = %s"

@@ -297,14 +297,19 @@ class Store:
         )
         return bool(saved)
 
-    async def site_standing(self, room: str, site: bytes, token: bytes) -> str:
-        """Claim a site that has no owner. Return "active" if the token owns it, else "taken"."""
+    async def site_standing(self, room: str, site: bytes, token: bytes, *, is_shared: bool = False) -> str:
+        """Claim a site that has no owner. Return "active" if the token owns it, else "taken".
+
+        The owner's latest claim says whether the server may add a `visibility` to the site.
+        """
         owner = await self._postgres.fetch_one(
-            """INSERT INTO liveboard.sites AS s (room, site, token)
-               SELECT id, %s, %s FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
-               ON CONFLICT (room, site) DO UPDATE SET seen_at = now(), retired = s.retired AND s.token <> excluded.token
+            """INSERT INTO liveboard.sites AS s (room, site, token, is_shared)
+               SELECT id, %s, %s, %s FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
+               ON CONFLICT (room, site) DO UPDATE SET seen_at = now(),
+                   retired = s.retired AND s.token <> excluded.token,
+                   is_shared = CASE WHEN s.token = excluded.token THEN excluded.is_shared ELSE s.is_shared END
                RETURNING token""",
-            (site, token, room),
+            (site, token, is_shared, room),
         )
         return "active" if owner is not None and owner[0] == token else "taken"
 

@@ -58,7 +58,7 @@ export class Connection extends EventTarget {
     if (this.faults.cut) return;
     if (signIn.isOut) return void this.#lost();
     this.#tell("connecting", this.#attempt ? `Connecting again (${this.#attempt}) …` : "Connecting …");
-    const socket = openSocket(this.#url, ["liveboard.v1", "lean", "rules"]);
+    const socket = openSocket(this.#url, ["liveboard.v1", "lean", "rules", "shared"]);
     this.#socket = socket;
     this.#heardAt = performance.now();
     socket.onopen = () => this.dispatchEvent(new Event("open"));

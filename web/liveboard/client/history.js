@@ -37,6 +37,11 @@ export class History {
     return this.#entries.length;
   }
 
+  /** The operations of the first revisions. @param {number} rev */
+  operationsUntil(rev) {
+    return this.#entries.slice(0, rev).map(({ operation }) => operation);
+  }
+
   /** The board has grown. @param {Entry} entry */
   push(entry) {
     const rev = this.#entries.push(entry);

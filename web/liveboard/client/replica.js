@@ -7,6 +7,7 @@ import { keyOf, MOVER_SITE } from "../core/operations.js";
 import { entryOf, OperationSet } from "../core/opset.js";
 import { Picture } from "../core/picture.js";
 import { PROTOCOL_VERSION } from "./frames.js";
+import { isTaken, repeated } from "./giving_way.js";
 import { offersOf, parts } from "./offers.js";
 import { restamped } from "./restamp.js";
 import { needsDropped } from "./revival.js";
@@ -136,7 +137,7 @@ export class Replica {
    * @param {Uint8Array[]} operations in the order of their seq
    */
   resume(identity, operations) {
-    const entries = operations.map(entryOf).filter(({ operation }) => !this.saved.get(operation));
+    const entries = operations.map(entryOf).filter((entry) => !this.saved.get(entry.operation) || isTaken(this.saved, entry));
     if (entries.length === 0) return new Set();
     if (identity.site !== this.identity.site) this.earlier.push(identity);
     this.#resumed.add(identity.site);
@@ -248,10 +249,14 @@ export class Replica {
       if (frame.rev && this.history?.length === frame.rev + at - 1) this.history.push(entry);
       for (const mark of this.picture.add(entry.operation)) effects.changed.add(mark);
       keys.add(key);
+      const { kind, site, seq } = entry.operation;
+      // The server has added it to this page's site.
+      if (kind === "visibility" && site === this.identity.site) this.#seq = Math.max(this.#seq, seq);
     }
     // What a resync brings stands under revision 0: it has its places, but not one after another.
     if (frame.rev) this.rev = Math.max(this.rev, frame.rev + frame.operations.length - 1);
-    if (this.unsaved.length) this.#drop(({ operation }) => keys.has(keyOf(operation)), effects);
+    if (this.unsaved.length) this.#drop((entry) => keys.has(keyOf(entry.operation)) && !isTaken(this.saved, entry), effects);
+    if (this.isSynced) this.#giveWay(effects);
     if (this.isLoading || !effects.arrived.some((operation) => this.#mayRevive(operation))) return;
     this.#reload();
     effects.mustReload = true;
@@ -279,6 +284,22 @@ export class Replica {
     if ((this.saved.versions.get(site) ?? 0) > this.#seq) {
       this.#restamp(site, this.unsaved.filter(({ operation }) => operation.site === site), [], effects);
     }
+    this.#giveWay(effects);
+    effects.send.push(...this.offers());
+  }
+
+  /** Repeats the unsaved operations whose names the server has used. @param {Effects} effects @param {Entry} [refused] one more of them */
+  #giveWay(effects, refused) {
+    const taken = this.unsaved.filter((entry) => entry === refused || isTaken(this.saved, entry));
+    // The offer of any other site brings a refusal.
+    const ofOneSite = taken.filter(({ operation }) => operation.site === taken[0]?.operation.site);
+    if (ofOneSite.length === 0) return;
+    const { made, names } = repeated(this, ofOneSite);
+    this.unsaved = this.unsaved.filter((entry) => !ofOneSite.includes(entry)).concat(made);
+    for (const { operation } of made) if (operation.site === this.identity.site) this.#seq = operation.seq;
+    this.#ownLamport = highest(this.unsaved);
+    for (const [key, id] of names) effects.names.set(key, id);
+    this.#redraw(effects.changed);
     effects.send.push(...this.offers());
   }
 
@@ -293,6 +314,7 @@ export class Replica {
       return;
     }
     if (name === "rate") return;
+    if (name === "equivocation" && detail) return this.#giveWay(effects, this.unsaved[at]);
     // Only hosts up to 0.1.3 refuse these. New ids would cut off what later tabs did to an earlier tab's marks.
     if (["floor", "retired"].includes(name) && this.#resumed.has(site)) {
       effects.problem = "this host is too old for your offline changes, which wait for its upgrade";

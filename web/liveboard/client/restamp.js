@@ -37,7 +37,7 @@ export function restamped(entries, site, seq, lamport) {
  * @param {import("../core/types.d.ts").Operation} operation
  * @param {Map<string, OpId | null>} names
  */
-function renamedBody(operation, names) {
+export function renamedBody(operation, names) {
   if (operation.kind === "visibility") {
     const ids = operation.seqs.map((seq) => names.get(keyOf({ site: operation.site, seq })));
     const seqs = ids.flatMap((id) => (id ? [id.seq] : []));

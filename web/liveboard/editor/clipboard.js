@@ -7,6 +7,7 @@ import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { boxOfNew } from "../formats/placement.js";
 import { withContents } from "../geometry/groups.js";
 import { layoutOf } from "../geometry/text_layout.js";
+import { lacksOf, sayLacks } from "./copy_lacks.js";
 import { revealSelection, SHIFT_UNITS, shiftOffStack, shiftToFreeSpace } from "./sight.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
@@ -21,9 +22,9 @@ export function chosen(editor) {
   return editor.marksOf(withContents(editor.stage.scene, editor.selected)).sort(compareRanks);
 }
 
-/** Marks as a text that is both a board file and a clipboard of Excalidraw. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] of their images */
-export function textOf(editor, marks, files = new Map()) {
-  return JSON.stringify({ ...toExcalidraw(marks, editor.stage.measure, files), type: "excalidraw/clipboard", ...fileOf(editor, marks, files) });
+/** Marks as a text that is both a board file and a clipboard of Excalidraw. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] of their images @param {object} [about] further fields: what a copy lacks, and the cut */
+export function textOf(editor, marks, files = new Map(), about = {}) {
+  return JSON.stringify({ ...toExcalidraw(marks, editor.stage.measure, files), type: "excalidraw/clipboard", ...fileOf(editor, marks, files), ...about });
 }
 
 /** A copy is not locked, so that it can be moved. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] */
@@ -38,9 +39,11 @@ export const copiesOf = (editor, marks) => importBoard(JSON.stringify(fileOf(edi
 
 /** Makes what is selected once more, elsewhere. A frame's copy goes beside it. @param {EditorState} editor @param {number} [dx] @param {number} [dy] in units */
 export function duplicate(editor, dx, dy) {
-  const copies = copiesOf(editor, chosen(editor));
+  const originals = chosen(editor);
+  const copies = copiesOf(editor, originals);
   const by = copies.some(({ set }) => set?.frame) ? 0 : SHIFT_UNITS;
   add(editor, copies.map((body) => shifted(body, dx ?? by, dy ?? by)));
+  sayLacks(editor, lacksOf(editor, originals));
 }
 
 /** The operations that make marks, the marks first. @param {{identity: {site: string}, seq: number}} replica that is to make them @param {Body[]} bodies */

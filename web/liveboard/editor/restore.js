@@ -5,13 +5,17 @@ import { checked, marksOf } from "../client/board_file.js";
 import { wordsOf } from "../client/links.js";
 import { needsDropped } from "../client/revival.js";
 import { OWN, operationsOf } from "../client/settings.js";
+import { turning } from "../client/undo_history.js";
 import { LETTERS_MAX, writing } from "../client/writing.js";
 import { compareRanks } from "../core/features.js";
+import { INTEGER_MAX } from "../core/bytes.js";
 import { byName, COORDINATE_MAX, idOf, isServers, keyOf, partsOf, PLACED_MAX, RANGES_MAX, TARGETS_MAX } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
 import { groupOf } from "../geometry/groups.js";
 import { resized } from "../geometry/scaling.js";
 import { pointsOf } from "../geometry/shapes.js";
+import { finishTakenOverTurn } from "./taken_over.js";
+import { NotRevived, prepareRevival, revive, wishFor } from "./reviving.js";
 import { textEdits } from "./text_diff.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -25,10 +29,11 @@ const VALUES = /** @type {const} */ (["locked", "turn", "letters", "dash", "head
 /** Attachments that are properties of a mark: the latest counts, and `{}` is none. */
 const ATTACHED = ["link", "route"];
 const ON_SERVER = "If this step brings back objects that were deleted long ago, they show when you reconnect.";
+const COPY_LACKS = "A copy lacks the later comments and votes, and counts as your drawing.";
 const NO_EFFECT = "This step changes nothing, because its objects have been changed or deleted since.";
 
 /**
- * Marks that still exist keep their identity, and with it their author and comments. Deleted marks are drawn again.
+ * Marks that show are changed in place. The others are drawn again as copies, so `revive` brings them back first.
  * @param {import("../client/replica.js").Replica} replica must make the operations next, in this order
  * @param {Iterable<Shown>} wanted the lowest first
  * @returns {Body[]}
@@ -47,7 +52,8 @@ export function restoring(replica, wanted) {
   const regrouped = new Set(redrawn.map(({ set }) => set.groupName));
   for (const { id, set } of redrawn) if (set.groupName) collect(groups, set.groupName, id);
   for (const { there, mark } of kept) {
-    if (mark.removed.join() !== there.removed.join()) erased.push({ ...idOf(mark), ranges: mark.removed });
+    const removedNow = needsPoints(there, mark) ? [] : there.removed;
+    if (mark.removed.join() !== removedNow.join()) erased.push({ ...idOf(mark), ranges: mark.removed });
     for (const body of changed(there, mark, names)) collect(changes, JSON.stringify(body), idOf(mark));
     if (groupOf(mark)) collect(groups, groupOf(mark), idOf(mark));
     if (groupOf(mark) !== groupOf(there)) regrouped.add(groupOf(mark));
@@ -56,10 +62,11 @@ export function restoring(replica, wanted) {
     ...stack,
     ...restack(pile, replica.nextLamport),
     ...redrawn.flatMap(({ id, set, writes }) => [...writes, ...operationsOf(set, id, names)]),
+    // A reshape ends the erased ranges, so it comes before the wanted ones.
+    ...kept.flatMap(({ there, mark }) => reshaped(there, mark)),
     ...inParts(erased, (targets) => ({ kind: "erase", targets })),
     ...inParts(placed, (targets) => ({ kind: "place", targets }), PLACED_MAX),
     ...[...changes].flatMap(([body, ids]) => inParts(ids, (targets) => ({ ...JSON.parse(body), targets }))),
-    ...kept.flatMap(({ there, mark }) => reshaped(there, mark)),
     ...kept.flatMap(({ there, mark }) => (wordsOf(there) === wordsOf(mark) ? [] : textEdits(idOf(mark), picture.letters(keyOf(mark.operation)), wordsOf(mark)))),
     ...[...groups].flatMap(([name, ids]) => (regrouped.has(name) ? inParts(ids, (targets) => ({ kind: "arrange", targets, group: 1 })) : [])),
   ];
@@ -164,8 +171,10 @@ function collect(lists, name, id) {
  * Undoes a step, or does it again, when that cannot be said under its own site any more.
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Turn} turn
  */
-export async function undoByRestoring(editor, { sites, visible }) {
+export async function undoByRestoring(editor, turn) {
   const { board } = editor;
+  const { sites, visible, isReversed = false } = turn;
+  const isUndo = visible === isReversed;
   let archived = [...board.replica.saved.entries];
   try {
     if (archived.some(({ operation }) => operation.kind === "pruned")) {
@@ -173,26 +182,73 @@ export async function undoByRestoring(editor, { sites, visible }) {
       archived = await withArchived(board, await revisionsOf(board));
     }
   } catch {
-    // The step returns to where it was taken from.
-    if (visible) board.undoHistory.undo();
-    else board.undoHistory.redo();
+    board.undoHistory.putBack(isUndo);
     return editor.say("This step needs the server, which does not answer. Try again later.");
   }
-  const { saved, unsaved } = board.replica;
-  const step = new Map(Object.entries(sites).map(([site, seqs]) => [site, new Set(seqs)]));
-  const isLeftOut = (/** @type {import("../core/types.d.ts").Operation} */ operation) => {
-    const seqs = step.get(operation.site);
-    if (!visible) return seqs?.has(operation.seq);
-    return operation.kind === "visibility" && operation.seqs.some((seq) => seqs?.has(seq));
-  };
-  const wanted = new Picture();
-  for (const { operation } of [...archived, ...saved.entries, ...unsaved]) if (!isLeftOut(operation)) wanted.add(operation);
-  const bodies = restoringAllowed(board, wanted.shown());
-  if (!bodies.length) return editor.say(NO_EFFECT);
+  let prepared;
+  try {
+    const { picture, operations } = turned(board, archived, turn);
+    prepared = await prepareRevival(board, wishFor(board, picture, operations));
+  } catch (error) {
+    board.undoHistory.putBack(isUndo);
+    if (!(error instanceof NotRevived)) throw error;
+    return editor.say(`This step was not ${isUndo ? "undone" : "redone"}. ${error.message}`);
+  }
+  const { purged, wish } = prepared;
+  // Colleagues may have drawn during the wait for the server.
+  const wanted = [...turned(board, archived, turn).picture.shown()].filter(({ operation }) => !purged.has(keyOf(operation)));
   const before = [...board.replica.picture.shown()];
-  board.doAll(bodies);
-  if (!visible) board.undoHistory.tookBack();
-  explainTurn(editor, { sites }, before, [...board.replica.picture.shown()], !visible);
+  const isChanged = revive(board, prepared, () => restoringAllowed(board, wanted));
+  const lacking = whatIsLacking(board, prepared);
+  if (!isChanged) return editor.say(lacking || NO_EFFECT);
+  if (isUndo) board.undoHistory.tookBack();
+  if (lacking) editor.say(lacking);
+  else if (wish.marks.length === 0) sayWhatTurnDid(editor, { sites }, before, [...board.replica.picture.shown()], isUndo);
+}
+
+/**
+ * The board as it would be if the step's own sites had made the turn.
+ * @param {import("../client/board.js").Board} board @param {import("../core/types.d.ts").Entry[]} archived
+ * @param {import("../client/undo_history.js").Turn} turn
+ */
+function turned({ replica }, archived, { sites, hidden = {}, visible }) {
+  const operations = [...archived, ...replica.saved.entries, ...replica.unsaved].map(({ operation }) => operation);
+  const picture = new Picture();
+  for (const operation of operations) picture.add(operation);
+  let seq = INTEGER_MAX;
+  for (const side of [{ bySite: sites, visible }, { bySite: hidden, visible: !visible }]) {
+    for (const [site, seqs] of Object.entries(side.bySite)) {
+      for (const body of turning(seqs, side.visible)) {
+        seq -= 1;
+        picture.add(/** @type {import("../core/types.d.ts").Operation} */ ({ ...body, site, seq, lamport: INTEGER_MAX }));
+      }
+    }
+  }
+  const whole = new Map(operations.filter(({ kind }) => kind !== "pruned").map((operation) => [keyOf(operation), operation]));
+  return { picture, operations: [...whole.values()] };
+}
+
+/**
+ * Sentences about the wished marks that have not come back as themselves, or an empty string.
+ * @param {import("../client/board.js").Board} board @param {import("./reviving.js").Prepared} prepared
+ */
+export function whatIsLacking({ replica }, { wish, purged, whyCopied }) {
+  const copied = wish.marks.map(keyOf).filter((key) => !replica.picture.get(key) && !purged.has(key)).length;
+  const sentences = [];
+  if (purged.size) sentences.push(`${purged.size === 1 ? "1 object was" : `${purged.size} objects were`} deleted for good with the board's history.`);
+  if (copied) sentences.push(`${copied === 1 ? "1 object is a copy" : `${copied} objects are copies`}, because ${whyCopied}. ${COPY_LACKS}`);
+  return sentences.join(" ");
+}
+
+/**
+ * Follows an undo or redo that the page has made under its own site.
+ * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
+ * @param {Shown[]} before @param {Shown[]} after @param {boolean} isUndo
+ */
+export async function explainTurn(editor, step, before, after, isUndo) {
+  const finishing = finishTakenOverTurn(editor, step);
+  if (finishing) await finishing;
+  else sayWhatTurnDid(editor, step, before, after, isUndo);
 }
 
 /**
@@ -200,7 +256,7 @@ export async function undoByRestoring(editor, { sites, visible }) {
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
  * @param {Shown[]} before @param {Shown[]} after @param {boolean} isUndo
  */
-export function explainTurn(editor, { sites }, before, after, isUndo) {
+function sayWhatTurnDid(editor, { sites }, before, after, isUndo) {
   const { board } = editor;
   const { saved, unsaved, picture, isSynced } = board.replica;
   const turn = unsaved.at(-1)?.operation;
@@ -240,6 +296,11 @@ function changed(there, mark, names) {
 
 /** @param {Shown} there @param {Shown} mark @returns {Body[]} */
 function reshaped(there, mark) {
+  const { operation } = mark;
+  if (operation.kind === "stroke" && needsPoints(there, mark)) {
+    return [{ kind: "reshape", targets: [idOf(mark)], points: operation.points, pressures: operation.pressures }];
+  }
+  if (operation.kind === "stroke" && differs(there, mark, "points")) return [];
   if (!differs(there, mark, "box") && !differs(there, mark, "points")) return [];
   if (there.features?.points || mark.features?.points) return [{ kind: "reshape", targets: [idOf(mark)], points: pointsOf(mark), pressures: null }];
   return resized([mark]).slice(0, 1);
@@ -251,7 +312,14 @@ const valueOf = ({ operation, features }, name) => features?.values[name] ?? (na
 /** Whether the mark can be changed back in place. @param {Shown} there @param {Shown} mark */
 function canTurnInto(there, mark) {
   const isPlaceable = !isMoved(there, mark) || Math.max(Math.abs(mark.dx), Math.abs(mark.dy)) <= COORDINATE_MAX;
-  return isPlaceable && !(mark.operation.kind === "stroke" && differs(there, mark, "points")) && mark.removed.length <= RANGES_MAX && isWithin(there.removed, mark.removed);
+  return isPlaceable && (mark.removed.length <= RANGES_MAX || (!needsPoints(there, mark) && there.removed.join() === mark.removed.join()));
+}
+
+/** Whether a stroke needs its points set again: some that are wanted were erased, or it has others now. @param {Shown} there @param {Shown} mark */
+function needsPoints(there, mark) {
+  if (mark.operation.kind !== "stroke" || there.operation.kind !== "stroke") return false;
+  if (!isWithin(there.removed, mark.removed)) return true;
+  return differs(there, mark, "points") && String(there.operation.points) !== String(mark.operation.points);
 }
 
 /** @param {Shown} one @param {Shown} other */

@@ -22,9 +22,9 @@ const DECLARATION_BYTES_MAX = 100;
 /** Pictures that may hold the drawing that they show. */
 const SCENES = ["image/png", "image/svg+xml"];
 
-/** Copies marks once more, with the files of their images, so that another board can show them. @param {App} app @param {Shown[]} marks */
-export async function copyWithImages({ editor, images }, marks) {
-  const text = textOf(editor, marks, await imageFiles(marks, images));
+/** Copies marks once more, with the files of their images, so that another board can show them. @param {App} app @param {Shown[]} marks @param {object} [about] as for `textOf` */
+export async function copyWithImages({ editor, images }, marks, about) {
+  const text = textOf(editor, marks, await imageFiles(marks, images), about);
   try {
     await navigator.clipboard.writeText(text);
   } catch {

@@ -23,6 +23,8 @@ const HEADLINES = {
   drawn: "The board did not save what you drew. Put it back once there is space.",
   undone: "Your undo or redo was too late: somebody has deleted its objects, or the board's history.",
 };
+const COPIES_LACK = "These are copies. They lack the originals' votes and their connections to other objects.";
+const NOTE_LACKS = "The new note has only your text. History can restore the deleted object with its comments and votes.";
 /** The notice shows this much. Its buttons give the whole text. */
 const SHOWN_LETTERS_MAX = 5000;
 const NOTE_GAP = 160;
@@ -185,6 +187,9 @@ export class Unapplied extends EventTarget {
     });
     addTexts(editor, notes);
     revealSelection(editor);
+    const reasons = new Set(this.#losses.map(({ reason }) => reason));
+    if (reasons.has("undone")) editor.say(COPIES_LACK);
+    else if (reasons.has("deleted") || reasons.has("commented")) editor.say(NOTE_LACKS);
     this.#dismiss();
   }
 

@@ -7,8 +7,7 @@ import { History } from "../client/history.js";
 import { describe } from "../page/describe.js";
 import { byId, fieldById } from "../page/elements.js";
 import { askBoard } from "../page/address.js";
-import { restoringAllowed } from "../editor/restore.js";
-import { restoringVote } from "../meeting/results.js";
+import { restoreRevision } from "../editor/restore_revision.js";
 
 /** @typedef {import("../page/commands.js").App} App */
 
@@ -172,21 +171,9 @@ class HistoryBar {
     one("path", SVGPathElement, button).setAttribute("d", what === "Play" ? "M8 5.5v13l10.5-6.5z" : "M8.5 5.5v13M15.5 5.5v13");
   }
 
-  /** Makes the board look as it does here, by operations of one's own: one step, which one can undo. */
   #restore() {
-    const { editor } = this.#app;
-    const { board } = editor;
-    const { rev, picture, isPartial } = this.#history.at(this.#rev);
     this.#close();
-    if (board.isFrozen) return editor.say("Nothing was restored, because the board is frozen.");
-    const marks = restoringAllowed(board, picture.shown());
-    const bodies = [...marks, ...restoringVote(picture, board.replica.picture, marks)];
-    // It would delete today's objects and bring nothing back.
-    if (isPartial && (!bodies.length || [...picture.shown()].length === 0)) return editor.say(`Nothing was restored. ${this.#gapWords}`);
-    if (!bodies.length) return editor.say(board.mayChangeOthers ? "The board already looks like this." : "Your drawings have not changed since then. On this board you can only edit your own drawings.");
-    board.doAll(bodies);
-    const what = board.mayChangeOthers ? "The board is as it was" : "Your own drawings are as they were";
-    editor.say(isPartial ? `The rest of revision ${rev} is back. ${this.#gapWords}` : `${what} at revision ${rev}. Undo takes that back.`);
+    void restoreRevision(this.#app.editor, this.#history, this.#rev, this.#gapWords);
   }
 
   #close() {

@@ -5,6 +5,7 @@ import { inWords, Problem } from "/assets/fetch.js";
 import { session } from "/assets/storage.js";
 import { Board } from "../client/board.js";
 import { namedMarksOf } from "../client/board_file.js";
+import { isGreeting } from "../client/greeting.js";
 import { Images } from "../client/images.js";
 import { withSettings } from "../client/settings.js";
 import { compareRanks } from "../core/features.js";
@@ -31,11 +32,11 @@ export function offerKeeping(app, leave, wish) {
     if (yes.ariaDisabled) return;
     [note.textContent, yes.ariaDisabled] = ["Saving …", "true"];
     try {
-      const made = await copyToNewBoard(app, closed.signal, wish);
+      const { made, lacking } = await copyToNewBoard(app, closed.signal, wish);
       // Inside another site, only an embedded page may show.
       if (window !== top)
-        return note.replaceChildren(html("a", { href: made.owner_url, target: "_blank" }, "Saved. Open your board"));
-      remember("liveboard-greeting", "Your drawing is saved. You own this board, and My boards lists it.", session);
+        return note.replaceChildren(html("a", { href: made.owner_url, target: "_blank" }, "Saved. Open your board"), ` ${lacking}`);
+      remember("liveboard-greeting", `Your drawing is saved. You own this board, and My boards lists it. ${lacking}`, session);
       sheet.close("leave");
       enterRoom(made);
     } catch (error) {
@@ -47,7 +48,7 @@ export function offerKeeping(app, leave, wish) {
   if (!leave) yes.click();
 }
 
-/** Returns the new board once the server has saved all of it. @param {App} app @param {AbortSignal} signal @param {{title?: string, password?: string}} [wish] */
+/** Returns the new board once the server has saved all of it, and what it lacks. @param {App} app @param {AbortSignal} signal @param {{title?: string, password?: string}} [wish] */
 async function copyToNewBoard(app, signal, wish) {
   const { board, stage } = app.editor;
   const title = wish?.title || (board.title === "Demo" ? "" : board.title) || "My drawing";
@@ -58,20 +59,23 @@ async function copyToNewBoard(app, signal, wish) {
   const copy = new Board(place.socket, async () => ({ state: "offline", words: "" }), person);
   try {
     const picture = pictureOf(app);
-    const shown = [...picture.shown()].map((each) => stage.bindings.look(each, picture)).sort(compareRanks);
+    const shown = [...picture.shown()].filter((each) => !isGreeting(each)).map((each) => stage.bindings.look(each, picture)).sort(compareRanks);
     const keys = shown.map(({ operation }) => keyOf(operation));
     const marks = namedMarksOf(shown, keys);
     const votes = pollsFromFile(pollsForFile(picture, shown), marks, copy.replica);
     copy.doAll([...withSettings(marks, copy.replica), ...votes]);
     const types = new Map(marks.flatMap((mark) => (mark.kind === "image" ? [[mark.sha256, mark.type]] : [])));
+    let lostPictures = 0;
     for (const [hash, type] of types) {
       const file = await (await app.images()).detail.file(hash);
       if (file) await new Images(copy.room, headersOf(person)).put(new Blob([file], { type }));
       else if (!board.hasEnded) throw new Error("A picture did not load. Try again, or delete its empty frame.");
+      else lostPictures += 1;
     }
     await save(copy);
     signal.throwIfAborted();
-    return made;
+    const pictures = lostPictures ? ` It also lacks ${lostPictures === 1 ? "1 picture" : `${lostPictures} pictures`} that the old board took with it.` : "";
+    return { made, lacking: `The copy lacks the old board's History.${pictures}` };
   } catch (error) {
     // Half a copy would use up this person's share. If the host is away, the copy expires.
     askBoard(copy, "", { method: "DELETE" }).catch(() => {});

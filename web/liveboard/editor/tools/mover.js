@@ -4,6 +4,7 @@ import { keyOf } from "../../core/operations.js";
 import { boundsOf, moved } from "../../geometry/extents.js";
 import { withContents } from "../../geometry/groups.js";
 import { copiesOf, making, shifted } from "../clipboard.js";
+import { lacksOf, sayLacks } from "../copy_lacks.js";
 import { commit, propose } from "../proposals.js";
 import { recipe } from "../recipes.js";
 import { Snapping } from "../snapping.js";
@@ -69,7 +70,9 @@ export class Mover {
     this.#propose();
     const keys = commit(editor);
     this.#end(true);
-    if (this.#isCopy && keys.length) editor.select(keys.slice(0, this.#copies?.length));
+    if (!this.#isCopy || !keys.length) return;
+    editor.select(keys.slice(0, this.#copies?.length));
+    sayLacks(editor, lacksOf(editor, this.#originals));
   }
 
   cancel() {

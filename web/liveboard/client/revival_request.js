@@ -1,0 +1,64 @@
+// Asks the server to take back deletions, and waits until the page has the result.
+
+import { inWords, Problem, requestJson } from "/assets/fetch.js";
+import { headersOf } from "../page/address.js";
+
+/** @typedef {import("./board.js").Board} Board */
+/** @typedef {import("../core/types.d.ts").OpId} OpId */
+/** `purged` and `unshared` are keys, as in the server's answer. @typedef {{failure?: string, isOldHost?: boolean, purged?: string[], unshared?: string[]}} Outcome */
+
+const PATIENCE_MS = 60_000;
+const OFFLINE = "Bringing these objects back needs the server, which does not answer. Try again later.";
+const UNKNOWN = "The server did not answer in time. Some objects may come back without the rest. Try again.";
+/** A host up to 0.2.0 lacks the route. */
+const NO_ROUTE = [404, 405];
+
+/** @param {Board} board @param {import("../editor/reviving.js").Wish} wish @returns {Promise<Outcome>} */
+export async function askToRevive(board, { marks, changes = [] }) {
+  const { replica } = board;
+  if (!replica.isSynced) return { failure: OFFLINE };
+  // The server must know this page's own marks and deletions.
+  const waiting = new Set(replica.unsaved);
+  if (!(await until(board, () => !replica.unsaved.some((entry) => waiting.has(entry))))) return { failure: OFFLINE };
+  const body = { token: replica.identity.token, marks: seqsBySite(marks), changes: seqsBySite(changes) };
+  const options = { method: "POST", body, headers: headersOf(board.person), timeout_ms: PATIENCE_MS };
+  try {
+    const { data } = await requestJson(`/api/liveboard/revivals/${board.room}`, options);
+    // The page loads the board again if the marks come from the archive.
+    const hasArrived = await until(board, () => replica.isSynced && replica.rev >= data.rev);
+    return hasArrived ? data : { failure: UNKNOWN };
+  } catch (error) {
+    if (!(error instanceof Problem)) throw error;
+    if (NO_ROUTE.includes(error.status)) return { isOldHost: true };
+    return { failure: error.kind === "http" ? inWords(error) : UNKNOWN };
+  }
+}
+
+/** @param {OpId[]} ids */
+function seqsBySite(ids) {
+  /** @type {Record<string, number[]>} */
+  const sites = {};
+  for (const { site, seq } of ids) {
+    sites[site] ??= [];
+    sites[site].push(seq);
+  }
+  return sites;
+}
+
+/** Whether a check of the board comes true in time. @param {Board} board @param {() => boolean} check @returns {Promise<boolean>} */
+function until(board, check) {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => end(false), PATIENCE_MS);
+    /** @param {boolean} result */
+    function end(result) {
+      clearTimeout(timer);
+      board.removeEventListener("change", look);
+      resolve(result);
+    }
+    function look() {
+      if (check()) end(true);
+    }
+    board.addEventListener("change", look);
+    look();
+  });
+}

@@ -1,0 +1,46 @@
+// History's Restore: makes the board look as it did at a revision, in one step that Undo takes back.
+
+import { keyOf } from "../core/operations.js";
+import { restoringVote } from "../meeting/results.js";
+import { restoringAllowed, whatIsLacking } from "./restore.js";
+import { NotRevived, prepareRevival, revive, wishFor } from "./reviving.js";
+import { avoidDoubledText } from "./doubled_text.js";
+
+/**
+ * Says what it has done. `gapWords` say why the revision is partial, if it is.
+ * @param {import("./editor_state.js").EditorState} editor @param {import("../client/history.js").History} history
+ * @param {number} wantedRev @param {string} gapWords
+ */
+export async function restoreRevision(editor, history, wantedRev, gapWords) {
+  const { board } = editor;
+  const { rev, picture, isPartial } = history.at(wantedRev);
+  const marks = [...picture.shown()];
+  // It would delete today's objects and bring nothing back.
+  if (isPartial && marks.length === 0) return editor.say(`Nothing was restored. ${gapWords}`);
+  let prepared;
+  try {
+    prepared = await prepareRevival(board, wishFor(board, picture, history.operationsUntil(rev)));
+  } catch (error) {
+    if (!(error instanceof NotRevived)) throw error;
+    return editor.say(`Nothing was restored. ${error.message}`);
+  }
+  const { purged } = prepared;
+  const wanted = marks.filter(({ operation }) => !purged.has(keyOf(operation)));
+  const seqBefore = board.replica.seq;
+  const isChanged = revive(board, prepared, () => {
+    const bodies = restoringAllowed(board, wanted);
+    return [...bodies, ...restoringVote(picture, board.replica.picture, bodies)];
+  });
+  avoidDoubledText(board, seqBefore);
+  const gaps = [isPartial ? gapWords : "", whatIsLacking(board, prepared)].join(" ").trim();
+  if (!isChanged) return editor.say(gaps ? `Nothing was restored. ${gaps}` : unchangedWords(board));
+  if (isPartial || purged.size) return editor.say(`The rest of revision ${rev} is back. ${gaps}`);
+  const what = board.mayChangeOthers ? "The board is as it was" : "Your own drawings are as they were";
+  editor.say(`${what} at revision ${rev}. Undo takes that back. ${gaps}`.trim());
+}
+
+/** @param {import("../client/board.js").Board} board */
+function unchangedWords(board) {
+  if (board.mayChangeOthers) return "The board already looks like this.";
+  return "Your drawings have not changed since then. On this board you can only edit your own drawings.";
+}
