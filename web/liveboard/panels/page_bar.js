@@ -11,7 +11,7 @@ import { isTyping } from "../page/shortcuts.js";
 
 const STEPS = /** @type {Record<string, number>} */ ({ PageUp: -1, PageDown: 1 });
 
-await loadStyle(new URL("../styles/pages.css", import.meta.url));
+export const pageStyles = () => loadStyle(new URL("../styles/pages.css", import.meta.url));
 
 /** @type {Pager | undefined} */
 let shared;
@@ -21,7 +21,7 @@ export function pagerOf(app) {
   if (shared) return shared;
   shared = new Pager(app);
   new PageFollowers(app.editor, shared, () => app.pointers.finish());
-  addBar(app, shared);
+  void addBar(app, shared);
   turnByKeys(app, shared);
   return shared;
 }
@@ -32,7 +32,8 @@ export function iconButton(label, path, action) {
 }
 
 /** @param {App} app @param {Pager} pager */
-function addBar(app, pager) {
+async function addBar(app, pager) {
+  await pageStyles();
   const previous = iconButton("Previous page", "M14.5 6l-6 6 6 6", () => pager.turn(-1));
   const next = iconButton("Next page", "M9.5 6l6 6-6 6", () => pager.turn(1));
   const openList = () => import("./page_list.js").then(({ showPageList }) => showPageList(app));

@@ -4,9 +4,9 @@ import { button, html, setDisabled } from "/assets/dom.js";
 import { deletePage, insertPage, movePage } from "../editor/page_edits.js";
 import { overlap, withParents } from "../geometry/page_layout.js";
 import { nameOf } from "../geometry/page_order.js";
-import { panel } from "../meeting/widgets.js";
+import { panel, stylesLoaded } from "../meeting/widgets.js";
 import { NO_PAGES } from "../page/pager.js";
-import { pagerOf } from "./page_bar.js";
+import { pagerOf, pageStyles } from "./page_bar.js";
 import { present } from "./presentation.js";
 
 /** @typedef {import("../page/commands.js").App} App */
@@ -21,11 +21,15 @@ const KEY_STEPS = /** @type {Record<string, number>} */ ({
   End: Infinity,
 });
 
+/** They load with this module, so that an offline board has them. */
+const allStyles = Promise.all([stylesLoaded, pageStyles()]);
+
 /** @type {PageList | undefined} */
 let shared;
 
 /** @param {App} app */
-export function showPageList(app) {
+export async function showPageList(app) {
+  await allStyles;
   shared ??= new PageList(app);
   shared.open();
 }

@@ -7,14 +7,15 @@ import { ZOOM_MAX } from "../geometry/view.js";
 import { byId } from "../page/elements.js";
 import { fillScreen } from "../page/full_screen.js";
 import { NO_PAGES } from "../page/pager.js";
-import { pagerOf } from "./page_bar.js";
+import { pagerOf, pageStyles } from "./page_bar.js";
 import { presentationBar } from "./presentation_bar.js";
 import { listenToKeys, listenToPointers, PRESENTING_TOOLS } from "./presentation_input.js";
 
 /** @typedef {import("../page/commands.js").App} App */
 
 /** @param {App} app @param {string} [key] of the frame to start with; without it, the first page */
-export function present(app, key) {
+export async function present(app, key) {
+  await pageStyles();
   const pager = pagerOf(app);
   const [first] = pager.pages;
   if (!first) return app.editor.say(NO_PAGES);
