@@ -5,6 +5,8 @@ import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
 import { importAny } from "../formats/import.js";
 import { add, centred } from "../editor/clipboard.js";
 import { readableColor } from "../editor/contrast.js";
+import { sayWhatCopyLacks } from "../editor/copy_lacks.js";
+import { pasteCut } from "../editor/cutting.js";
 import { texts } from "../geometry/long_text.js";
 import { bounded } from "./board_images.js";
 import { fontSizeOf } from "../editor/restyle.js";
@@ -40,9 +42,11 @@ export async function marksIn(app, text) {
  */
 export async function pasteText(app, text, at) {
   const { editor } = app;
+  if (await pasteCut(editor, text, at)) return;
   try {
     const { bodies, words } = await marksIn(app, text);
     add(editor, centred(editor, bodies, at));
+    sayWhatCopyLacks(editor, text);
     if (words.includes("Not kept")) editor.say(words);
   } catch (error) {
     if (!(error instanceof ImportError)) throw error;
