@@ -302,3 +302,19 @@ def test_presenter_cannot_erase_or_delete_what_is_out_of_sight(join, tmp_path) -
     expect(page.locator("#presented-number")).to_have_text("2 / 2")
     page.keyboard.press("Escape")
     assert [mark["kind"] for mark in marks(page, tmp_path)].count("stroke") == 1
+
+
+def test_eraser_does_not_sweep_the_board_when_its_page_moves(join, tmp_path) -> None:
+    teacher = join("owner", **TABLET)
+    pupil = join("edit", **TABLET)
+    open_pdf(teacher, "red", "green")
+    draw(teacher, (300, 700), (600, 700))
+    expect(pupil.locator("#page-number")).to_have_text("1 / 2")
+    tap(pupil, "Eraser")
+    pupil.mouse.move(450, 750)
+    pupil.mouse.down()
+    edit_page(teacher, 1, "Move down")
+    expect(pupil.locator("#page-number")).to_have_text("2 / 2")
+    pupil.mouse.move(451, 750)
+    pupil.mouse.up()
+    assert [mark["kind"] for mark in marks(pupil, tmp_path)].count("stroke") == 1

@@ -31,6 +31,7 @@ export const OPTIONAL = {
   "api.createImageBitmap.options_resizeQuality_parameter": SHRINKING,
   "api.Element.contextmenu_event": "A long press opens the board's menu on a touch screen.",
   "api.Element.touchend_event": OTHER_DEVICE,
+  "api.Element.touchmove_event": OTHER_DEVICE,
   "api.Element.wheel_event": OTHER_DEVICE,
   "api.HTMLElement.focus.options_preventScroll_parameter": "Android scrolls to the element.",
   "api.Window.beforeunload_event": "An iPad never asks before it leaves a page. The manual says so.",

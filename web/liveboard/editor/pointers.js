@@ -58,6 +58,8 @@ export class Pointers {
     canvas.addEventListener("contextmenu", (event) => this.#contextMenu(event));
     // The mouse events that follow a tap would take the focus from the field or menu that the tap opened.
     canvas.addEventListener("touchend", (event) => event.cancelable && document.activeElement !== canvas && event.preventDefault());
+    // Chromium would take a quick stroke for a fling, and the next tap on a button would only stop that fling.
+    canvas.addEventListener("touchmove", (event) => event.cancelable && event.preventDefault(), { passive: false });
     canvas.addEventListener("wheel", (event) => this.#wheel(event), { passive: false });
     canvas.addEventListener("keydown", (event) => this.#key(event));
     addEventListener("keydown", (event) => this.#space(event, true));

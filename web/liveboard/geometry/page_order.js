@@ -50,12 +50,18 @@ export function pagesOf(scene) {
   return ordered;
 }
 
-/** A page's name. A label such as "Page 3" stays with its page, so the name says when it differs from the number. @param {Page} page */
-export function nameOf({ frame, number }) {
-  const label = frame.features?.words.trim() || `Frame ${number}`;
-  const counted = /^(Page|Slide) (\d+)$/.exec(label);
-  if (!counted || Number(counted[2]) === number) return label;
-  return `${counted[1]} ${number} (labelled “${label}”)`;
+/** A label such as "Page 3" stays with its page. This returns it if the page has another number, and else "". @param {Page} page */
+export function differingLabelOf({ frame, number }) {
+  const label = frame.features?.words.trim() ?? "";
+  const counted = /^(?:Page|Slide) (\d+)$/.exec(label);
+  return counted && Number(counted[1]) !== number ? label : "";
+}
+
+/** The label, and both numbers where they differ. @param {Page} page */
+export function nameOf(page) {
+  const differing = differingLabelOf(page);
+  if (differing) return `${differing.split(" ")[0]} ${page.number} (labelled “${differing}”)`;
+  return page.frame.features?.words.trim() || `Frame ${page.number}`;
 }
 
 /** @param {Shown} frame @param {Scene} scene @returns {Page} */

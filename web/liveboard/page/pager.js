@@ -42,7 +42,7 @@ export class Pager extends EventTarget {
     const { editor, look } = this.#app;
     const page = this.pages.find((each) => each.key === key);
     if (!page) return;
-    this.#app.pointers.finish();
+    this.endGesture();
     editor.view.fit(editor.stage.scene.boxOf(key) ?? page.box);
     this.#choose(page);
     look(true);
@@ -53,6 +53,13 @@ export class Pager extends EventTarget {
     const next = this.current && this.pages[this.current.number - 1 + step];
     if (next) this.goTo(next.key);
     else this.#app.editor.say(`This is the ${step > 0 ? "last" : "first"} page.`);
+  }
+
+  /** Call this before the view jumps. An eraser would otherwise sweep over everything on the way. A stroke is kept. */
+  endGesture() {
+    const { editor, pointers } = this.#app;
+    if (editor.draft.length) pointers.finish();
+    else pointers.cancel();
   }
 
   #update() {
@@ -95,6 +102,7 @@ export class Pager extends EventTarget {
     const dy = now.box.y0 - before.box.y0;
     const isLookedAt = distanceBetween(view.sight, before.box) === 0;
     if (past || !isLookedAt || !now.frame.features?.values.locked || !(dx || dy)) return false;
+    this.endGesture();
     view.pan(-dx * view.scale, -dy * view.scale);
     return true;
   }

@@ -2,7 +2,7 @@
 
 import { button, html, icon, one, setDisabled, write } from "/assets/dom.js";
 import { PageFollowers } from "../editor/page_followers.js";
-import { nameOf } from "../geometry/page_order.js";
+import { differingLabelOf, nameOf } from "../geometry/page_order.js";
 import { loadStyle } from "../page/elements.js";
 import { Pager } from "../page/pager.js";
 import { isTyping } from "../page/shortcuts.js";
@@ -56,6 +56,9 @@ async function addBar(app, pager) {
     const position = `${current.number} / ${pages.length}`;
     write(number, position);
     write(spoken, nameOf(current));
+    const label = differingLabelOf(current);
+    if (label) number.dataset.label = `labelled ${label}`;
+    else delete number.dataset.label;
     number.title = `${nameOf(current)}. Press to list all pages.`;
     number.setAttribute("aria-label", `${position}, list the pages`);
     setDisabled(previous, current.number === 1);

@@ -28,6 +28,8 @@ class Presentation {
   #pager;
   #bar;
   #toolBefore;
+  /** The box of the presented page, as JSON. */
+  #shownBox = "";
   #over = new AbortController();
   /** @type {import("./presentation_input.js").Controls} */
   #controls = {
@@ -85,6 +87,9 @@ class Presentation {
       this.#end();
       return editor.say("The presentation has ended, because all pages were deleted.");
     }
+    const box = JSON.stringify(this.#pager.current.box);
+    if (box !== this.#shownBox) this.#pager.endGesture();
+    this.#shownBox = box;
     this.#bar.update();
     look(false);
   }

@@ -105,7 +105,7 @@ export function listenToPointers({ editor, frame }, { turn, isOnPage }, signal) 
   frame.addEventListener("pointerdown", afterTool, { signal });
   frame.addEventListener("pointermove", keepEraserOnPage, early);
   frame.addEventListener("pointerup", lift, { signal });
-  // Chromium would take a quick swipe for a fling, and the next tap on a button would only stop that fling.
+  // A swipe beside the page must not become a fling either. See `Pointers`.
   frame.addEventListener("touchmove", ignore, { ...early, passive: false });
   for (const name of ["dblclick", "contextmenu"]) frame.addEventListener(name, ignore, early);
 }
