@@ -2,6 +2,7 @@
 
 import hashlib
 from collections.abc import Set
+from functools import partial
 from typing import Annotated, Final
 
 from pydantic import BaseModel, Field
@@ -13,7 +14,6 @@ from plugins.liveboard.api.owner_routes import open_room
 from plugins.liveboard.api.room_routes import RoomRoutes
 from plugins.liveboard.core.ids import INTEGER_MAX, OpId
 from plugins.liveboard.rooms.revivals import revive
-from plugins.liveboard.storage.committer import RevisionRegressed
 
 REVIVAL_BYTES_MAX: Final = 4 * 2**20
 """Enough for the names of 500,000 operations. A board holds 200,000 by default."""
@@ -71,12 +71,8 @@ class RevivalRoutes:
                 own_sites = await rooms.store.history.sites_with_token(row.id, token)
                 if any(id.site not in own_sites for id in marks):
                     raise HttpProblem(403, "on this board you can only restore your own drawings")
-            room = await open_room(rooms, request)
             visitor = rooms.visitors.name(request.scope)
-            try:
-                revival = await revive(rooms, room, marks, changes, visitor)
-            except RevisionRegressed:
-                raise HttpProblem(409, "the board is loading again; try again") from None
+            revival = await revive(rooms, partial(open_room, rooms, request), marks, changes, visitor)
         answer = RevivalAnswer(
             rev=revival.rev,
             purged=_keys(revival.purged),

@@ -1,7 +1,8 @@
 """Brings deleted marks back at an editor's wish. `core.taking_back` says how."""
 
 import hmac
-from collections.abc import Sequence, Set
+from collections.abc import Awaitable, Callable, Sequence, Set
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Final
 
@@ -16,7 +17,7 @@ from plugins.liveboard.core.spent import MARK_KINDS
 from plugins.liveboard.core.taking_back import Planned, removals_in, taking_back
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.rooms.room import Room
-from plugins.liveboard.storage.committer import disk_bytes
+from plugins.liveboard.storage.committer import RevisionRegressed, disk_bytes
 from plugins.liveboard.storage.quotas import WHY_FULL
 
 ATTEMPTS_MAX: Final = 10
@@ -40,18 +41,19 @@ class _Outdated(Exception):
     """An undo, another revival or Delete history was saved after the plan was made."""
 
 
-async def revive(rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId], visitor: str) -> Revival:
+async def revive(
+    rooms: Rooms, open_room: Callable[[], Awaitable[Room]], marks: Set[o.OpId], changes: Set[o.OpId], visitor: str
+) -> Revival:
     """Save all operations that bring the marks back, or none. Asking again saves nothing more.
 
-    Raises `HttpProblem`, and what `Committer.save_whole` raises.
+    Raises `HttpProblem`, and `ServiceError` if the database does not answer.
     """
     for _ in range(ATTEMPTS_MAX):
-        await room.committer.catch_up()
-        try:
+        # A room closes and opens again when somebody else brings marks back from the archive.
+        room = await open_room()
+        with suppress(_Outdated, RevisionRegressed):
+            await room.committer.catch_up()
             return await _try(rooms, room, marks, changes, visitor)
-        except _Outdated:
-            if room.is_closed:
-                break
     raise HttpProblem(409, "the board kept changing; try again")
 
 

@@ -10,16 +10,17 @@ import { headersOf } from "../page/address.js";
 const PATIENCE_MS = 60_000;
 const OFFLINE = "Bringing these objects back needs the server, which does not answer. Try again later.";
 const UNKNOWN = "The server did not answer in time. Some objects may come back without the rest. Try again.";
+const NEWS = ["change", "state"];
 /** A host up to 0.2.0 lacks the route. */
 const NO_ROUTE = [404, 405];
 
 /** @param {Board} board @param {import("../editor/reviving.js").Wish} wish @returns {Promise<Outcome>} */
 export async function askToRevive(board, { marks, changes = [] }) {
   const { replica } = board;
-  if (!replica.isSynced) return { failure: OFFLINE };
   // The server must know this page's own marks and deletions.
   const waiting = new Set(replica.unsaved);
-  if (!(await until(board, () => !replica.unsaved.some((entry) => waiting.has(entry))))) return { failure: OFFLINE };
+  const isSaved = () => replica.isSynced && !replica.unsaved.some((entry) => waiting.has(entry));
+  if (!(await until(board, isSaved))) return { failure: OFFLINE };
   const body = { token: replica.identity.token, marks: seqsBySite(marks), changes: seqsBySite(changes) };
   const options = { method: "POST", body, headers: headersOf(board.person), timeout_ms: PATIENCE_MS };
   try {
@@ -45,20 +46,21 @@ function seqsBySite(ids) {
   return sites;
 }
 
-/** Whether a check of the board comes true in time. @param {Board} board @param {() => boolean} check @returns {Promise<boolean>} */
+/** Whether a check of the board comes true in time, and before the connection fails. @param {Board} board @param {() => boolean} check @returns {Promise<boolean>} */
 function until(board, check) {
   return new Promise((resolve) => {
     const timer = setTimeout(() => end(false), PATIENCE_MS);
     /** @param {boolean} result */
     function end(result) {
       clearTimeout(timer);
-      board.removeEventListener("change", look);
+      for (const name of NEWS) board.removeEventListener(name, look);
       resolve(result);
     }
     function look() {
       if (check()) end(true);
+      else if (!["live", "connecting"].includes(board.link.state)) end(false);
     }
-    board.addEventListener("change", look);
+    for (const name of NEWS) board.addEventListener(name, look);
     look();
   });
 }

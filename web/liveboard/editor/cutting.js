@@ -24,8 +24,8 @@ import { revealSelection, shiftToFreeSpace } from "./sight.js";
 
 const ENDS = /** @type {const} */ ({ start: 1, end: 2 });
 const KEY = /^[0-9a-f]{16}:[1-9]\d{0,14}$/;
-/** The erasures of the cuts that are being pasted. @type {Set<string>} */
-const underWay = new Set();
+/** The boards on which a cut is being pasted. @type {WeakSet<object>} */
+const underWay = new WeakSet();
 
 /** Erases the marks. @param {EditorState} editor @param {Shown[]} marks @returns {Cut | undefined} nothing if all have stayed */
 export function cut(editor, marks) {
@@ -59,11 +59,11 @@ function tiesOf({ operation, features }) {
 export async function pasteCut(editor, text, at) {
   const { board } = editor;
   const { cut } = clipboardFields(text);
-  if (!isCut(cut) || !isStillCut(board, cut)) return false;
+  if (!isCut(cut) || underWay.has(board) || !isStillCut(board, cut)) return false;
   const marks = cut.marks.map(idOfKey);
   if (!board.mayChangeOthers && !marks.every(({ site }) => board.isMine(site))) return false;
   // A second paste during the wait for the server is a copy.
-  underWay.add(cut.erasure);
+  underWay.add(board);
   try {
     return move(editor, cut, await prepareRevival(board, { marks }), at);
   } catch (error) {
@@ -71,7 +71,7 @@ export async function pasteCut(editor, text, at) {
     editor.say(`Nothing was pasted. ${error.message}`);
     return true;
   } finally {
-    underWay.delete(cut.erasure);
+    underWay.delete(board);
   }
 }
 
@@ -87,7 +87,7 @@ function isCut(cut) {
 function isStillCut({ replica }, { erasure, marks }) {
   const { saved, unsaved, picture } = replica;
   const entry = saved.get(idOfKey(erasure)) ?? unsaved.find(({ operation }) => keyOf(operation) === erasure);
-  if (entry?.operation.kind !== "erase" || picture.isHidden(erasure) || underWay.has(erasure)) return false;
+  if (entry?.operation.kind !== "erase" || picture.isHidden(erasure)) return false;
   return !marks.some((key) => picture.get(key));
 }
 

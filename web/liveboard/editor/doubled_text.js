@@ -1,60 +1,65 @@
-// Two people who restore a text at once both write its letters again. The one whom the server saves later steps back.
+// Two people who restore a text at once both write its letters again. The page with the higher site then steps back.
 
 import { wordsOf } from "../client/links.js";
 import { turning } from "../client/undo_history.js";
 import { keyOf } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
+import { operationsOf } from "./reviving.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 /** @typedef {Operation & {kind: "write"}} Write */
 
-/** Watches the writes of the step that this page has just made. @param {Board} board @param {number} seqBefore the site's seq before it */
+/** How long after its own writes are saved a page still expects those of the other Restore. */
+const WATCH_MS = 30_000;
+
+/** Watches the texts that this page's last step has written. @param {Board} board @param {number} seqBefore the site's seq before that step */
 export function avoidDoubledText(board, seqBefore) {
-  const { unsaved, identity, picture } = board.replica;
-  const made = unsaved
-    .map(({ operation }) => operation)
-    .filter(({ site, seq }) => site === identity.site && seq > seqBefore);
-  const writes = made.filter(isWrite);
-  if (writes.length === 0) return;
-  const wantedWords = new Map(writes.map(markOf).map((mark) => [mark, wordsIn(picture, mark)]));
+  const { replica } = board;
+  const { site } = replica.identity;
+  const known = operationsOf(board).filter(isWrite);
+  const own = known.filter((write) => write.site === site && write.seq > seqBefore);
+  if (own.length === 0) return;
+  const earlierKeys = new Set(known.map(keyOf));
+  for (const write of own) earlierKeys.delete(keyOf(write));
+  const wantedWords = new Map(own.map(markOf).map((mark) => [mark, wordsIn(replica.picture, mark)]));
   const step = board.undoHistory.nextUndo;
-  /** By mark, the site whose write the server has saved first. @type {Map<string, string>} */
-  const firstSites = new Map();
-  /** Keys of the writes of all other sites, which may step back too. */
-  const laterKeys = new Set(writes.map(keyOf));
+  const end = new AbortController();
+
   /** @param {Event} event */
   function look(event) {
-    const arrived = /** @type {CustomEvent<Operation[]>} */ (event).detail;
-    for (const write of arrived.filter(isWrite).filter((each) => wantedWords.has(markOf(each)))) {
-      if (!firstSites.has(markOf(write))) firstSites.set(markOf(write), write.site);
-      if (firstSites.get(markOf(write)) !== write.site) laterKeys.add(keyOf(write));
-    }
-    if (board.replica.unsaved.some(({ operation }) => operation === writes.at(-1))) return;
-    board.removeEventListener("arrived", look);
-    const late = writes.filter((write) => firstSites.get(markOf(write)) !== write.site);
-    if (late.length) queueMicrotask(() => stepBack(board, late, { wantedWords, laterKeys }, step));
+    const changed = [.../** @type {CustomEvent<Set<string>>} */ (event).detail];
+    const differing = changed.filter(
+      (mark) => wantedWords.has(mark) && wordsIn(replica.picture, mark) !== wantedWords.get(mark),
+    );
+    if (differing.length) queueMicrotask(() => stepBack(differing));
   }
-  board.addEventListener("arrived", look);
-}
 
-/**
- * Hides the writes in each text that is as wanted without them.
- * @param {Board} board @param {Write[]} writes
- * @param {{wantedWords: Map<string, string | undefined>, laterKeys: Set<string>}} known
- * @param {import("../client/undo_history.js").Step | undefined} step which must not show them again at a Redo
- */
-function stepBack(board, writes, { wantedWords, laterKeys }, step) {
-  const { saved, unsaved, identity } = board.replica;
-  const without = new Picture();
-  for (const { operation } of [...saved.entries, ...unsaved]) {
-    if (!laterKeys.has(keyOf(operation))) without.add(operation);
+  /** @param {string[]} marks */
+  function stepBack(marks) {
+    if (board.isFrozen || replica.identity.site !== site) return;
+    const operations = operationsOf(board);
+    const rivals = operations.filter((each) => isWrite(each) && each.site < site && !earlierKeys.has(keyOf(each)));
+    const doubled = new Set();
+    for (const rival of new Set(rivals.map((write) => write.site))) {
+      const theirs = new Picture();
+      for (const operation of operations) {
+        if (!isWrite(operation) || operation.site === rival || earlierKeys.has(keyOf(operation))) theirs.add(operation);
+      }
+      for (const mark of marks) {
+        if (wantedWords.has(mark) && wordsIn(theirs, mark) === wantedWords.get(mark)) doubled.add(mark);
+      }
+    }
+    const seqs = own.filter((write) => doubled.has(markOf(write))).map(({ seq }) => seq);
+    if (seqs.length === 0) return;
+    for (const mark of doubled) wantedWords.delete(mark);
+    // A Redo must not show them again.
+    if (step) step.sites[site] = (step.sites[site] ?? []).filter((seq) => !seqs.includes(seq));
+    board.undoHistory.without(() => board.doAll(turning(seqs, false)));
   }
-  const needless = writes.filter((write) => wordsIn(without, markOf(write)) === wantedWords.get(markOf(write)));
-  const seqs = new Set(needless.filter(({ site }) => site === identity.site).map(({ seq }) => seq));
-  if (seqs.size === 0 || board.isFrozen) return;
-  board.undoHistory.without(() => board.doAll(turning([...seqs], false)));
-  if (step) step.sites[identity.site] = (step.sites[identity.site] ?? []).filter((seq) => !seqs.has(seq));
+
+  board.addEventListener("picture", look, { signal: end.signal });
+  board.addEventListener("saved", () => setTimeout(() => end.abort(), WATCH_MS), { once: true });
 }
 
 /** @param {Operation} operation @returns {operation is Write} */

@@ -15,7 +15,7 @@ import { groupOf } from "../geometry/groups.js";
 import { resized } from "../geometry/scaling.js";
 import { pointsOf } from "../geometry/shapes.js";
 import { finishTakenOverTurn } from "./taken_over.js";
-import { NotRevived, prepareRevival, revive, wishFor } from "./reviving.js";
+import { archivedOf, NotRevived, prepareRevival, revive, wishFor } from "./reviving.js";
 import { textEdits } from "./text_diff.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -44,6 +44,8 @@ export function restoring(replica, wanted) {
   const keys = new Set(kept.map(({ mark }) => keyOf(mark.operation)));
   /** @type {Erased[]} */
   const erased = [...picture.shown()].filter(({ operation }) => !keys.has(keyOf(operation))).map((mark) => ({ ...idOf(mark), ranges: [] }));
+  /** @type {Body[]} */
+  const furtherErasures = [];
   const placed = kept.filter(({ there, mark }) => isMoved(there, mark)).map(({ mark }) => ({ ...idOf(mark), dx: mark.dx, dy: mark.dy }));
   /** Targets by the JSON of their change. @type {Map<string, OpId[]>} */
   const changes = new Map();
@@ -53,7 +55,9 @@ export function restoring(replica, wanted) {
   for (const { id, set } of redrawn) if (set.groupName) collect(groups, set.groupName, id);
   for (const { there, mark } of kept) {
     const removedNow = needsPoints(there, mark) ? [] : there.removed;
-    if (mark.removed.join() !== removedNow.join()) erased.push({ ...idOf(mark), ranges: mark.removed });
+    const [ranges, ...more] = mark.removed.join() === removedNow.join() ? [] : partsOf(mark.removed, RANGES_MAX);
+    if (ranges) erased.push({ ...idOf(mark), ranges });
+    for (const part of more) furtherErasures.push({ kind: "erase", targets: [{ ...idOf(mark), ranges: part }] });
     for (const body of changed(there, mark, names)) collect(changes, JSON.stringify(body), idOf(mark));
     if (groupOf(mark)) collect(groups, groupOf(mark), idOf(mark));
     if (groupOf(mark) !== groupOf(there)) regrouped.add(groupOf(mark));
@@ -65,6 +69,7 @@ export function restoring(replica, wanted) {
     // A reshape ends the erased ranges, so it comes before the wanted ones.
     ...kept.flatMap(({ there, mark }) => reshaped(there, mark)),
     ...inParts(erased, (targets) => ({ kind: "erase", targets })),
+    ...furtherErasures,
     ...inParts(placed, (targets) => ({ kind: "place", targets }), PLACED_MAX),
     ...[...changes].flatMap(([body, ids]) => inParts(ids, (targets) => ({ ...JSON.parse(body), targets }))),
     ...kept.flatMap(({ there, mark }) => (wordsOf(there) === wordsOf(mark) ? [] : textEdits(idOf(mark), picture.letters(keyOf(mark.operation)), wordsOf(mark)))),
@@ -175,13 +180,8 @@ export async function undoByRestoring(editor, turn) {
   const { board } = editor;
   const { sites, visible, isReversed = false } = turn;
   const isUndo = visible === isReversed;
-  let archived = [...board.replica.saved.entries];
-  try {
-    if (archived.some(({ operation }) => operation.kind === "pruned")) {
-      const { revisionsOf, withArchived } = await import("../client/archive.js");
-      archived = await withArchived(board, await revisionsOf(board));
-    }
-  } catch {
+  const archived = await archivedOf(board);
+  if (!archived) {
     board.undoHistory.putBack(isUndo);
     return editor.say("This step needs the server, which does not answer. Try again later.");
   }
@@ -311,8 +311,7 @@ const valueOf = ({ operation, features }, name) => features?.values[name] ?? (na
 
 /** Whether the mark can be changed back in place. @param {Shown} there @param {Shown} mark */
 function canTurnInto(there, mark) {
-  const isPlaceable = !isMoved(there, mark) || Math.max(Math.abs(mark.dx), Math.abs(mark.dy)) <= COORDINATE_MAX;
-  return isPlaceable && (mark.removed.length <= RANGES_MAX || (!needsPoints(there, mark) && there.removed.join() === mark.removed.join()));
+  return !isMoved(there, mark) || Math.max(Math.abs(mark.dx), Math.abs(mark.dy)) <= COORDINATE_MAX;
 }
 
 /** Whether a stroke needs its points set again: some that are wanted were erased, or it has others now. @param {Shown} there @param {Shown} mark */

@@ -12,7 +12,7 @@ import { Picture } from "../core/picture.js";
 /**
  * @typedef {object} Wish
  * @property {OpId[]} marks that are to show; the person may change them
- * @property {OpId[]} [changes] undone operations on those marks that are to count again
+ * @property {OpId[]} [changes] their authors' operations on those marks, which are to count again if they were undone
  */
 /**
  * What the server has done for a wish. The marks that are still missing after `revive` can only be copied.
@@ -33,6 +33,23 @@ const DROPPED = "the server no longer has the originals";
 export function idOfKey(key) {
   const [site = "", seq] = key.split(":");
   return { site, seq: Number(seq) };
+}
+
+/** The saved and the unsaved operations. @param {Board} board */
+export function operationsOf({ replica }) {
+  return [...replica.saved.entries, ...replica.unsaved].map(({ operation }) => operation);
+}
+
+/** The saved operations with those that compaction has taken from this page. Null if the server does not answer. @param {Board} board */
+export async function archivedOf(board) {
+  const entries = [...board.replica.saved.entries];
+  if (!entries.some(({ operation }) => operation.kind === "pruned")) return entries;
+  try {
+    const { revisionsOf, withArchived } = await import("../client/archive.js");
+    return await withArchived(board, await revisionsOf(board));
+  } catch {
+    return null;
+  }
 }
 
 /**
@@ -99,7 +116,7 @@ function ownRevival(board, { marks, changes = [] }) {
   const { picture, identity } = replica;
   const deleted = marks.filter((id) => !picture.get(keyOf(id)));
   if (deleted.length === 0) return { removals: [], undone: [], reshapes: [], missing: [] };
-  const operations = [...replica.saved.entries, ...replica.unsaved].map(({ operation }) => operation);
+  const operations = operationsOf(board);
   const keys = new Set(deleted.map(keyOf));
   const ownOperations = operations.filter((each) => each.site === identity.site);
   const removals = ownOperations.filter(
@@ -166,11 +183,12 @@ export function wishFor(board, wanted, operations) {
   const marks = operations.filter(
     (each) => isMark(each) && isMissing(each) && (board.mayChangeOthers || board.isMine(each.site)),
   );
-  const uncreated = new Set(marks.map(keyOf).filter((key) => picture.isHidden(key)));
+  const keys = new Set(marks.map(keyOf));
+  // A lean page cannot tell which of these were undone together with their mark.
   const changes = operations.filter((each) => {
     if (!("targets" in each) || each.kind === "erase" || each.targets.length === 0) return false;
-    const isUndone = picture.isHidden(keyOf(each)) && !wanted.isHidden(keyOf(each));
-    return isUndone && each.targets.every((target) => target.site === each.site && uncreated.has(keyOf(target)));
+    if (wanted.isHidden(keyOf(each))) return false;
+    return each.targets.every((target) => target.site === each.site && keys.has(keyOf(target)));
   });
   return { marks, changes };
 }

@@ -2,7 +2,7 @@
 
 import { isMark, keyOf } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
-import { NotRevived, prepareRevival, revive } from "./reviving.js";
+import { archivedOf, NotRevived, operationsOf, prepareRevival, revive } from "./reviving.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
@@ -11,21 +11,26 @@ import { NotRevived, prepareRevival, revive } from "./reviving.js";
 /**
  * Brings back the marks that this page's last turn of a step should have brought. The next turn removes them again.
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
- * @returns {Promise<void> | undefined} nothing if no mark is missing for that reason
+ * @returns {Promise<void> | undefined} nothing if no Restore has touched the step
  */
 export function finishTakenOverTurn(editor, step) {
   const { board } = editor;
-  const { saved, unsaved, picture } = board.replica;
-  const operations = [...saved.entries, ...unsaved].map(({ operation }) => operation);
-  const marks = turnedTwice(board, step, operations)
-    .flatMap((operation) => meantBy(operation, picture, operations))
-    .filter((id) => !picture.get(keyOf(id)) && (board.mayChangeOthers || board.isMine(id.site)));
-  return marks.length ? bringBack(editor, marks) : undefined;
+  const turned = turnedTwice(board, step, operationsOf(board));
+  return turned.length ? bringBack(editor, turned) : undefined;
 }
 
-/** @param {import("./editor_state.js").EditorState} editor @param {OpId[]} marks */
-async function bringBack(editor, marks) {
+/** @param {import("./editor_state.js").EditorState} editor @param {Operation[]} turned */
+async function bringBack(editor, turned) {
   const { board } = editor;
+  const isMissing = (/** @type {OpId} */ id) => !board.replica.picture.get(keyOf(id));
+  const hasClearing = turned.some(({ kind }) => kind === "clear");
+  const archived = hasClearing ? await archivedOf(board) : [];
+  if (!archived)
+    return editor.say("Some objects of this step may still be deleted, because the server does not answer.");
+  const operations = [...archived.map(({ operation }) => operation), ...operationsOf(board)];
+  const meant = turned.flatMap((operation) => meantBy(operation, board.replica.picture, operations));
+  const marks = meant.filter((id) => isMissing(id) && (board.mayChangeOthers || board.isMine(id.site)));
+  if (marks.length === 0) return editor.say("This step changes nothing, because a Restore has done the same.");
   try {
     const prepared = await prepareRevival(board, { marks });
     board.undoHistory.without(() => revive(board, prepared, () => []));
@@ -33,9 +38,7 @@ async function bringBack(editor, marks) {
     if (!(error instanceof NotRevived)) throw error;
     return editor.say(`Some objects of this step are still deleted. ${error.message}`);
   }
-  if (marks.some((id) => !board.replica.picture.get(keyOf(id)))) {
-    editor.say("Some objects of this step are still deleted, and cannot come back.");
-  }
+  if (marks.some(isMissing)) editor.say("Some objects of this step are still deleted, and cannot come back.");
 }
 
 /**

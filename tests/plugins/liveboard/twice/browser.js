@@ -68,7 +68,7 @@ async function fetch(path, { method = "GET", headers, body, cache } = {}) {
   const response = {
     ok: answer.statusCode < 300,
     status: answer.statusCode,
-    headers: new Map(Object.entries(answer.headers)),
+    headers: { get: (name) => answer.headers[name] ?? null },
     arrayBuffer: async () => bytes,
     text: async () => String(bytes),
     json: async () => JSON.parse(bytes),

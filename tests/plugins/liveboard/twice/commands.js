@@ -4,9 +4,11 @@ import { revisionsOf, withArchived } from "../../../../web/liveboard/client/arch
 import { History } from "../../../../web/liveboard/client/history.js";
 import { keyOf } from "../../../../web/liveboard/core/operations.js";
 import { arrange } from "../../../../web/liveboard/editor/arrange.js";
-import { chosen, copiesOf, duplicate, put } from "../../../../web/liveboard/editor/clipboard.js";
+import { chosen, copiesOf, duplicate, put, textOf } from "../../../../web/liveboard/editor/clipboard.js";
+import { cut, pasteCut } from "../../../../web/liveboard/editor/cutting.js";
 import { addTexts, emptyText } from "../../../../web/liveboard/editor/notes.js";
-import { explainTurn, restoringAllowed, undoByRestoring } from "../../../../web/liveboard/editor/restore.js";
+import { explainTurn, undoByRestoring } from "../../../../web/liveboard/editor/restore.js";
+import { restoreRevision } from "../../../../web/liveboard/editor/restore_revision.js";
 import { restyled } from "../../../../web/liveboard/editor/restyle.js";
 import { reroute } from "../../../../web/liveboard/editor/routes.js";
 import { EraserTool } from "../../../../web/liveboard/editor/tools/eraser.js";
@@ -86,8 +88,17 @@ const turning = (isUndo) => async (tab) => {
   const step = isUndo ? board.undoHistory.nextUndo : board.undoHistory.nextRedo;
   const rest = isUndo ? board.undo() : board.redo();
   if (rest) await undoByRestoring(editor, rest);
-  else if (step) explainTurn(editor, step, marks, tab.marks, isUndo);
+  else if (step) await explainTurn(editor, step, marks, tab.marks, isUndo);
 };
+
+/** Cuts the selection. `between` may return another tab to paste in. */
+export async function cutAndPaste(tab, at, between = () => tab) {
+  const marks = chosen(tab.editor);
+  const copies = copiesOf(tab.editor, marks);
+  const text = textOf(tab.editor, marks, new Map(), { cut: cut(tab.editor, marks) });
+  const { editor } = await between();
+  if (!(await pasteCut(editor, text, at))) put(editor, copies);
+}
 
 export const COMMANDS = {
   note({ editor }, dice) {
@@ -130,12 +141,7 @@ export const COMMANDS = {
   align: arranging([...ALIGNED, "spread-across", "spread-down"], 5),
   route: (tab, dice) => select(tab, dice, 2, /shape/) && reroute(tab.editor, dice.pick(["elbow", "straight"])),
   duplicate: (tab, dice) => select(tab, dice, 2, dice.pick([/./, /image/])) && duplicate(tab.editor),
-  "cut and paste"(tab, dice) {
-    if (!select(tab, dice)) return;
-    const copies = copiesOf(tab.editor, chosen(tab.editor));
-    tab.editor.erase(tab.editor.selected);
-    put(tab.editor, copies);
-  },
+  "cut and paste": (tab, dice) => select(tab, dice) && cutAndPaste(tab, dice.point()),
   delete: (tab, dice) => select(tab, dice) && tab.editor.erase(tab.editor.selected),
   erase: erasing(false),
   "erase a part": erasing(true),
@@ -152,9 +158,9 @@ export const COMMANDS = {
   timer: ({ board }, dice) => board.attach([], "timer", { leftMs: dice.below(9000) }),
   undo: turning(true),
   redo: turning(false),
-  async restore({ board, device }, dice) {
+  async restore({ board, editor, device }, dice) {
     if (!device.isOnline) return;
     const history = new History(await withArchived(board, await revisionsOf(board)));
-    board.doAll(restoringAllowed(board, history.at(dice.below(history.length + 1)).picture.shown()));
+    await restoreRevision(editor, history, dice.below(history.length + 1), "A part is gone.");
   },
 };

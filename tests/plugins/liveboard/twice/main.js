@@ -2,10 +2,12 @@
 
 import "./browser.js";
 import { createInterface } from "node:readline";
+import { Episodes } from "./episodes.js";
 import { Story } from "./story.js";
 
 const AT_ONCE = 16;
-const seeds = process.argv.slice(3).map(Number);
+const Kind = { compaction: Story, identity: Episodes }[process.argv[3]];
+const seeds = process.argv.slice(4).map(Number);
 const [waiting, faults, counts] = [new Map(), [], {}];
 let asked = 0;
 
@@ -24,7 +26,7 @@ function compact(room, isLater) {
 async function work() {
   while (seeds.length) {
     const seed = seeds.shift();
-    const story = new Story(seed, compact, counts);
+    const story = new Kind(seed, compact, counts);
     await story.play().catch((error) => {
       faults.push(`seed ${seed}: ${error.code === "ERR_ASSERTION" ? error.message : error.stack}`);
       console.error(`${faults.at(-1)}\n  after ${story.steps.join(", ")}\n`);

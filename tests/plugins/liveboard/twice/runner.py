@@ -34,7 +34,9 @@ def scripts_in(folder: Path) -> Path:
     return here / "main.js"
 
 
-async def play(seeds: Iterable[int], folder: Path, postgres_url: str, redis_url: str = "embedded") -> dict[str, Any]:
+async def play(
+    seeds: Iterable[int], folder: Path, postgres_url: str, redis_url: str = "embedded", *, about: str = "compaction"
+) -> dict[str, Any]:
     """Returns `faults`, one text per failed seed, and `counts` of what the stories met."""
     script = scripts_in(folder / "scripts")
     async with open_host(postgres_url, redis_url, folder, commit_interval=0, **SETTINGS) as host:
@@ -49,7 +51,7 @@ async def play(seeds: Iterable[int], folder: Path, postgres_url: str, redis_url:
                 await node.stdin.send_all(json.dumps(reply).encode() + b"\n")
 
         async with trio.open_nursery() as nursery:
-            command = [find_node(), "--max-semi-space-size=64", script, host.url, *map(str, seeds)]
+            command = [find_node(), "--max-semi-space-size=64", script, host.url, about, *map(str, seeds)]
             run = partial(trio.run_process, command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
             node, rest, result = await nursery.start(run), b"", {}
             async with node.stdin, node.stdout:

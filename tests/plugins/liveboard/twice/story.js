@@ -31,6 +31,8 @@ export class Story {
   #revivers = new Map();
   /** The letters that people have typed offline, with their names. */
   #waitingLetters = new Map();
+  /** A Restore has needed the server on one board only, so later ids and clocks differ. */
+  #hasOtherIds = false;
   #dice;
   #compact;
   #counts;
@@ -62,7 +64,7 @@ export class Story {
       for (let step = 0, pair = this.#open[1]; step < this.length; step += 1) {
         if (!this.#open.includes(pair)) pair = this.#open.at(-1);
         if (this.#dice.below(4) === 0) pair = this.#dice.pick(this.#open);
-        if (!this.#compare(pair)) break;
+        if (!this.#compare(pair) || this.#hasOtherIds) break;
         await this.#step(pair);
       }
       await this.#finish();
@@ -96,6 +98,8 @@ export class Story {
       whileSent(tab);
       return tab.keys;
     });
+    if (command === "restore")
+      this.#hasOtherIds ||= pair[PLAIN].board.replica.seq !== pair[COMPACTED].board.replica.seq;
     for (const key of after[PLAIN].filter((each) => !before.includes(each) && /^(un|re)do/.test(command)))
       this.#revivers.set(key, { name: nameOf(pair), tab: after[COMPACTED].includes(key) && pair[COMPACTED] });
     if (isOnline(pair)) return this.#settle();

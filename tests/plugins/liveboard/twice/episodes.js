@@ -1,0 +1,323 @@
+// The stories about identity. Somebody takes objects away, somebody brings them back, and then they undo and redo.
+// After each command, every connected screen must show what `meaning.js` says.
+
+import assert from "node:assert/strict";
+import { revisionsOf, withArchived } from "../../../../web/liveboard/client/archive.js";
+import { History } from "../../../../web/liveboard/client/history.js";
+import { keyOf } from "../../../../web/liveboard/core/operations.js";
+import { arrange } from "../../../../web/liveboard/editor/arrange.js";
+import { restoreRevision } from "../../../../web/liveboard/editor/restore_revision.js";
+import { textEdits } from "../../../../web/liveboard/editor/text_diff.js";
+import { groupOf } from "../../../../web/liveboard/geometry/groups.js";
+import { devices } from "./browser.js";
+import { COMMANDS, cutAndPaste, Dice } from "./commands.js";
+import { lineOf, Meaning } from "./meaning.js";
+import { Tab } from "./tab.js";
+
+const ROOMS = "/api/liveboard/rooms";
+const NAMES = ["Ann", "Bob", "Cem"];
+const VIEWER = "Viewer";
+const EPISODES = 3;
+const STROKE_POINTS = 6;
+const STYLE = { size: 16, opacity: 100 };
+
+export class Episodes {
+  steps = [];
+  #meaning = new Meaning();
+  /** By name. @type {Map<string, Tab>} */
+  #tabs = new Map();
+  /** The id that each object was made with, by tag. */
+  #ids = new Map();
+  #made = 0;
+  #room;
+  #dice;
+  #compact;
+  #counts;
+
+  constructor(seed, compact, counts) {
+    this.#dice = new Dice(seed);
+    this.#compact = compact;
+    this.#counts = counts;
+  }
+
+  async play() {
+    const options = { method: "POST", body: "{}", headers: { "content-type": "application/json" } };
+    this.#room = await (await fetch(ROOMS, options)).json();
+    try {
+      for (const name of NAMES) await this.#open(name);
+      for (let episode = 0; episode < EPISODES; episode += 1) await this.#episode();
+      await this.#open("Newcomer");
+      await this.#check("a newcomer comes");
+    } finally {
+      for (const tab of this.#tabs.values()) await tab.close();
+      await fetch(`${ROOMS}/${this.#room.room}`, {
+        method: "DELETE",
+        headers: { "x-liveboard-key": this.#room.owner_key },
+      });
+      for (const { name } of this.#tabs.values()) devices.delete(name);
+    }
+  }
+
+  async #episode() {
+    const dice = this.#dice;
+    await this.#furnish();
+    const remover = dice.pick(NAMES);
+    const way = dice.pick(["delete", "delete", "clear", "undo the creation", "rub", "rub out", "rewrite", "cut"]);
+    if (way === "cut") return this.#cutAndPaste(remover);
+    if (way === "undo the creation") await this.#add(remover, "note");
+    const whole = { rev: this.#tabs.get(remover).board.replica.rev, moment: this.#meaning.moment };
+    if (way !== "undo the creation" && dice.below(2)) await this.#add(dice.pick(NAMES), "note");
+    await this.#discuss();
+    const before = this.#meaning.moment;
+    await this.#takeAway(remover, way);
+    const after = this.#meaning.moment;
+    if (dice.below(3) === 0) await this.#week();
+    // A new viewer gets nothing of what is deleted now.
+    if (dice.below(2)) await this.#open(VIEWER);
+
+    const comeback = dice.pick(["restore", "restore", "restore at once", "restore while away", "undo in a new tab"]);
+    if (comeback === "restore at once") return this.#restore(NAMES, whole);
+    if (comeback === "restore while away") return this.#restoreWhileAway(remover, whole);
+    // A Redo is the way back from an undone creation.
+    const back = way === "undo the creation" ? "redo" : "undo";
+    const again = back === "undo" ? "redo" : "undo";
+    if (comeback === "undo in a new tab") {
+      await this.#open(remover, { keepsSteps: true });
+      return this.#turn(remover, back, before);
+    }
+    const restorer = dice.pick(NAMES);
+    await this.#restore([restorer], whole);
+    // A Restore that changes nothing is no step.
+    if (JSON.stringify(whole.moment) === JSON.stringify(after)) return;
+    if (restorer === remover || dice.below(2)) {
+      await this.#turn(restorer, "undo", after);
+      if (dice.below(2)) return this.#turn(restorer, "redo", whole.moment);
+      if (restorer === remover && back === "redo") return;
+    } else if (!["delete", "clear", "undo the creation"].includes(way) || before.length > whole.moment.length) return;
+    await this.#turn(remover, back, before);
+    if (dice.below(2)) await this.#turn(remover, again, after);
+  }
+
+  async #furnish() {
+    const dice = this.#dice;
+    for (const kind of ["note", "note", "stroke", "arrow"]) await this.#add(dice.pick(NAMES), kind);
+    const { editor } = this.#tabs.get(dice.pick(NAMES));
+    const tags = this.#meaning.things.slice(-4, -2).map(({ tag }) => tag);
+    if (dice.below(2)) {
+      editor.select(tags.map((tag) => keyOf(this.#ids.get(tag))));
+      arrange(editor, "group");
+      this.#meaning.group(tags);
+    } else {
+      editor.select([keyOf(this.#ids.get(tags[1]))]);
+      arrange(editor, "back");
+      this.#meaning.toBack(tags[1]);
+    }
+    await this.#check("somebody arranges");
+  }
+
+  async #add(name, kind) {
+    this.#made += 1;
+    const color = this.#made;
+    const tag = `${kind} ${color}`;
+    const x = 3000 * color;
+    const { board } = this.#tabs.get(name);
+    const id = { site: board.replica.identity.site, seq: board.replica.seq + 1 };
+    const target = kind === "arrow" ? this.#pick("note") : null;
+    const points = Array.from({ length: 2 * STROKE_POINTS }, (_, at) => x + 40 * at);
+    const bodies = {
+      note: [
+        { kind: "text", form: "note", ...STYLE, color, fill: 0, x, y: 0, width: 1600, text: tag },
+        { kind: "attach", targets: [id], key: "author", value: name },
+      ],
+      stroke: [{ kind: "stroke", tool: "pen", ...STYLE, color, points, pressures: null }],
+      arrow: [
+        { kind: "shape", form: "arrow", ...STYLE, color, fill: 0, x0: x, y0: 9000, x1: x, y1: 5000 },
+        { kind: "bind", targets: [id], ends: 2, anchor: { ...this.#ids.get(target), x: 500, y: 500 } },
+      ],
+    };
+    board.doAll(bodies[kind]);
+    this.#ids.set(tag, id);
+    this.#meaning.add(tag, kind, name, target);
+    if (board.replica.isSynced) await this.#check(`${name} adds ${tag}`);
+    return tag;
+  }
+
+  #pick(kind) {
+    return this.#dice.pick(this.#meaning.things.filter((thing) => thing.kind === kind)).tag;
+  }
+
+  /** Comments and votes are no steps of the undo history. */
+  async #discuss() {
+    for (const { tag } of this.#meaning.things.slice(-5).filter(() => this.#dice.below(2))) {
+      const person = this.#dice.pick(NAMES);
+      const { board } = this.#tabs.get(person);
+      const text = `remark ${this.steps.length}`;
+      board.attach([this.#ids.get(tag)], "comment", { id: text, person, text });
+      board.attach([this.#ids.get(tag)], "vote", { poll: "p", person, count: 1 });
+      this.#meaning.comment(tag, text);
+      this.#meaning.vote(tag, person);
+      await this.#check(`${person} comments on ${tag}`);
+    }
+  }
+
+  async #takeAway(name, way) {
+    const tab = this.#tabs.get(name);
+    const meaning = this.#meaning;
+    if (way === "delete") {
+      const tags = [meaning.things.at(-1).tag, this.#pick("note"), this.#dice.pick(meaning.things).tag];
+      tab.editor.erase(tags.map((tag) => keyOf(this.#ids.get(tag))));
+      meaning.remove(tags);
+    } else if (way === "clear") {
+      COMMANDS.clear(tab);
+      meaning.remove(meaning.things.map(({ tag }) => tag));
+    } else if (way === "undo the creation") {
+      await COMMANDS.undo(tab);
+      meaning.remove([meaning.things.at(-1).tag]);
+    } else if (way === "rewrite") {
+      const tag = this.#pick("note");
+      const id = this.#ids.get(tag);
+      tab.board.doAll(textEdits(id, tab.board.replica.picture.letters(keyOf(id)), "?"));
+      meaning.find(tag).words = "?";
+    } else {
+      const tag = this.#pick("stroke");
+      const ranges = [[0, way === "rub" ? 2 : STROKE_POINTS]];
+      tab.board.do({ kind: "erase", targets: [{ ...this.#ids.get(tag), ranges }] });
+      if (way === "rub") meaning.find(tag).isWhole = false;
+      else meaning.remove([tag]);
+    }
+    await this.#check(`${name}: ${way}`);
+    this.#count(way);
+  }
+
+  async #restore(names, { rev, moment }) {
+    const tabs = names.map((name) => this.#tabs.get(name));
+    const histories = [];
+    for (const { board } of tabs) histories.push(new History(await withArchived(board, await revisionsOf(board))));
+    await Promise.all(tabs.map(({ editor }, at) => restoreRevision(editor, histories[at], rev, "A part is gone.")));
+    this.#meaning.returnTo(moment);
+    this.#count(`restored by ${names.length}`);
+    await this.#check(`${names.join(" and ")} restore`);
+  }
+
+  /** The remover has unsaved work when somebody else takes the removal back. */
+  async #restoreWhileAway(remover, whole) {
+    const { board } = this.#tabs.get(remover);
+    board.link.setFault("cut", true);
+    await this.#restore([NAMES.find((name) => name !== remover)], whole);
+    const tag = await this.#add(remover, "note");
+    board.attach([this.#ids.get(tag)], "comment", { id: "away", person: remover, text: "from the train" });
+    this.#meaning.comment(tag, "from the train");
+    board.link.setFault("cut", false);
+    await this.#settle();
+    // Unsaved work may get another id.
+    this.#ids.set(tag, idOf(this.#tabs.get(remover).marks.find((shown) => tagOf(shown) === tag)));
+    this.#count("restored while the remover was away");
+    await this.#check(`${remover} comes back`, { ignoresLayers: true });
+    await this.#turn(remover, "undo", whole.moment);
+  }
+
+  async #cutAndPaste(name) {
+    await this.#discuss();
+    const tab = this.#tabs.get(name);
+    const tag = this.#pick("note");
+    const whole = this.#meaning.moment;
+    tab.editor.select([keyOf(this.#ids.get(tag))]);
+    const at = this.#dice.point();
+    await cutAndPaste(tab, at, async () => {
+      this.#meaning.remove([tag]);
+      await this.#check(`${name} cuts ${tag}`);
+      if (this.#dice.below(3) === 0) await this.#open(name);
+      return this.#tabs.get(name);
+    });
+    const cut = this.#meaning.moment;
+    this.#meaning.returnTo(whole);
+    this.#count("cut");
+    await this.#check(`${name} pastes`);
+    const { x0, x1 } = this.#tabs.get(name).editor.stage.scene.boxOf(keyOf(this.#ids.get(tag)));
+    assert.ok(x0 < at.x && at.x < x1, "the paste has not moved the object to the pointer");
+    await this.#turn(name, "undo", cut);
+    await this.#turn(name, "redo", whole);
+  }
+
+  async #turn(name, command, moment) {
+    await COMMANDS[command](this.#tabs.get(name));
+    this.#meaning.returnTo(moment);
+    await this.#check(`${name}: ${command}`);
+  }
+
+  async #week() {
+    const { pruned } = await this.#compact(this.#room.room, true);
+    this.#count("pruned operations", pruned);
+    for (const tab of this.#tabs.values()) if (this.#dice.below(2)) await tab.report();
+    await this.#check("a week");
+  }
+
+  /** Replaces the person's tab by one with a new site. */
+  async #open(name, { keepsSteps = false } = {}) {
+    const past = await this.#tabs.get(name)?.close();
+    const key = name === VIEWER ? this.#room.view_key : this.#room.edit_key;
+    const tab = new Tab(this.#room.room, name, key, this.#dice.below(2 ** 30));
+    if (keepsSteps) tab.board.undoHistory.continueAs(JSON.parse(past).steps);
+    this.#tabs.set(name, tab);
+    await tab.open();
+    await this.#settle();
+  }
+
+  get #online() {
+    return [...this.#tabs.values()].filter(({ board }) => !board.link.faults.cut);
+  }
+
+  async #settle() {
+    const isBehind = ({ board: { replica } }, rev) => replica.rev < rev || !replica.isSynced || replica.unsaved.length;
+    let rev = 0;
+    do {
+      for (const tab of this.#online) await tab.saved(rev);
+      rev = Math.max(...this.#online.map(({ board }) => board.replica.rev));
+    } while (this.#online.some((tab) => isBehind(tab, rev)));
+  }
+
+  async #check(step, { ignoresLayers = false } = {}) {
+    this.steps.push(step);
+    await this.#settle();
+    const ordered = (lines) => (ignoresLayers ? lines.toSorted() : lines);
+    for (const tab of this.#online) {
+      const found = ordered(this.#linesOf(tab));
+      const meant = ordered(this.#meaning.lines);
+      const only = (sign, one, other) =>
+        one.filter((line) => !other.includes(line)).map((line) => `\n  ${sign} ${line}`);
+      const difference = [...only("meant", meant, found), ...only("found", found, meant)].join("");
+      assert.ok(found.join() === meant.join(), `${tab.name} shows other objects, or in another order${difference}`);
+      for (const shown of tab.marks) {
+        assert.ok(keyOf(shown.operation) === keyOf(this.#ids.get(tagOf(shown))), `${tagOf(shown)} is a copy`);
+      }
+      assert.deepEqual(tab.refusals, []);
+    }
+  }
+
+  #linesOf({ marks, board }) {
+    return marks.map((shown) => {
+      const { operation, features, removed } = shown;
+      const said = (key) => (features?.said ?? []).filter((each) => each.key === key).map(({ value }) => value);
+      const anchor = features?.end && board.replica.picture.get(keyOf(features.end));
+      const maker = NAMES.find((name) => this.#tabs.get(name).board.isMine(operation.site));
+      return lineOf({
+        tag: tagOf(shown),
+        // A note also shows its author's name.
+        author: operation.kind === "text" && said("author").at(-1) !== maker ? "somebody else" : maker,
+        words: operation.text ?? "",
+        mates: marks.filter((other) => groupOf(other) && groupOf(other) === groupOf(shown)).map(tagOf),
+        pointsAt: anchor ? tagOf(anchor) : null,
+        isWhole: removed.length === 0 && (operation.kind !== "stroke" || operation.points.length === 2 * STROKE_POINTS),
+        comments: said("comment").map((value) => JSON.parse(value).text),
+        voters: [...new Set(said("vote").map((value) => JSON.parse(value).person))],
+      });
+    });
+  }
+
+  #count(what, more = 1) {
+    this.#counts[what] = (this.#counts[what] ?? 0) + more;
+  }
+}
+
+const tagOf = ({ operation, color }) => `${operation.form ?? operation.kind} ${color}`;
+const idOf = ({ operation: { site, seq } }) => ({ site, seq });
