@@ -1,6 +1,7 @@
 // Decodes each image as large as the view shows it. So memory follows the screen, and not the number of images.
 
 import { grown, meets } from "../geometry/boxes.js";
+import { shrinksRoughly, shrunk } from "./shrinking.js";
 
 /** @typedef {import("../geometry/boxes.js").Box} Box */
 /** `side` is the longer side that was asked for, `natural` that of the file. @typedef {{file?: Blob, side: number, natural: number, shape: number, retryAt: number, wait_ms: number}} Known */
@@ -116,7 +117,7 @@ export class ImageDetail {
         resizeWidth: Math.ceil((width * side) / natural),
         resizeHeight: Math.ceil((height * side) / natural),
       };
-      const bitmap = side < natural ? await createImageBitmap(whole, { ...size, resizeQuality: "high" }) : whole;
+      const bitmap = side < natural ? await resized(whole, size) : whole;
       if (bitmap !== whole) whole.close();
       Object.assign(known, { file, natural, side: Math.min(side, natural), shape: Math.min(width, height) / natural });
       const boxes = this.#marks().flatMap((mark) => (mark.hash === hash ? mark.box : []));
@@ -130,4 +131,10 @@ export class ImageDetail {
     this.#loading.delete(hash);
     this.#editor.draw();
   }
+}
+
+/** @param {ImageBitmap} bitmap @param {{resizeWidth: number, resizeHeight: number}} size */
+function resized(bitmap, size) {
+  if (shrinksRoughly()) return shrunk(bitmap, size.resizeWidth, size.resizeHeight);
+  return createImageBitmap(bitmap, { ...size, resizeQuality: "high" });
 }

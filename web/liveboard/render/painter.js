@@ -6,6 +6,7 @@ import { alphaOf, hexOf } from "./colours.js";
 import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
+import { suitedTo } from "./shrinking.js";
 import { drawStroke, traceStroke } from "./strokes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -32,7 +33,7 @@ export class Painter {
 
   /**
    * @param {string} font a list of families @param {Measure} measure
-   * @param {(sha256: string) => CanvasImageSource | undefined} imageOf what is there of an image
+   * @param {(sha256: string) => ImageBitmap | undefined} imageOf what is there of an image
    */
   constructor(font, measure, imageOf) {
     this.font = font;
@@ -55,7 +56,7 @@ export class Painter {
     context.setTransform(scale, 0, 0, scale, x, y);
     this.#turn(context, shown);
     context.globalAlpha = (opacity / 100) * strength;
-    if (operation.kind === "image") return this.#image(context, operation);
+    if (operation.kind === "image") return this.#image(context, operation, scale);
     const ink = hexOf(color);
     if (operation.kind === "stroke" && !shown.features && !fill) return drawStroke(context, operation, shown, ink, scale);
     const { align, noOutline, evenOdd, fillOpacity } = extraStyle(shown);
@@ -119,12 +120,12 @@ export class Painter {
     context.fillText(author, margin, height - size * 0.35, width - 2 * margin);
   }
 
-  /** @param {Context} context @param {import("../core/types.d.ts").Image} image */
-  #image(context, { sha256, width, height }) {
+  /** @param {Context} context @param {import("../core/types.d.ts").Image} image @param {number} scale */
+  #image(context, { sha256, width, height }, scale) {
     const bitmap = this.#imageOf(sha256);
     if (bitmap) {
       context.imageSmoothingQuality = "high";
-      context.drawImage(bitmap, 0, 0, width, height);
+      context.drawImage(suitedTo(bitmap, width * scale, height * scale), 0, 0, width, height);
       return;
     }
     // Its frame, while it is on its way.
