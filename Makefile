@@ -18,9 +18,10 @@ PYTHONS := 3.11 3.12 3.13 3.14 3.15
 # Each step of `make release-check` is one call of make. Shared steps mostly wait, or use one core, so several run at
 # once, the longest first. They come before test-all, which uses the clients' etcd.
 SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades test-clients-sign-in test-clients-frontrow \
-  test-recordings autobahn-short lint soak-storm audit
-# test-all runs in parts, so that an interrupted check loses less. The clients' tests have their own steps.
+  test-recordings test-engines autobahn-short lint soak-storm audit
+# test-all runs in parts, so that an interrupted check loses less. The tests of clients and engines have their own steps.
 TESTS_OF_browser := tests/browser
+ENGINE_TESTS := tests/browser/engines
 TESTS_OF_plugins := tests/plugins
 TESTS_OF_rest := tests --ignore=$(TESTS_OF_browser) --ignore=$(TESTS_OF_plugins)
 # Kubernetes' steps run alone, because its tests and leases have short time limits.
@@ -31,7 +32,7 @@ RELEASE_STEPS := "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUAR
   "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
 .PHONY: run help test test-slow test-long test-nearest test-all test-quick test-clients coverage release-check list-release-only format lint lock setup bench bench-all bench-quick bench-peers clean audit soak-life soak-month soak-board soak-short test-recordings
-.PHONY: test-kubernetes-storage test-kubernetes-cluster
+.PHONY: test-kubernetes-storage test-kubernetes-cluster test-engines
 .PHONY: test-clients-raft test-clients-gateway test-clients-frontrow test-clients-sign-in test-pythons test-hypercorn test-cluster test-upgrades test-lowest test-newest soak soak-cluster soak-storm autobahn autobahn-short
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
@@ -60,7 +61,7 @@ test-nearest: setup
 
 ## test-all: every test once, which renews tests/durations.json
 test-all: setup
-	@$(BIN)/python -m pytest $(EVERY_CORE) --write-durations $(if $(PART),$(or $(TESTS_OF_$(PART)),$(error PART is browser or plugins or rest)) --ignore-glob='*/clients')
+	@$(BIN)/python -m pytest $(EVERY_CORE) --write-durations $(if $(PART),$(or $(TESTS_OF_$(PART)),$(error PART is browser or plugins or rest)) --ignore-glob='*/clients' --ignore=$(ENGINE_TESTS))
 
 ## test-quick: the tests of `make test` that need no browser and are not marked `chaos`
 test-quick: setup
@@ -73,12 +74,12 @@ coverage: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/coverage run -m pytest $(EVERY_CORE) $(TESTS); status=$$?; \
 	  $(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
-## release-check: all tests once, the first tier in each other setting, short soaks, real clients and Kubernetes; a second call resumes
+## release-check: all tests once, the first tier in each other setting, short soaks, real clients, WebKit, Firefox and Kubernetes; a second call resumes
 release-check: setup
 	@CI=true .ci/list-not-run $(BIN)/python -m tests.release_check $(RELEASE_STEPS)
 
 list-release-only:
-	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks, real clients, and Kubernetes' storage tests and control plane: make release-check"
+	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks, real clients, WebKit, Firefox, and Kubernetes' storage tests and control plane: make release-check"
 
 ## test-pythons: all tests on every supported Python, from conda-forge; PYTHONS=3.13 chooses one, TIER=test the first tier
 TIER ?= test test-slow test-long
@@ -137,6 +138,11 @@ test-clients-frontrow: setup
 test-clients-sign-in: setup
 	@$(BIN)/python -m tests.browser.clients.sign_in_stack
 	@$(BIN)/python -m pytest tests/browser/clients
+
+## test-engines: use a board, the proofs and the shop in WebKit and Firefox; fails without Debian's firefox-esr, webkit2gtk-driver and xvfb
+test-engines: setup
+	@$(BIN)/python -m tests.browser.engines.programs
+	@CI=true $(BIN)/python -m pytest $(ENGINE_TESTS)
 
 ## test-recordings: judge the gateway and the simulated providers by recordings of real providers; QUARTET_TEST_RECORDINGS names their folder
 test-recordings: setup

@@ -1,0 +1,1 @@
+"""The pages in WebKit and Firefox, through Selenium: `make test-engines`."""
