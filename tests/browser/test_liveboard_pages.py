@@ -236,6 +236,13 @@ def test_second_pdf_follows_the_first(join) -> None:
     expect(page.locator("#say")).to_contain_text("starts at page 3")
     assert pages_in_pdf(page) == ["red", "green", "blue", "red"]
 
+    page.keyboard.press("Control+f")
+    page.keyboard.insert_text("Page")
+    for number in (1, 2, 3, 4):
+        expect(page.get_by_text(f"{number} of 4")).to_be_attached()
+        expect(page.locator("#page-number")).to_have_text(f"{number} / 4")
+        page.keyboard.press("Enter")
+
 
 def test_rules_of_the_class_refuse_edits_of_pages_by_name(join) -> None:
     teacher = join("owner")
@@ -308,13 +315,13 @@ def test_eraser_does_not_sweep_the_board_when_its_page_moves(join, tmp_path) -> 
     teacher = join("owner", **TABLET)
     pupil = join("edit", **TABLET)
     open_pdf(teacher, "red", "green")
-    draw(teacher, (300, 700), (600, 700))
+    draw(teacher, (300, 700), (720, 700))
     expect(pupil.locator("#page-number")).to_have_text("1 / 2")
     tap(pupil, "Eraser")
-    pupil.mouse.move(450, 750)
+    pupil.mouse.move(250, 750)
     pupil.mouse.down()
     edit_page(teacher, 1, "Move down")
     expect(pupil.locator("#page-number")).to_have_text("2 / 2")
-    pupil.mouse.move(451, 750)
+    pupil.mouse.move(700, 750)
     pupil.mouse.up()
     assert [mark["kind"] for mark in marks(pupil, tmp_path)].count("stroke") == 1

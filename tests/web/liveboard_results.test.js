@@ -129,10 +129,10 @@ test("notes are listed once, under the smallest frame, by votes and then by rows
   desk.add(frame(1200, 1200, 1900, 1900), frame(0, 0, 2000, 2000, "+"));
   const rows = csvOf(sectionsOf(desk.drawn(), desk.scene, new Map([[voted, 2]])));
   assert.deepEqual(rows.replaceAll('"', "").split("\r\n").slice(1, -1), [
-    "Frame 1,'@in,,0",
     "'+,top,,2",
     "'+,left,,0",
     "'+,right,,0",
+    "Frame 2,'@in,,0",
     ",out,,0",
   ]);
 });

@@ -7,6 +7,8 @@ import { rangesIn, SearchIndex } from "../client/search.js";
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { cornersOf, middleOf, rotationOf, turned } from "../geometry/boxes.js";
 import { labelOf } from "../geometry/labels.js";
+import { homesOf } from "../geometry/page_contents.js";
+import { pagesOf } from "../geometry/page_order.js";
 import { LINE_HEIGHT, layoutOf } from "../geometry/text_layout.js";
 import { short } from "../page/describe.js";
 import { byId } from "../page/elements.js";
@@ -140,7 +142,12 @@ export class Search {
     const { scene } = this.#app.editor.stage;
     if (this.#order) return this.#order;
     const places = [...this.#index.hits].map((key) => ({ key, x0: 0, y0: 0, ...scene.boxOf(key) }));
-    this.#order = places.sort((one, other) => one.y0 - other.y0 || one.x0 - other.x0).map(({ key }) => key);
+    const pages = places.length > 1 ? pagesOf(scene) : [];
+    const homes = homesOf(scene, pages);
+    // As in Markdown and CSV, objects without a page come last.
+    const numberOf = (/** @type {string} */ key) => homes.get(key)?.page.number ?? pages.length + 1;
+    places.sort((one, other) => numberOf(one.key) - numberOf(other.key) || one.y0 - other.y0 || one.x0 - other.x0);
+    this.#order = places.map(({ key }) => key);
     if (!this.#index.hits.has(this.#current)) this.#current = "";
     return this.#order;
   }
