@@ -5,7 +5,9 @@ import { DARK_PAPER, isPale } from "../render/colours.js";
 import { fileInSvg } from "./embedded.js";
 import { marksOfScene } from "./excalidraw/elements.js";
 import { sceneOf, textInPicture } from "./excalidraw/scene.js";
+import { LIVEBOARD, UnknownFields } from "./known_fields.js";
 import { backdropOf, fitToFile } from "./placement.js";
+import { checkBallots, checkConnections, checkGroups } from "./relations.js";
 import { sceneOfSvg, withSvgImages } from "./svg/scene.js";
 import { sceneOfTldraw } from "./tldraw/scene.js";
 
@@ -24,14 +26,21 @@ export function importAny(text, measure) {
   /** @type {Map<string, number>} */
   const lost = new Map();
   const lose = (/** @type {string} */ what) => void lost.set(what, (lost.get(what) ?? 0) + 1);
+  const unknown = new UnknownFields();
+  const losses = () => [...[...lost].map(([what, count]) => ({ what, count })), ...unknown.losses];
   const file = SVG_START.test(text) && text.length <= FILE_CHARACTERS_MAX ? fileInSvg(text, lose) : parsed(text);
   try {
     // A copied selection is in both formats.
-    const scene = file?.format === FORMAT ? null : file ? (sceneOf(file) ?? sceneOfTldraw(file, lose)) : sceneOfSvg(text, lose);
-    if (!scene) return { ...importParsed(file ?? {}), isLoose: false, polls: file?.polls };
+    const scene = file?.format === FORMAT ? null : file ? (sceneOf(file, lose, unknown) ?? sceneOfTldraw(file, lose, unknown)) : sceneOfSvg(text, lose);
+    if (!scene) {
+      const own = importOwn(file ?? {}, lose, unknown);
+      return { ...own, skipped: [...own.skipped, ...losses()], isLoose: false, polls: file?.polls };
+    }
     const { marks, images, hints } = marksOfScene(withSvgImages(scene, lose), measure, lose);
     const bodies = bodiesOf(marks, lose);
     fitToFile(bodies, hints, measure, lose);
+    checkConnections(bodies, lose);
+    checkGroups(bodies, lose);
     // A drawing for dark pages often has no background of its own.
     const isWhite = (/** @type {any} */ { color, fill }) => isPale(fill ? fill - 1 : color) && isPale(color);
     const paper = scene.paper ?? (bodies.every(isWhite) ? DARK_PAPER : undefined);
@@ -39,9 +48,29 @@ export function importAny(text, measure) {
       bodies.unshift(...bodiesOf([backdropOf(bodies, paper, measure)], lose));
       lose("the background as a locked rectangle");
     }
-    return { bodies, images, skipped: [...lost].map(([what, count]) => ({ what, count })), isLoose: !file || file.type === "excalidrawlib" };
+    return { bodies, images, skipped: losses(), isLoose: !file || file.type === "excalidrawlib" };
   } catch (error) {
     if (error instanceof TypeError || error instanceof RangeError) throw new ImportError("This file is damaged.", { cause: error });
     throw error;
   }
+}
+
+/** A board's own file. A later release may have added fields to it. @param {Record<string, any>} file @param {(what: string) => void} lose @param {UnknownFields} unknown */
+function importOwn(file, lose, unknown) {
+  unknown.check(file, LIVEBOARD.file);
+  const marks = Array.isArray(file.marks) ? file.marks.map((mark) => withKnownSettings(mark, unknown)) : file.marks;
+  const own = importParsed({ ...file, marks });
+  // A copied selection says by itself what it lacks.
+  if (!file.lacks) checkConnections(own.bodies, lose);
+  checkGroups(own.bodies, lose);
+  checkBallots(own.bodies, file.polls, lose);
+  return own;
+}
+
+/** An unknown setting would otherwise cost the whole mark. @param {any} mark @param {UnknownFields} unknown */
+function withKnownSettings(mark, unknown) {
+  unknown.check(mark, LIVEBOARD.mark);
+  unknown.check(mark?.set, LIVEBOARD.set);
+  if (mark?.set?.constructor !== Object) return mark;
+  return { ...mark, set: Object.fromEntries(Object.entries(mark.set).filter(([name]) => LIVEBOARD.set.has(name))) };
 }

@@ -1,7 +1,7 @@
 // Makes imported marks show where their file has them: fits the anchors of bound lines, and checks what lies in frames.
 
 import { fieldsOf } from "../client/attachments.js";
-import { keyOf, TARGETS_MAX } from "../core/operations.js";
+import { keyOf } from "../core/operations.js";
 import { Bindings, uprightOf } from "../geometry/bindings.js";
 import { boxOf, grown, middleOf, rotationOf, turned, united } from "../geometry/boxes.js";
 import { withContents } from "../geometry/groups.js";
@@ -47,9 +47,6 @@ export function fitToFile(bodies, hints, measure, lose) {
     if (set && mark.operation.kind === "shape") fitLine(mark, set, hints.get(set) ?? {}, context);
     if (hasFrames) scene.put(keyOf(mark.operation), mark);
   });
-  const sizes = new Map();
-  for (const { set } of bodies) if (set?.groupName) sizes.set(set.groupName, (sizes.get(set.groupName) ?? 0) + 1);
-  for (const size of sizes.values()) if (size > TARGETS_MAX) lose(`grouping of more than ${TARGETS_MAX} objects`);
   const contents = new Map(
     bodies.flatMap(({ id, set }, at) =>
       set?.frame ? [[id, withContents(scene, [keyOf({ site: "", seq: at + 1 })])]] : [],

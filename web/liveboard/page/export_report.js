@@ -1,8 +1,58 @@
 // Says how an exported file differs from the board.
 
+import { linkOf } from "../client/links.js";
+import { keyOf } from "../core/operations.js";
+import { storedSizeOf } from "../formats/paper.js";
+
+/** @typedef {import("../core/types.d.ts").Shown} Shown */
+/** @typedef {import("../geometry/scene.js").Scene} Scene */
 /** @typedef {import("../formats/sheets.js").Sheet} Sheet */
 
 const NUMBERS_MAX = 8;
+
+/** The keys of the marks that lines are tied to, once for each end. @param {Iterable<Shown>} marks */
+const anchorsOf = (marks) =>
+  [...marks]
+    .flatMap(({ features }) => [features?.start, features?.end])
+    .flatMap((anchor) => (anchor ? keyOf(anchor) : []));
+
+/**
+ * Sentences on what a format has no place for. `scene` is the whole board.
+ * @param {string} format @param {{marks: Shown[], polls: {current: boolean}[], scene: Scene}} content
+ */
+export function notesOnFormat(format, { marks, polls, scene }) {
+  const notes = [];
+  const hasComments = marks.some(({ features }) => features?.said.some(({ key }) => key === "comment"));
+  if (format !== "json" && hasComments) notes.push("Only JSON keeps the comments.");
+  if (format !== "json" && polls.some(({ current }) => !current)) notes.push("Only JSON keeps the earlier votes.");
+  if (["png", "pdf"].includes(format) && marks.some(linkOf))
+    notes.push("Only JSON, Excalidraw and SVG keep the links.");
+  if (["json", "excalidraw"].includes(format)) {
+    const keys = new Set(marks.map(({ operation }) => keyOf(operation)));
+    const cut = anchorsOf(marks).filter((key) => scene.get(key) && !keys.has(key)).length;
+    if (cut) notes.push(`Connections to objects outside the selection are missing (${cut}).`);
+  }
+  return notes;
+}
+
+/** @param {Record<string, any>[]} elements of the file @param {Scene} exported @param {import("../geometry/page_order.js").Page[]} pages */
+export function notesOnExcalidraw(elements, exported, pages) {
+  const connections = anchorsOf(exported.marks()).filter((key) => exported.get(key)).length;
+  const bindings = elements
+    .flatMap(({ startBinding, endBinding }) => [startBinding, endBinding])
+    .filter(Boolean).length;
+  const nested = pages.filter(({ key, parent }) => exported.get(key) && parent && exported.get(parent.key)).length;
+  const notes = [];
+  if (bindings < connections) {
+    notes.push(
+      `Excalidraw cannot connect arrows to strokes and lines, so these ends are loose (${connections - bindings}).`,
+    );
+  }
+  if (nested)
+    notes.push(`Excalidraw has no frames in frames, so these no longer move with their outer frame (${nested}).`);
+  if ([...exported.marks()].some(storedSizeOf)) notes.push("Excalidraw does not keep the paper size of pages.");
+  return notes;
+}
 
 /** Sentences on the sheets of a PDF. @param {Sheet[]} sheets */
 export function notesOnSheets(sheets) {

@@ -19,13 +19,15 @@ import { pollsForFile, voteLabels } from "../meeting/results.js";
 import { pollOf } from "../meeting/state.js";
 import { counted } from "./describe.js";
 import { ExportProgress } from "./export_progress.js";
-import { notesOnSheets } from "./export_report.js";
+import { notesOnExcalidraw, notesOnFormat, notesOnSheets } from "./export_report.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
 /** File systems allow 255 bytes, and a letter takes up to four. */
 const NAME_LETTERS_MAX = 55;
+/** A browser opens no more connections to one host. */
+const LOADS_MAX = 6;
 const NO_FONTS = "The server did not send the fonts, so the file has none. Try again later.";
 
 /** What an export holds, and sentences on what it lacks. A selected frame brings its contents along. @param {App["editor"]} editor @param {boolean} isSelection */
@@ -103,8 +105,7 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
     : frame.dataset.travel
       ? "the revision that History shows"
       : "the whole board";
-  const hasComments = marks.some(({ features }) => features?.said.some(({ key }) => key === "comment"));
-  if (hasComments && format !== "json") notes.push("Only JSON keeps the comments.");
+  notes.push(...notesOnFormat(format, { marks, polls, scene }));
   const progress = new ExportProgress(editor, what);
   try {
     const files = await imageFiles(marks, images, (done, total) => progress.report("Loading image", done, total));
@@ -114,7 +115,11 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
       new Blob([JSON.stringify(value)], { type });
     const writers = {
       json: () => json(exportBoard({ shown: () => marks }, about, files), "application/json"),
-      excalidraw: () => json(toExcalidraw(drawn, measure, files), "application/vnd.excalidraw+json"),
+      excalidraw: () => {
+        const file = toExcalidraw(drawn, measure, files);
+        notes.push(...notesOnExcalidraw(file.elements, exported, pages));
+        return json(file, "application/vnd.excalidraw+json");
+      },
       svg: async () => {
         const fonts = extras.hasFonts ? await fontElements(drawn).catch(() => void notes.push(NO_FONTS)) : "";
         const picture = pictureOf(exported, pages);
@@ -164,10 +169,13 @@ export async function imageFiles(marks, images, onProgress) {
   /** @type {Map<string, Uint8Array<ArrayBuffer>>} */
   const files = new Map();
   const hashes = [...new Set(marks.flatMap(({ operation }) => (operation.kind === "image" ? operation.sha256 : [])))];
-  for (const [done, hash] of hashes.entries()) {
-    onProgress?.(done, hashes.length);
+  const load = async (/** @type {string} */ hash) => {
     const file = await (await images()).detail.file(hash);
     if (file) files.set(hash, new Uint8Array(await file.arrayBuffer()));
+  };
+  for (let done = 0; done < hashes.length; done += LOADS_MAX) {
+    onProgress?.(done, hashes.length);
+    await Promise.all(hashes.slice(done, done + LOADS_MAX).map(load));
   }
   return files;
 }

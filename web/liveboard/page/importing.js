@@ -5,11 +5,12 @@ import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
 import { importAny } from "../formats/import.js";
 import { add, centred } from "../editor/clipboard.js";
 import { readableColor } from "../editor/contrast.js";
-import { sayWhatCopyLacks } from "../editor/copy_lacks.js";
+import { clipboardFields, sayWhatCopyLacks } from "../editor/copy_lacks.js";
 import { pasteCut } from "../editor/cutting.js";
 import { texts } from "../geometry/long_text.js";
 import { bounded } from "./board_images.js";
 import { fontSizeOf } from "../editor/restyle.js";
+import { ballotsIn } from "../formats/relations.js";
 import { CELLS_MAX, rowsOf, tableOf } from "../formats/tables.js";
 import { reportImport } from "./import_report.js";
 
@@ -23,16 +24,23 @@ const LINE_SHARE_MAX = 0.6;
 
 /**
  * The marks in a file's text, their images kept beside this board, and what was not kept as a sentence.
- * @param {App} app @param {string} text
+ * @param {App} app @param {string} text @param {boolean} [isPasted] only an opened file brings its comments and votes
  * @throws {ImportError}
  */
-export async function marksIn(app, text) {
+export async function marksIn(app, text, isPasted = false) {
   const { bodies, skipped, images, isLoose, polls } = importAny(text, app.editor.stage.measure);
   /** @type {Set<string>} */
   const reasons = new Set();
   const { here, reduced } = await settled(bodies, images, await app.images(), reasons);
   if (here.length < bodies.length) skipped.push({ what: "images", count: bodies.length - here.length });
   if (reduced) skipped.push({ what: "the full resolution of large images", count: reduced });
+  if (isPasted && !clipboardFields(text).lacks) {
+    const comments = here.flatMap(({ set }) => set?.attachments ?? []).filter(({ key }) => key === "comment").length;
+    const ballots = ballotsIn(polls).length;
+    if (comments) skipped.push({ what: "comments", count: comments });
+    if (ballots) skipped.push({ what: "votes", count: ballots });
+    if (comments || ballots) reasons.add("To keep comments and votes, open the file instead of pasting it.");
+  }
   return { bodies: here, words: await reportImport(app.editor, here.length, skipped, reasons), isLoose, polls };
 }
 
@@ -44,7 +52,7 @@ export async function pasteText(app, text, at) {
   const { editor } = app;
   if (await pasteCut(editor, text, at)) return;
   try {
-    const { bodies, words } = await marksIn(app, text);
+    const { bodies, words } = await marksIn(app, text, true);
     add(editor, centred(editor, bodies, at));
     sayWhatCopyLacks(editor, text);
     if (words.includes("Not kept")) editor.say(words);

@@ -48,31 +48,37 @@ export function marksOfScene({ elements, files, paper = WHITE }, measure, lose) 
   const there = elements.filter((element) => !element?.isDeleted);
   const boxes = new Map(there.flatMap((element) => (element?.id && HOLDERS.includes(element.type) ? [[element.id, element]] : [])));
   const areas = there.filter((element) => element?.type === "rectangle" && !element.angle && opacityOf(element.backgroundColor));
+  const deleted = new Set(elements.flatMap((element) => (element?.isDeleted ? element.id : [])));
   const tied = new Set(there.flatMap((element) => [element?.startBinding?.elementId, element?.endBinding?.elementId, element?.frameId]));
   /** @type {Map<unknown, import("../placement.js").Hints>} */
   const hints = new Map();
   /** Words by what holds them. @type {Map<string, any>} */
   const words = new Map(there.flatMap((element) => (element?.type === "text" && boxes.has(element.containerId) ? [[element.containerId, element]] : [])));
-  for (const [id, label] of words) if (isAstray(label, boxes.get(id)) && words.delete(id)) lose("labels as free texts");
-  const marks = there.flatMap((element) => {
+  for (const [id, label] of words) if (isAstray(label, boxes.get(id))) words.delete(id);
+  const ids = new Set(there.flatMap((element) => element?.id ?? []));
+  const marks = there.map((element) => untiedFrom(deleted, element)).flatMap((element) => {
+    if (element?.type === "text" && ids.has(element.containerId) && words.get(element.containerId) !== element) lose("labels as free texts");
     if (element?.type === "text" && (element.fontFamily ?? SANS_SERIF) !== SANS_SERIF) {
       lose(MONOSPACED.includes(element.fontFamily) && /\S {3}.*\n/.test(element.text) ? "columns of monospaced text" : "fonts");
     }
     if (words.get(element?.containerId) === element && element) return [];
     try {
+      // A sum of such a text and a number would be a wrong place.
+      if (["x", "y", "width", "height"].some((name) => typeof element[name] === "string")) throw new TypeError("a number is a text");
       const note = noteOf(element, words.get(element.id));
       const held = note ? undefined : words.get(element.id);
       const label = held && !element.points ? { ...held, fontSize: fittedSize(held, roomIn(element), element.height, measure) } : held;
       const [first, ...others] = marksOf(note ?? element, context);
       if (!first) return [];
       const isOne = others.length === 0 && first.kind !== "stroke";
+      if (first.kind === "stroke" && (label || element.startBinding || element.endBinding || element.type === "arrow")) lose("heads, labels and connections of very long lines");
       const attachments = [...extraStyleOf(note ?? element, first, label, label && element.points ? paperAt(label, areas, paper) : paper), ...linksOf(element.link || label?.link, lose)];
       const { author } = note ?? (element.note ? element : {});
       if (author) attachments.push({ key: "author", value: String(author) });
       const set = { ...settingsOf(element, isOne, label), ...(attachments.length && { attachments }), ...first.set };
-      const id = isOne && element.id && tied.has(element.id) ? { id: String(element.id) } : {};
+      const id = element.id && tied.has(element.id) ? { id: String(element.id) } : {};
       hints.set(set, { frame: element.frameId, isElbow: element.elbowed, start: hintOf(element.startBinding), end: hintOf(element.endBinding) });
-      return [{ ...first, ...id, ...((element.frameId || element.elbowed || Object.keys(set).length) && { set }) }, ...others.map((mark) => ({ ...mark, ...groupOf(element) }))];
+      return [{ ...first, ...id, ...((element.frameId || element.elbowed || Object.keys(set).length) && { set }) }, ...others.map((mark) => ({ ...mark, ...sharedWithParts(element) }))];
     } catch (error) {
       // A field that is missing, or of another type, is met in many ways.
       if (!(error instanceof TypeError || error instanceof DOMException)) throw error;
@@ -147,8 +153,17 @@ function extraStyleOf({ type, roundness, strokeSharpness, width, height, strokeC
   return Object.keys(style).length ? [{ key: "style", value: JSON.stringify(style) }] : [];
 }
 
-/** @param {any} element */
-const groupOf = ({ groupIds }) => (groupIds?.length ? { set: { groupName: String(groupIds.at(-1)) } } : {});
+/** The settings of an element's further marks. @param {any} element */
+function sharedWithParts({ groupIds, locked }) {
+  const set = { ...(locked && { locked: 1 }), ...(groupIds?.length && { groupName: String(groupIds.at(-1)) }) };
+  return Object.keys(set).length ? { set } : {};
+}
+
+/** Files keep deleted elements, and at times the bindings to them. Those count for nothing. @param {Set<unknown>} deleted ids @param {any} element */
+function untiedFrom(deleted, element) {
+  const stale = ["startBinding", "endBinding"].filter((name) => element?.[name] && deleted.has(element[name].elementId));
+  return stale.reduce((untied, name) => ({ ...untied, [name]: null }), element);
+}
 
 /** @param {any} binding */
 function anchorOf({ elementId, fixedPoint }) {

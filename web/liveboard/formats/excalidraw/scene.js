@@ -2,6 +2,7 @@
 
 import { FORMAT, stringOf } from "../../client/board_file.js";
 import { boxOfPoints } from "../../geometry/shapes.js";
+import { EXCALIDRAW, hasContent } from "../known_fields.js";
 import { colorOf, opacityOf, tint, WHITE } from "./colours.js";
 import { placed } from "./points.js";
 
@@ -13,8 +14,24 @@ const PALE = 0xf0f0f0;
 
 /** Elements from the lowest to the highest, the files of images by their id, and the colour behind them. @typedef {{elements: any[], files: Record<string, any>, paper?: number}} Scene */
 
-/** @param {any} file parsed JSON @returns {Scene | null} null when it is no file of Excalidraw */
-export function sceneOf(file) {
+/**
+ * @param {any} file parsed JSON @param {(what: string) => void} lose @param {import("../known_fields.js").UnknownFields} unknown
+ * @returns {Scene | null} null when it is no file of Excalidraw
+ */
+export function sceneOf(file, lose, unknown) {
+  const scene = sceneIn(file);
+  if (!scene) return null;
+  unknown.check(file, EXCALIDRAW.file);
+  for (const item of file.libraryItems ?? []) if (item?.name) lose("names of library items");
+  for (const element of scene.elements.filter((each) => each && !each.isDeleted)) {
+    unknown.check(element, EXCALIDRAW.element);
+    if (hasContent(element.customData) && !element.customData.liveboard) lose("data of other programs");
+  }
+  return scene;
+}
+
+/** @param {any} file @returns {Scene | null} */
+function sceneIn(file) {
   if (file?.type === "excalidraw" || file?.type === "excalidraw/clipboard") {
     return Array.isArray(file.elements) ? { elements: file.elements, files: file.files ?? {}, paper: paperOf(file.appState?.viewBackgroundColor) } : null;
   }
@@ -76,7 +93,7 @@ function beside(items) {
     const own = (/** @type {string} */ id) => id && `${at} ${id}`;
     return elements.map((element) => {
       const [startBinding, endBinding] = [element.startBinding, element.endBinding].map((each) => each && { ...each, elementId: own(each.elementId) });
-      return { ...element, x: element.x + dx, y: element.y + dy, id: own(element.id), containerId: own(element.containerId), frameId: own(element.frameId), startBinding, endBinding, groupIds: [own("item")] };
+      return { ...element, x: element.x + dx, y: element.y + dy, id: own(element.id), containerId: own(element.containerId), frameId: own(element.frameId), startBinding, endBinding, groupIds: [...(element.groupIds ?? []).slice(0, -1).map(own), own("item")] };
     });
   });
 }

@@ -11,6 +11,7 @@ const DEPTH_MAX = 100;
 const KEPT = "svg g rect circle ellipse line polyline polygon path text tspan image".split(" ");
 const RENAMED = new Map(Object.entries({ a: "g", switch: "g", use: "g", symbol: "svg", foreignObject: "rect", textPath: "tspan" }));
 const INVISIBLE = "defs symbol title desc metadata css marker mask clipPath pattern filter linearGradient radialGradient".split(" ");
+const TOOLTIPS = ["title", "desc"];
 const GEOMETRY = "id class x y dx dy x1 y1 x2 y2 cx cy r rx ry width height d points transform viewBox preserveAspectRatio textLength lengthAdjust data-liveboard".split(" ");
 const PROPERTIES = [
   "fill", "fill-rule", "fill-opacity", "stroke", "stroke-width", "stroke-opacity", "stroke-dasharray", "opacity", "color", "display", "visibility",
@@ -46,6 +47,13 @@ const linesIn = (element, depth) => plainText(element, depth).replace(/ *\n[ \n]
 const isFallback = ({ parentElement, previousElementSibling, textContent }) =>
   parentElement?.localName === "switch" && previousElementSibling?.localName === "foreignObject" && Boolean(textContent?.endsWith("..."));
 
+/** The child that a `<switch>` shows here. HTML counts only if nothing stands in for it. @param {Element} element */
+function choiceOf({ children }) {
+  const visible = [...children].filter((child) => !INVISIBLE.includes(child.localName));
+  const choice = visible.find((child) => child.localName !== "foreignObject") ?? visible[0];
+  return choice ? [choice] : [];
+}
+
 /** @param {string} text @param {(what: string) => void} lose @throws {ImportError} */
 export function safeCopy(text, lose) {
   // The page's Content-Security-Policy also reports styles and handlers in a parsed document, so they get other names first.
@@ -71,6 +79,10 @@ export function safeCopy(text, lose) {
     made.style.cssText = declarations(scratch);
     if (element.getAttribute("xml:space") === "preserve") made.style.whiteSpace = "pre";
     if (element.hasAttribute("mask")) lose("clipping, masks and filters");
+    if (localName === "textPath") lose("curves of texts");
+    if (localName === "foreignObject" && element.querySelector("a[href], img")) lose("links and images inside texts");
+    if (depth > 0 && [...element.children].some((child) => TOOLTIPS.includes(child.localName) && child.textContent?.trim())) lose("tooltips and descriptions");
+    if (depth === 0 && element.getAttribute("content")?.includes("mxfile")) lose("connections and editing data of draw.io");
     const href = element.getAttribute("href") ?? element.getAttribute("xlink:href") ?? "";
     if (localName === "a") made.dataset.link = href;
     if (localName === "image") made.dataset.href = href;
@@ -85,7 +97,7 @@ export function safeCopy(text, lose) {
       for (const key of ["width", "height"]) if (element.hasAttribute(key) && copies[0]?.localName === "svg") copies[0].setAttribute(key, element.getAttribute(key) ?? "");
       made.append(svg("g", { transform: `translate(${["x", "y"].map((key) => Number.parseFloat(element.getAttribute(key) ?? "") || 0)})` }, ...copies));
     } else {
-      const children = localName === "switch" ? [...element.children].filter((child) => child.localName !== "foreignObject").slice(0, 1) : element.childNodes;
+      const children = localName === "switch" ? choiceOf(element) : element.childNodes;
       for (const child of children) {
         if (child instanceof Text) made.append(child.data);
         else if (child instanceof Element && !INVISIBLE.includes(child.localName)) made.append(...copy(child, depth + 1));

@@ -29,7 +29,7 @@ export function withSvgImages(scene, lose) {
       const groupIds = [image.groupIds?.at(-1) ?? `image ${at}`];
       // Arrows and a link hold on to this box.
       const box = { ...image, type: "rectangle", strokeColor: "transparent", backgroundColor: inner.paper === undefined ? "" : hexOf(inner.paper), fillStyle: "solid", roughness: 0, groupIds };
-      return [box, ...inner.elements.map((each) => ({ ...each, groupIds, fileId: `${at} ${each.fileId}` }))];
+      return [box, ...inner.elements.map((each) => ({ ...each, groupIds, locked: image.locked, fileId: `${at} ${each.fileId}` }))];
     } catch (error) {
       if (error instanceof ImportError || error instanceof DOMException) return [image];
       throw error;
@@ -68,6 +68,7 @@ function elementsOf(node, inherited, context) {
   const style = getComputedStyle(node);
   const opacity = inherited * Number(style.opacity);
   const matrix = node instanceof SVGGraphicsElement && node.getScreenCTM();
+  if (style.display === "none") context.lose(node.childElementCount ? "hidden layers" : "invisible objects");
   if (style.display === "none" || !opacity || !matrix || node.dataset.liveboard === "paper") return [];
   if ([style.clipPath, style.maskImage, style.filter].some((value) => value !== "none")) context.lose("clipping, masks and filters");
   const { localName } = node;
@@ -84,18 +85,23 @@ function elementsOf(node, inherited, context) {
     if (link && children[0]) children[0].link ??= link;
     return rejoined(node, children, boxOf);
   }
-  if (style.visibility !== "visible") return [];
+  if (style.visibility !== "visible") {
+    context.lose("invisible objects");
+    return [];
+  }
   const strokeWidth = Number.parseFloat(style.strokeWidth) * scale;
   const fill = paintOf(localName === "line" ? "none" : style.fill, Number(style.fillOpacity), context);
   const stroke = paintOf(strokeWidth ? style.stroke : "none", Number(style.strokeOpacity), context);
   const base = { groupIds: ["svg"], opacity: opacity * (fill.alpha || stroke.alpha || 1), strokeWidth, strokeColor: stroke.color, backgroundColor: fill.color, strokeStyle: strokeStyleOf(style) };
   if (node instanceof SVGTextElement || "text" in node.dataset) {
     const lines = node instanceof SVGTextElement ? linesOf(node) : [{ text: node.dataset.text ?? "", box: node.getBBox(), owner: node }];
+    const links = [...new Set([...node.querySelectorAll("[data-link]")].map((each) => each.getAttribute("data-link")))];
+    if (links.length > 1) context.lose("links inside texts");
     return lines.filter(({ text }) => text.trim()).map(({ text, box, owner }) => {
       const own = getComputedStyle(owner);
       const strokeColor = paintOf("text" in node.dataset ? own.color : own.fill, 1, context).color;
       const shown = own.whiteSpace.startsWith("pre") || "text" in node.dataset ? text : text.replace(/[ \t\n]+/g, " ").replace(/^ | $/g, "");
-      return { ...base, ...boxOf(box), type: "text", text: shown, textAlign: "center", strokeColor, fontSize: Number.parseFloat(own.fontSize) * scale };
+      return { ...base, ...boxOf(box), type: "text", text: shown, textAlign: "center", link: links[0], strokeColor, fontSize: Number.parseFloat(own.fontSize) * scale };
     });
   }
   if (node instanceof SVGImageElement) {

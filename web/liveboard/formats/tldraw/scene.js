@@ -6,6 +6,7 @@ import { boxOfPoints } from "../../geometry/shapes.js";
 import { LINE_HEIGHT } from "../../geometry/text_layout.js";
 import { hexOf } from "../../render/colours.js";
 import { tint } from "../excalidraw/colours.js";
+import { reportUnread } from "./losses.js";
 import { arc, polygon, segmentPoints } from "./points.js";
 
 /** @typedef {import("./points.js").Point} Point */
@@ -26,13 +27,14 @@ const PAGE_GAP = 400;
 /** Between a curved arrow and its shape, in pixels. */
 const ARROW_GAP = 4;
 
-/** @param {any} file parsed JSON @param {Context["lose"]} lose @returns {import("../excalidraw/scene.js").Scene | null} null for other formats */
-export function sceneOfTldraw(file, lose) {
+/** @param {any} file parsed JSON @param {Context["lose"]} lose @param {import("../known_fields.js").UnknownFields} unknown @returns {import("../excalidraw/scene.js").Scene | null} null for other formats */
+export function sceneOfTldraw(file, lose, unknown) {
   if (file.document?.pages) throw new ImportError("This file is from tldraw 1. Open it in tldraw and save it again.");
   const store = file.tldrawFileFormatVersion ? file.records : (file.document ?? file).store;
   if (!store) return null;
   /** @type {any[]} */
   const records = Object.values(store).filter(Boolean).sort(byIndex);
+  reportUnread(records, lose, unknown);
   const all = (/** @type {string} */ name) => records.filter(({ typeName }) => typeName === name);
   /** @type {Map<string, any[]>} */
   const children = new Map();
@@ -69,10 +71,10 @@ function descendants(parent, children) {
   const own = children.get(parent.id) ?? [];
   children.delete(parent.id);
   return own.flatMap((child) => {
-    const [x, y] = onPage(parent, [child.x, child.y]);
+    const [x, y] = onPage(parent, [Number(child.x), Number(child.y)]);
     const groupIds = parent.type === "group" ? [parent.id, ...parent.groupIds] : parent.groupIds;
     const frameId = parent.type === "frame" ? parent.id : parent.frameId;
-    const shape = { ...child, x, y, groupIds, frameId, rotation: parent.rotation + (child.rotation ?? 0), opacity: parent.opacity * (child.opacity ?? 1) };
+    const shape = { ...child, isLocked: child.isLocked || (parent.type === "group" && parent.isLocked), x, y, groupIds, frameId, rotation: parent.rotation + (child.rotation ?? 0), opacity: parent.opacity * (child.opacity ?? 1) };
     return [shape, ...descendants(shape, children)];
   });
 }
@@ -84,7 +86,7 @@ const onPage = ({ x, y, rotation }, [dx, dy]) => turned([x + dx, y + dy], [x, y]
 function sizeOf({ type, props }) {
   const { w, h = 0, growY = 0, scale = 1, size } = props;
   if (type === "text") return [w * scale, textOf(props).split("\n").length * Number(SIZES[size]?.[1]) * LINE_HEIGHT * scale];
-  return type === "note" ? [NOTE_SIDE * scale, (NOTE_SIDE + growY) * scale] : [w ?? 0, h + growY];
+  return type === "note" ? [NOTE_SIDE * scale, (NOTE_SIDE + growY) * scale] : [Number(w ?? 0), Number(h) + Number(growY)];
 }
 
 /** @param {any} props */
@@ -169,6 +171,7 @@ function arrowOf(shape, { shapes, bindings, lose }) {
   const endOf = (/** @type {string} */ name) => {
     const { boundShapeId, normalizedAnchor, isPrecise = true, isExact = false } = bindings.get(`${id} ${name}`) ?? props[name];
     const target = shapes.get(boundShapeId);
+    if (boundShapeId && !target) lose("connections to missing objects");
     if (!target) return { point: onPage(shape, [props[name].x, props[name].y]) };
     const [{ x, y }, [width, height]] = [isPrecise ? normalizedAnchor : { x: 0.5, y: 0.5 }, sizeOf(target)];
     const binding = { elementId: boundShapeId, fixedPoint: [x, y], isAnchor: elbowed || !(isExact || Math.abs(bend) >= 1) };
