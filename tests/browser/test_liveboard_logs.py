@@ -76,7 +76,8 @@ def work_on_board(page):
     expect(page.locator(BOARD)).to_have_attribute("data-rev", "2")
     wait_until(page, IS_KEPT)
     page.reload()
-    shared_link(page)
+    with page.expect_response("**/qr-code"):
+        shared_link(page)
     settle(page)
     choose(page, "rooms")
     expect(page.locator("#my-boards")).to_contain_text("expires")

@@ -207,8 +207,10 @@ POST /api/frontrow/quotes
 POST /api/liveboard/rooms/{room}/crash
 POST /api/liveboard/rooms/{room}/images
 POST /api/liveboard/pdf/{room}
+POST /api/liveboard/revivals/{room}
 POST /api/liveboard/rooms/{room}/links/{link}
 POST /api/liveboard/rooms/{room}/owners
+POST /api/liveboard/rooms/{room}/qr-code
 PUT /api/liveboard/rooms/{room}/kept
 WEBSOCKET /api/liveboard/rooms/{room}/socket
 """

@@ -23,7 +23,7 @@ class RequestBody(BaseModel):
 class RoomRequest(RequestBody):
     """A room to be made. Its title is text without NUL, which Postgres cannot keep."""
 
-    title: str = Field("", max_length=96, pattern=r"^[^\x00]*$", description="The title. Defaults to the room's id.")
+    title: str = Field("", max_length=96, pattern=r"^[^\x00]*$", description="The title. Defaults to “Untitled”.")
     access: Literal["open", "link"] = Field("link", description="Who may enter: whoever has the address, or a link.")
     others: bool = Field(True, description="Whether people may edit each other's drawings.")
     password: str = Field("", max_length=128, description="The password for entering; empty for none.")

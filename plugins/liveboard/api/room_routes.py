@@ -30,7 +30,8 @@ from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.api.images import image_type
 from plugins.liveboard.api.models import VISITOR_SEEDS_MAX, ProofAnswer, ProofRequest, RoomAnswer, RoomRequest
 from plugins.liveboard.api.owner_routes import OwnerRoutes, expiry_of, open_room
-from plugins.liveboard.api.titles import RENAME, renamer
+from plugins.liveboard.api.qr_codes import QR_CODE, qr_code_maker
+from plugins.liveboard.api.titles import RENAME, UNTITLED, renamer
 from plugins.liveboard.certificates import certified, public_key, signed
 from plugins.liveboard.core.frames import EDIT, VIEW
 from plugins.liveboard.core.operations import IMAGE_TYPES
@@ -88,7 +89,7 @@ class RoomRoutes:
 
     def add_to(self, router: Router) -> None:
         rename = renamer(self._enter_to_rename, self.rooms.store)
-        router.include(self, rename, OwnerRoutes(self.rooms, self._admit))
+        router.include(self, rename, qr_code_maker(self._admit), OwnerRoutes(self.rooms, self._admit))
 
     @Operation(
         "GET",
@@ -124,7 +125,7 @@ class RoomRoutes:
             password = await self.passwords.hash(wish.password, request.scope) if wish.password else None
             row = await self.rooms.store.create_room(
                 name,
-                wish.title or name,
+                wish.title or UNTITLED,
                 wish.access,
                 wish.others,
                 secrets.token_bytes(32),
@@ -408,7 +409,7 @@ def with_room_headers(operation: Operation) -> Operation:
     return replace(operation, parameters=(*operation.parameters, *headers))
 
 
-OPERATIONS: Final = (*operations_of(RoomRoutes, OwnerRoutes), RENAME)
+OPERATIONS: Final = (*operations_of(RoomRoutes, OwnerRoutes), RENAME, QR_CODE)
 
 
 async def _send_image(request: Request, kind: str, data: bytes) -> None:

@@ -11,6 +11,8 @@ from plugins.liveboard.api.models import RequestBody
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
 
+UNTITLED: Final = "Untitled"
+
 
 class _ShownTitle(RequestBody):
     title: str

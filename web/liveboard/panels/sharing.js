@@ -10,6 +10,7 @@ import { byId, fieldById, showSheet } from "../page/elements.js";
 import { adoptLinks, recordVisit } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
 import { dayOf } from "./my_boards.js";
+import { hideQrCode, showQrCode } from "./qr_code.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {"edit" | "view" | "owner"} Link */
@@ -21,6 +22,7 @@ export async function openSharing(board) {
   byId("sharing-note").textContent = isStorageBlocked
     ? "This browser blocks site data and forgets these links, so keep a copy. Pass on one of them, not the address bar."
     : "";
+  hideQrCode();
   showSheet("sharing");
   await refresh(board);
 }
@@ -69,6 +71,7 @@ function hideLinks() {
   byId("sharing-words").textContent = "Your sign-in has ended. Sign in again to see the links.";
   for (const id of ["sharing-links", "sharing-expiry", "owning-link"]) byId(id).replaceChildren();
   byId("owning").hidden = true;
+  hideQrCode();
 }
 
 /** @param {any} about */
@@ -116,6 +119,10 @@ function showLinks(board, about) {
     rows.push(linkRow(links.view ? "Embed (view only)" : "Embed (editable)", frame.outerHTML));
   }
   byId("sharing-links").replaceChildren(...rows);
+  const shared = Object.entries(links).flatMap(([link, path]) =>
+    path ? { name: `${link} link`, address: location.origin + toShare(path) } : [],
+  );
+  void showQrCode(board, shared);
 }
 
 /** A link that its owner can renew. @param {Board} board @param {any} about @param {Link} link */
