@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 import secrets
 from pathlib import Path
 from typing import Any
@@ -33,6 +34,13 @@ def greeted(page: Page) -> int:
     expect_revision(page, GREETING_OPERATIONS)
     expect(page.locator("#screens-verdict")).to_have_text("✓ Same digest")
     return GREETING_OPERATIONS
+
+
+def settled_demo(page: Page) -> int:
+    """The revision of the shared demo board once no greeting is under way. An earlier test may have drawn there."""
+    expect(page.locator(BOARD)).to_have_attribute("data-rev", re.compile("[1-9]"))
+    expect(page.locator("#screens-verdict")).to_have_text("✓ Same digest")
+    return int(page.locator(BOARD).get_attribute("data-rev") or 0)
 
 
 def draw(page: Page, *points: tuple[int, int]) -> None:

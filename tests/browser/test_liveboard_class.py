@@ -4,7 +4,20 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import add_note, choose, draw, enter, expect_revision, make_room, marks, settle, wait_until
+from tests.browser.liveboard import (
+    add_note,
+    choose,
+    draw,
+    drop_images,
+    enter,
+    expect_revision,
+    make_room,
+    marks,
+    settle,
+    wait_until,
+)
+from tests.browser.liveboard_files import PNG, drop
+from tests.plugins.liveboard.api.test_pdfs import worksheet
 
 pytestmark = pytest.mark.browser
 
@@ -195,3 +208,55 @@ def test_second_tab_does_not_offer_a_text_that_is_still_being_typed(join) -> Non
     pupil.locator("#words").fill("forty")
     wait_until(other, "() => window.hasHeard")
     assert other.locator("#unapplied").is_hidden()
+
+
+def test_board_refuses_each_command_during_a_freeze_and_keeps_its_input(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+    add_note(pupil, "Answer", 700)
+    pupil.keyboard.press("c")
+    pupil.locator("aside textarea").fill("Is this right?")
+    switch(teacher, FREEZE)
+    expect(pupil.locator("#state")).to_have_text("Frozen")
+    commands = {
+        "undo": lambda: pupil.get_by_role("application").press("Control+z"),
+        "open a file": lambda: pupil.get_by_role("application").press("Control+o"),
+        "drop a picture": lambda: drop_images(pupil, PNG),
+    }
+    for name, command in commands.items():
+        pupil.evaluate("document.getElementById('say').textContent = ''")
+        command()
+        expect(pupil.locator("#say"), name).to_have_text("Nothing was changed, because the board is frozen.")
+        expect(pupil.locator("#state"), name).to_have_text("Frozen")
+    switch(teacher, FREEZE)
+    expect(pupil.locator("aside textarea")).to_have_value("Is this right?")
+    pupil.get_by_role("application").press("Control+z")
+    settle(teacher, pupil)
+    assert marks(teacher, tmp_path) == []
+
+
+def test_teachers_clearing_deletes_what_a_pupil_has_locked(join, tmp_path) -> None:
+    teacher, at_home, pupil = join("owner"), join("owner"), join("edit")
+
+    def add_locked(page: Page, text: str, x: int) -> None:
+        add_note(page, text, x, 650)
+        page.keyboard.press("Control+Shift+l")
+        expect(page.locator("#say")).to_have_text("Locked.")
+
+    def texts_after_clearing(page: Page, words: str) -> list[str]:
+        settle(teacher, at_home, pupil)
+        choose(page, "clear")
+        expect(page.locator("#clearing-words")).to_contain_text(words)
+        page.locator("#clearing-yes").click()
+        expect(page.locator("#say")).to_contain_text("Cleared")
+        settle(teacher, pupil)
+        return [mark.get("text", mark["kind"]) for mark in marks(teacher, tmp_path)]
+
+    add_locked(teacher, "Task", 400)
+    add_locked(pupil, "Rude", 700)
+    add_note(pupil, "Loose", 1000, 650)
+    assert texts_after_clearing(pupil, "Locked objects stay.") == ["Task", "Rude"]
+    drop(at_home, "lesson.pdf", worksheet())
+    expect(at_home.locator("#say")).to_contain_text("2 locked pages", timeout=60_000)
+    assert texts_after_clearing(teacher, "one object locked by other people") == ["Task", *["image", "shape"] * 2]
+    teacher.keyboard.press("Control+z")
+    assert "Rude" in [mark.get("text") for mark in marks(teacher, tmp_path)]

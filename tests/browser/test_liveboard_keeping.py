@@ -19,6 +19,7 @@ from tests.browser.liveboard import (
     draw,
     drop_images,
     expect_revision,
+    greeted,
     make_room,
     marks,
     picture,
@@ -87,14 +88,15 @@ def test_kept_board_is_owned_and_has_the_unsaved_work_of_both_screens(
     open_page: Open, host_url: str, tmp_path: Path
 ) -> None:
     page = visit(open_page, private_demo())
+    revision = greeted(page)
     add_picture(page)
     page.keyboard.press("Control+Shift+L")
-    expect_revision(page, 2)
+    expect_revision(page, revision + 2)
     press(page, "Disconnect")
     draw(page, (900, 300), (950, 350))
     cut_off(page)
     add_note(page, "My plan", 350, 550)
-    before = marks(page, tmp_path)
+    before = [mark for mark in marks(page, tmp_path) if mark["kind"] != "stroke"]
 
     keep(page)
 
@@ -137,13 +139,14 @@ def test_every_way_off_the_shared_demo_asks_and_back_returns_to_it(
     make_room(host_url, title="Elsewhere", access="open")
     page = visit(open_page, "/liveboard", **PHONE)
     expect(page.locator("#keep")).to_be_in_viewport(ratio=1)
+    revision = greeted(page) + 1
     draw(page, (100, 220), (200, 260))
-    digest = expect_revision(page, 1)
+    digest = expect_revision(page, revision)
     page.goto(f"{host_url}/writing")
     with psycopg.connect(module_postgres_url) as database:
         database.execute("DELETE FROM liveboard.shared_demos")
     page.go_back()
-    assert expect_revision(page, 1) == digest
+    assert expect_revision(page, revision) == digest
 
     press(page, "Open the new board")
     press(page, "Cancel")
@@ -212,6 +215,7 @@ def test_real_board_fills_a_phone_and_is_renamed_at_its_name(open_page: Open, ho
 
 def test_kept_board_has_the_comments_and_votes(open_page: Open) -> None:
     page = visit(open_page, private_demo(), **PHONE)
+    greeted(page)
     add_note(page, "Idea", 180)
     page.keyboard.press("c")
     page.get_by_role("textbox", name="Comment").fill("Well put")

@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import add_note, choose, draw, enter, marks, private_demo, settle
+from tests.browser.liveboard import add_note, choose, draw, enter, greeted, marks, private_demo, settle
 
 pytestmark = pytest.mark.browser
 
@@ -83,8 +83,7 @@ def test_template_lands_beside_other_marks_as_one_undo_step(open_page: Open, tmp
 def test_first_visit_shows_two_screens_that_converge(open_page: Open) -> None:
     page = open_page(private_demo()).page
     verdict = page.locator("#screens-verdict")
-    expect(verdict).to_have_text("✓ Same digest")
-    before = settle(page)
+    before = greeted(page)
     press(page, "Disconnect")
     draw(page, (300, 300), (450, 400))
     draw(page, (940, 400), (1090, 300))

@@ -10,7 +10,7 @@ from playwright.sync_api import Page, expect
 from host.testing import host_process
 from tests.browser.conftest import KEEPING, Open
 from tests.browser.killed_host import CUT_OFF, KilledHost
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, wait_until
+from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, greeted, wait_until
 from tests.plugins.liveboard.storage.kit import sql
 
 pytestmark = pytest.mark.browser
@@ -125,18 +125,18 @@ def test_a_tool_that_fails_to_load_says_so_and_works_after_the_offered_reload(op
 
 def test_page_that_was_away_keeps_its_drawing_off_the_new_demo_board(open_page: Open, module_postgres_url: str) -> None:
     page = open_page("/liveboard").page
-    expect(page.locator("#empty")).to_be_visible()
+    before = greeted(page)
     draw(page, (300, 300), (350, 350))
-    expect_revision(page, 1)
+    expect_revision(page, before + 1)
     page.get_by_role("button", name="Proof").click()
     page.locator("[data-break=cut]").click()
     draw(page, (300, 400), (350, 450))
     sql(module_postgres_url, "UPDATE liveboard.shared_demos SET seen_at = now() - interval '1 hour'")
 
     page.locator("#heal").click()
-    expect_revision(page, 2)
+    expect_revision(page, before + 2)
     page.get_by_role("button", name="Open the new board").click()
     page.get_by_role("button", name="Leave without it").click()
 
     expect(page.locator("#empty")).to_be_visible()
-    expect_revision(page, 0)
+    greeted(page)

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import WebSocketRoute, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, draw, enter, expect_revision, picture
+from tests.browser.liveboard import BOARD, draw, enter, expect_revision, picture, settled_demo
 
 pytestmark = pytest.mark.browser
 
@@ -23,8 +23,7 @@ HAS_CURSOR = """([x, y]) => {
 
 def test_two_visitors_see_each_other_draw_and_show_one_digest(open_page: Open) -> None:
     one = open_page("/liveboard").page
-    expect(one.locator("#screens-verdict")).to_have_text("✓ Same digest")
-    before = int(one.locator(BOARD).get_attribute("data-rev"))
+    before = settled_demo(one)
     other = open_page(one.url).page
     for page in (one, other):
         expect(page.locator("#second")).to_be_hidden()

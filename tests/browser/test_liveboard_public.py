@@ -11,7 +11,7 @@ from playwright.sync_api import Page, expect
 
 from host.testing import host_process
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, draw, enter, expect_revision
+from tests.browser.liveboard import BOARD, draw, enter, expect_revision, greeted
 
 pytestmark = pytest.mark.browser
 
@@ -61,18 +61,18 @@ def test_nothing_covers_the_hint_or_a_board(open_page: Open, width: int, height:
 
 def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Open, host_url: str) -> None:
     page = open_page("/liveboard").page
-    expect(page.locator("#empty")).to_be_visible()
+    before = greeted(page)
     draw(page, (400, 300), (500, 350))
-    expect_revision(page, 1)
+    expect_revision(page, before + 1)
     page.reload()
-    expect_revision(page, 1)
+    expect_revision(page, before + 1)
     page.get_by_role("button", name="Share").click()
     link = page.locator("#sharing-links input").first.input_value()
 
     other = open_page("/liveboard").page
     expect(other.locator("#empty")).to_be_visible()
     other.goto(page.url)
-    expect_revision(other, 1)
+    expect_revision(other, before + 1)
     # The hint is gone from a board with drawings, so the first stroke warns.
     for each in ("#empty", "#second"):
         expect(other.locator(each)).to_be_hidden()
@@ -80,7 +80,7 @@ def test_landing_board_is_shared_only_with_those_who_get_its_link(open_page: Ope
     other.mouse.down()
     expect(other.get_by_text("makes it yours").first).to_be_visible()
     other.mouse.up()
-    expect_revision(page, 2)
+    expect_revision(page, before + 2)
 
     # The link outlives the board.
     page.close()

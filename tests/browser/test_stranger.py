@@ -17,7 +17,7 @@ from playwright.sync_api import TimeoutError as WaitedInVain
 
 from host.testing import started_host
 from tests.browser.conftest import ARGUMENTS, NAMES, TIMEOUT_MS
-from tests.browser.liveboard import BOARD, choose, draw, expect_revision
+from tests.browser.liveboard import BOARD, choose, draw, expect_revision, settled_demo
 from tests.browser.tour import PROOF_TIMEOUT_MS, ready
 from tests.needs import missing
 
@@ -158,8 +158,7 @@ def test_no_link_or_button_refuses_fails_or_loses_the_focus(blocking: BrowserCon
 def test_liveboard_says_what_it_cannot_keep_and_loses_no_board(blocking: BrowserContext) -> None:
     with blocking.new_page() as page:
         page.goto("/liveboard")
-        expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
-        before = int(page.locator(BOARD).get_attribute("data-rev"))
+        before = settled_demo(page)
         draw(page, (400, 300), (500, 350))
         expect_revision(page, before + 1)
         page.reload()

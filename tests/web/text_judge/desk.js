@@ -10,7 +10,7 @@ const WEB = process.env.LIVEBOARD_WEB
   : new URL("../../../web/", import.meta.url).href;
 const RESOLVE = `export const resolve = (name, context, next) => next(name.startsWith("/assets/") ? ${JSON.stringify(WEB)} + name.slice(1) : name, context);`;
 register(`data:text/javascript,${encodeURIComponent(RESOLVE)}`);
-const { Board } = await import(`${WEB}liveboard/client/board.js`);
+export const { Board } = await import(`${WEB}liveboard/client/board.js`);
 const { SharedText } = await import(`${WEB}liveboard/editor/shared_text.js`);
 
 const LONGER_THAN_ANY_DELAY_MS = 1000;
