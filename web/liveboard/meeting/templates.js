@@ -4,7 +4,7 @@ import { button, html } from "/assets/dom.js";
 import { UNITS_PER_PIXEL } from "../core/operations.js";
 import { add, centred } from "../editor/clipboard.js";
 import { grown, middleOf } from "../geometry/boxes.js";
-import { panel } from "./widgets.js";
+import { panel, stylesLoaded } from "./widgets.js";
 
 /** @typedef {import("../core/types.d.ts").Mark & {kind: "shape"}} Shape */
 
@@ -61,7 +61,8 @@ const TEMPLATES = {
 let side;
 
 /** @param {import("../page/commands.js").App} app */
-export function showTemplates(app) {
+export async function showTemplates(app) {
+  await stylesLoaded;
   side ??= panel(app, "Templates", html("div", { class: "row" }, ...Object.entries(TEMPLATES).map(([name, marks]) => button(name, () => insert(app, marks)))));
   side.open();
 }
