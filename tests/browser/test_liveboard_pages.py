@@ -297,7 +297,9 @@ def test_viewer_lists_and_presents_without_writing(join, browser_lacks) -> None:
 def test_presenter_cannot_erase_or_delete_what_is_out_of_sight(join, tmp_path) -> None:
     page = join("owner", width=600, height=1000)
     open_pdf(page, "red", "green")
+    expect(page.locator("#page-number")).to_have_text("1 / 2")
     page.keyboard.press("PageDown")
+    expect(page.locator("#page-number")).to_have_text("2 / 2")
     draw(page, (300, 350), (300, 650))
     page.evaluate(NO_FULL_SCREEN)
     choose(page, "present")

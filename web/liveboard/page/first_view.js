@@ -26,8 +26,11 @@ export function keepContentInSight(app) {
     const { bounds } = stage.scene;
     if (isTouched || editor.isDown || editor.draft.length || !bounds) return;
     if (isReturning ? seesContent(editor) : holds(view.sight, bounds)) return;
-    if (editor.marksOf(stage.imageKeys).some(isPage)) pager().then(({ pages }) => open(pages[0]), () => open());
-    else open();
+    if (!editor.marksOf(stage.imageKeys).some(isPage)) return open();
+    pager().then(
+      ({ pages }) => open(pages[0]),
+      () => open(),
+    );
   }
 
   /** A PDF opens on its first page. @param {import("../geometry/page_order.js").Page} [first] */

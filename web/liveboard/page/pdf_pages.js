@@ -45,7 +45,8 @@ export async function openPdf({ editor, images, look, pointers }, file, place) {
     const [width, height] = [dots.width * UNITS_PER_DOT, dots.height * UNITS_PER_DOT];
     const set = { locked: 1, groupName: `Page ${at + 1}` };
     const frame = { x0: x, y0: y, x1: x + width, y1: y + height, set: { ...set, frame: 1, words: set.groupName } };
-    marks.push({ kind: "image", type: "image/webp", sha256, fileBytes: bytes, x, y, width, height, set: { ...set, ...paperSettings(dots) } });
+    const picture = { x, y, width, height, set: { ...set, ...paperSettings(dots) } };
+    marks.push({ kind: "image", type: "image/webp", sha256, fileBytes: bytes, ...picture });
     marks.push({ kind: "shape", form: "rectangle", ...PAGE_OUTLINE, ...frame });
     y += height + PAGE_GAP_UNITS;
   }

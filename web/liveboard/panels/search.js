@@ -31,6 +31,8 @@ const CURRENT = "rgb(255 128 0 / 38%)";
 export class Search {
   #app;
   #index = new SearchIndex();
+  /** @type {{version: number, homes: ReturnType<typeof homesOf>}} */
+  #knownHomes = { version: -1, homes: new Map() };
   /** The hits in reading order; null when they have to be sorted again. @type {string[] | null} */
   #order = null;
   #current = "";
@@ -138,14 +140,21 @@ export class Search {
     if (!this.#order) this.#app.editor.draw();
   }
 
+  /** Typing a phrase changes no object, so the pages are computed once for all its letters. */
+  get #homes() {
+    const { scene } = this.#app.editor.stage;
+    if (this.#knownHomes.version !== scene.version) {
+      this.#knownHomes = { version: scene.version, homes: homesOf(scene, pagesOf(scene)) };
+    }
+    return this.#knownHomes.homes;
+  }
+
   #sorted() {
     const { scene } = this.#app.editor.stage;
     if (this.#order) return this.#order;
     const places = [...this.#index.hits].map((key) => ({ key, x0: 0, y0: 0, ...scene.boxOf(key) }));
-    const pages = places.length > 1 ? pagesOf(scene) : [];
-    const homes = homesOf(scene, pages);
     // As in Markdown and CSV, objects without a page come last.
-    const numberOf = (/** @type {string} */ key) => homes.get(key)?.page.number ?? pages.length + 1;
+    const numberOf = (/** @type {string} */ key) => this.#homes.get(key)?.page.number ?? scene.size;
     places.sort((one, other) => numberOf(one.key) - numberOf(other.key) || one.y0 - other.y0 || one.x0 - other.x0);
     this.#order = places.map(({ key }) => key);
     if (!this.#index.hits.has(this.#current)) this.#current = "";
