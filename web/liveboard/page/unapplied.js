@@ -24,7 +24,8 @@ const HEADLINES = {
   undone: "Your undo or redo was too late: somebody has deleted its objects, or the board's history.",
 };
 const COPIES_LACK = "These are copies. They lack the originals' votes and their connections to other objects.";
-const NOTE_LACKS = "The new note has only your text. History can restore the deleted object with its comments and votes.";
+const NOTE_LACKS =
+  "The new note has only your text. History can restore the deleted object with its comments and votes.";
 /** The notice shows this much. Its buttons give the whole text. */
 const SHOWN_LETTERS_MAX = 5000;
 const NOTE_GAP = 160;

@@ -35,8 +35,15 @@ export function offerKeeping(app, leave, wish) {
       const { made, lacking } = await copyToNewBoard(app, closed.signal, wish);
       // Inside another site, only an embedded page may show.
       if (window !== top)
-        return note.replaceChildren(html("a", { href: made.owner_url, target: "_blank" }, "Saved. Open your board"), ` ${lacking}`);
-      remember("liveboard-greeting", `Your drawing is saved. You own this board, and My boards lists it. ${lacking}`, session);
+        return note.replaceChildren(
+          html("a", { href: made.owner_url, target: "_blank" }, "Saved. Open your board"),
+          ` ${lacking}`,
+        );
+      remember(
+        "liveboard-greeting",
+        `Your drawing is saved. You own this board, and My boards lists it. ${lacking}`,
+        session,
+      );
       sheet.close("leave");
       enterRoom(made);
     } catch (error) {
@@ -59,7 +66,10 @@ async function copyToNewBoard(app, signal, wish) {
   const copy = new Board(place.socket, async () => ({ state: "offline", words: "" }), person);
   try {
     const picture = pictureOf(app);
-    const shown = [...picture.shown()].filter((each) => !isGreeting(each)).map((each) => stage.bindings.look(each, picture)).sort(compareRanks);
+    const shown = [...picture.shown()]
+      .filter((each) => !isGreeting(each))
+      .map((each) => stage.bindings.look(each, picture))
+      .sort(compareRanks);
     const keys = shown.map(({ operation }) => keyOf(operation));
     const marks = namedMarksOf(shown, keys);
     const votes = pollsFromFile(pollsForFile(picture, shown), marks, copy.replica);
@@ -74,7 +84,9 @@ async function copyToNewBoard(app, signal, wish) {
     }
     await save(copy);
     signal.throwIfAborted();
-    const pictures = lostPictures ? ` It also lacks ${lostPictures === 1 ? "1 picture" : `${lostPictures} pictures`} that the old board took with it.` : "";
+    const pictures = lostPictures
+      ? ` It also lacks ${lostPictures === 1 ? "1 picture" : `${lostPictures} pictures`} that the old board took with it.`
+      : "";
     return { made, lacking: `The copy lacks the old board's History.${pictures}` };
   } catch (error) {
     // Half a copy would use up this person's share. If the host is away, the copy expires.

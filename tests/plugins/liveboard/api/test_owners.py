@@ -174,9 +174,9 @@ async def test_link_that_is_renewed_while_its_holder_enters_lets_nobody_in(host,
     made = await make(host, access="link")
     claim = session.claim
 
-    async def renew_then_claim(*arguments):
+    async def renew_then_claim(*arguments, **options):
         (await ask(host, "POST", made["room"], made["owner_key"], "/links/edit")).raise_for_status()
-        return await claim(*arguments)
+        return await claim(*arguments, **options)
 
     monkeypatch.setattr(session, "claim", renew_then_claim)
     bye = await goodbye(host, made["room"], made["edit_key"])

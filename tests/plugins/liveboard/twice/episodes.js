@@ -71,6 +71,7 @@ export class Episodes {
     const before = this.#meaning.moment;
     await this.#takeAway(remover, way);
     const after = this.#meaning.moment;
+    if (way === "delete" && whole.moment.length > after.length) await this.#restoreOffline(remover, whole);
     if (dice.below(3) === 0) await this.#week();
     // A new viewer gets nothing of what is deleted now.
     if (dice.below(2)) await this.#open(VIEWER);
@@ -197,6 +198,17 @@ export class Episodes {
     this.#meaning.returnTo(moment);
     this.#count(`restored by ${names.length}`);
     await this.#check(`${names.join(" and ")} restore`);
+  }
+
+  /** Without the server, somebody else's deletion stays, and the page says so. */
+  async #restoreOffline(remover, { rev }) {
+    const tab = this.#tabs.get(NAMES.find((name) => name !== remover));
+    const history = new History(await withArchived(tab.board, await revisionsOf(tab.board)));
+    tab.board.link.setFault("cut", true);
+    await restoreRevision(tab.editor, history, rev, "A part is gone.");
+    assert.match(tab.said.at(-1), /^Nothing was restored.*needs the server/);
+    tab.board.link.setFault("cut", false);
+    await this.#check("an offline Restore");
   }
 
   /** The remover has unsaved work when somebody else takes the removal back. */
