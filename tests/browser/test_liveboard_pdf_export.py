@@ -14,7 +14,7 @@ from pypdf import PdfReader, PdfWriter
 from pypdf.generic import FloatObject, NameObject, RectangleObject
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import enter
+from tests.browser.liveboard import enter, export
 from tests.browser.liveboard_files import drop, exported, saved
 
 pytestmark = pytest.mark.browser
@@ -23,6 +23,14 @@ A4 = (595.28, 841.89)
 LETTER = (612, 792)
 SLIDE = (960, 540)
 RED, GREEN, BLUE = 0xFF0000, 0x00FF00, 0x0000FF
+HOLD_PICTURES = """() => {
+  const { convertToBlob } = OffscreenCanvas.prototype;
+  window.held = [];
+  OffscreenCanvas.prototype.convertToBlob = async function (options) {
+    await new Promise((release) => held.push(release));
+    return convertToBlob.call(this, options);
+  };
+}"""
 PASTE = """(text) => {
   const clipboardData = new DataTransfer();
   clipboardData.setData("text/plain", text);
@@ -137,6 +145,18 @@ def test_pages_without_a_stored_size_get_a_usual_one_and_so_does_a_blank_page(op
     assert sizes_of(pdf) == [SLIDE, LETTER, LETTER]
     assert all(map(is_clean, pictures_of(pdf)))
     expect(page.locator("#say")).to_contain_text("does not know the paper size")
+
+
+def test_export_shows_its_progress(open_page: Open) -> None:
+    page = lesson(open_page, "progress", pdf_of(A4, A4))
+    page.evaluate(HOLD_PICTURES)
+    export(page, "save-pdf")
+    for number in (1, 2):
+        expect(page.locator("#say")).to_contain_text(f"Saving page {number} of 2")
+        expect(page.locator("#say progress")).to_have_attribute("value", str(number - 1))
+        page.wait_for_function("() => held.length > 0")
+        page.evaluate("held.pop()()")
+    expect(page.locator("#say")).to_have_text("Saved the whole board: 4 objects.")
 
 
 def test_picture_of_one_page_is_that_page(open_page: Open) -> None:

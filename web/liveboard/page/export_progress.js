@@ -16,6 +16,7 @@ export class ExportProgress {
   constructor(editor, what) {
     this.#editor = editor;
     this.#words = `Saving ${what}`;
+    this.#bar.style.accentColor = "var(--voice)";
     this.#timer = setTimeout(() => this.#show(), FIRST_MS);
   }
 

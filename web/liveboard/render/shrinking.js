@@ -13,11 +13,11 @@ const copies = new WeakMap();
 /** @type {boolean | undefined} */
 let isRough;
 
-/** @param {CanvasImageSource} source @param {number} width @param {number} height */
-function drawn(source, width, height) {
+/** @param {CanvasImageSource} source @param {number} width @param {number} height @param {ImageSmoothingQuality} quality */
+function drawn(source, width, height, quality) {
   const canvas = new OffscreenCanvas(width, height);
   const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
-  context.imageSmoothingQuality = "high";
+  context.imageSmoothingQuality = quality;
   context.drawImage(source, 0, 0, width, height);
   return context;
 }
@@ -27,7 +27,7 @@ export function shrinksRoughly() {
   if (isRough !== undefined) return isRough;
   const line = new OffscreenCanvas(16, 16);
   line.getContext("2d")?.fillRect(0, 0, 16, 2);
-  isRough = drawn(line.transferToImageBitmap(), 1, 1).getImageData(0, 0, 1, 1).data[3] === 0;
+  isRough = drawn(line.transferToImageBitmap(), 1, 1, "high").getImageData(0, 0, 1, 1).data[3] === 0;
   return isRough;
 }
 
@@ -37,7 +37,8 @@ export function shrunk(bitmap, width, height) {
   const down = Math.max(0, Math.round(Math.log2(bitmap.height / height)));
   let result = bitmap;
   for (let left = Math.max(across, down); left >= 0; left -= 1) {
-    const { canvas } = drawn(result, width << Math.min(left, across), height << Math.min(left, down));
+    // "low" takes the plain mean. "high" would sharpen in each step.
+    const { canvas } = drawn(result, width << Math.min(left, across), height << Math.min(left, down), "low");
     if (result !== bitmap) result.close();
     result = canvas.transferToImageBitmap();
   }
