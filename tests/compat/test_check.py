@@ -91,3 +91,18 @@ def test_script_of_the_notice_is_es5():
         return subprocess.run(command, capture_output=True, timeout=TIMEOUT_S, check=True).stdout
 
     assert built("es5") == built("esnext")
+
+
+def test_each_frame_has_the_notice():
+    frames = [path for path in (ROOT / "web").rglob("*.html") if "<!doctype" in path.read_text()]
+    assert frames
+    assert [path for path in frames if "{{ old_browser(" not in path.read_text()] == []
+
+
+def test_browser_without_pairs_of_colours_gets_the_light_one_of_each():
+    sheets = [*(ROOT / "web").rglob("*.css"), ROOT / "plugins/frontrow/sale/shop_routes.py"]
+    for sheet in sheets:
+        text = sheet.read_text()
+        fallback = text.partition("@supports not (color: light-dark(")[2]
+        for name, light in re.findall(r"(?<!\()\b([\w-]+): light-dark\(([^,]+),", text):
+            assert f"{name}: {light};" in fallback, sheet

@@ -1,4 +1,4 @@
-"""Starts WebKit and Firefox. Each service gets its driver's path, so Selenium never runs its manager, which downloads."""
+"""Starts WebKit and Firefox. Selenium gets each driver's path, and so never runs its manager, which downloads."""
 
 import os
 import subprocess
