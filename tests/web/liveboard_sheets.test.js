@@ -88,3 +88,13 @@ test("a blank page has the size of the page before it, and nonsense counts as no
   const papers = sheetsOf(scene, pagesOf(scene), false).map(({ paper }) => paper.width);
   assert.deepEqual(papers, [595, 842, 842, 595, 595.28]);
 });
+
+test("many scattered objects share one added sheet", () => {
+  const scattered = Array.from({ length: 30 }, (_, at) => {
+    const x0 = (at + 1) * 10 * WIDTH;
+    return { ...SHAPE, x0, y0: 0, x1: x0 + 100, y1: 100 };
+  });
+  const scene = sceneOf([...page(0), ...scattered]);
+  const counts = sheetsOf(scene, pagesOf(scene), false).map(({ layers }) => layers[0].marks.length);
+  assert.deepEqual(counts, [1, 30]);
+});
