@@ -7,6 +7,7 @@ import { shiftOffStack } from "../editor/sight.js";
 import { whyUnreadable } from "../formats/unreadable.js";
 import { DARK_PAPER, hexOf, isPale } from "../render/colours.js";
 import { ImageDetail } from "../render/image_detail.js";
+import { suitedTo } from "../render/shrinking.js";
 import { headersOf } from "./address.js";
 
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -133,7 +134,7 @@ export async function bounded(file) {
     const canvas = new OffscreenCanvas(width, height);
     const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
     context.imageSmoothingQuality = "high";
-    context.drawImage(bitmap, 0, 0, width, height);
+    context.drawImage(suitedTo(bitmap, width, height), 0, 0, width, height);
     // JPEG has no transparency. Safari writes PNG when it is asked for WebP.
     blob = await canvas.convertToBlob({ type: file.type === "image/jpeg" ? file.type : "image/webp", quality: 0.9 });
     shrink *= 0.9 * Math.sqrt(BYTES_MAX / blob.size);
