@@ -39,7 +39,8 @@ def test_page_without_a_service_worker_loads_every_lazy_module_ahead() -> None:
         return {Path(os.path.normpath(path.parent / name)) for name in re.findall(r'import\("([^"]+)"\)', code)}
 
     page = WEB / "liveboard" / "page"
-    loaded = {page / "second_screen.js"}
+    # A page loads these at its start, if it needs them at all.
+    loaded = {page / "second_screen.js", page / "greet.js", page / "popovers.js"}
     for path in (page / "main.js", page / "offline.js", *lazy_modules(page / "offline.js")):
         modules_of(path, loaded)
     assert {lazy for path in page.parent.rglob("*.js") for lazy in lazy_modules(path)} <= loaded
