@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, other_picture, picture
+from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, other_picture, picture, settle
 
 pytestmark = pytest.mark.browser
 
@@ -168,8 +168,9 @@ def test_earlier_revision_is_restored_as_one_step(open_page: Open) -> None:
     expect(other.locator("#travel-at")).to_have_text("2")
     other.get_by_role("button", name="Restore this").click()
 
-    expect_revision(page, 7)
+    expect(other.locator("#say")).to_contain_text("The board is as it was")
+    settle(other, page)
     assert picture(page) == picture(other) == before
     other.keyboard.press("Control+z")
-    expect_revision(page, 8)
+    settle(other, page)
     assert picture(page) == after

@@ -223,12 +223,20 @@ def test_author_and_history_outlive_retired_sites(
     second.reload()
     expect_revision(second, revision + 3)
     restore(second, revision)
+    expect(second.locator("#say")).to_contain_text("Your own drawings are as they were")
     assert [mark["text"] for mark in marks(second, tmp_path)] == ["the plan"]
 
+    press(second, "Undo")
+    settle(second)
+    sql(database, LONG_AGO, room["room"])
+    wait_until(second, HAS_PRUNED, room["edit_key"])
     sql(database, "DELETE FROM liveboard.archive WHERE room = %s", room["room"])
+    second.reload()
+    expect(second.locator(BOARD)).to_have_attribute("data-state", "live")
     restore(second, revision)
     expect(second.locator("#say")).to_contain_text("Nothing was restored. Part of this revision is gone")
 
+    add_note(second, "the plan")
     revision = settle(second)
     drop_images(second, base64.b64decode(picture(second).split(",")[1]))
     expect_revision(second, revision + 1)

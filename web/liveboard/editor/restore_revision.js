@@ -17,6 +17,8 @@ export async function restoreRevision(editor, history, wantedRev, gapWords) {
   const marks = [...picture.shown()];
   // It would delete today's objects and bring nothing back.
   if (isPartial && marks.length === 0) return editor.say(`Nothing was restored. ${gapWords}`);
+  // Objects from the archive can take some seconds.
+  editor.say("Restoring …");
   let prepared;
   try {
     prepared = await prepareRevival(board, wishFor(board, picture, history.operationsUntil(rev)));
