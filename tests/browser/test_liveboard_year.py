@@ -10,6 +10,7 @@ import io
 import json
 import os
 import random
+import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -171,6 +172,7 @@ def restore(page: Page, revision: int) -> None:
     choose(page, "travel")
     page.locator("#travel-rev").fill(str(revision))
     page.locator("#travel-restore").click()
+    page.locator("#say", has_text=re.compile("as it was|is back|Nothing was restored")).wait_for(state="attached")
 
 
 def heap_bytes(page: Page) -> int:
@@ -217,11 +219,11 @@ def test_last_week_is_like_the_first(team: Team) -> None:
     until(wall, lambda: 0.4 * week_bytes < wall.evaluate(STORED_BYTES) < 2 * week_bytes)
     until(wall, lambda: heap_bytes(wall) < 1.5 * figures[SETTLED_WEEK]["heap"])
 
-    # The last clearing is a week old. Its undo brings the originals back beside the restored copies.
+    # The last clearing is a week old. A Restore has taken it back, so its undo doubles nothing.
     owner.locator("#undo").click()
     expect(owner.locator(BOARD)).not_to_have_attribute("data-rev", str(revision))
     team.agree(owner, viewer)
-    assert shown(viewer)[0] == sorted(2 * work_of(WEEKS)[0])
+    assert shown(viewer)[0] == sorted(work_of(WEEKS)[0])
 
     restore(owner, revisions[1])
     team.agree(owner, wall, viewer)
