@@ -181,6 +181,7 @@ soak-short: setup
 	@$(BIN)/python -m tests.plugins.frontrow.life --minutes 2 --seed $(SEED) --workers 2 --kills
 	@$(BIN)/python -m tests.plugins.gateway.month --short --workers 2
 	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 300
+	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 100 --about identity
 	@$(BIN)/python -m tests.soak --minutes 2 --seed $(SEED) --workers 2
 
 ## soak-life: the judge alone: random lives of performances on two workers, with kill -9 (needs libfaketime)
@@ -194,6 +195,7 @@ soak-month: setup
 ## soak-board: Liveboard's judge: 10,000 stories of people, each with and without compaction; also runs soak-storm
 soak-board: soak-storm
 	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 10000
+	@$(BIN)/python -m tests.plugins.liveboard.twice --seeds 2000 --about identity
 
 ## soak-storm: a minute of kill -9 under Liveboard, which writes docs/reports/liveboard-storm.md
 soak-storm: setup
