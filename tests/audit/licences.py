@@ -23,6 +23,8 @@ _NAMES: Final[Mapping[str, str]] = {
     "Apache Software License": "Apache-2.0",
     "Apache License 2.0": "Apache-2.0",
     "BSD License": "BSD-3-Clause",
+    # PySocks, which Selenium needs. Its licence file has the three clauses.
+    "BSD": "BSD-3-Clause",
     "3-Clause BSD License": "BSD-3-Clause",
     # pypdfium2. The libraries within its PDFium, such as FreeType and libjpeg-turbo, are permissive too.
     "BSD-3-Clause, Apache-2.0, dependency licenses": "BSD-3-Clause AND Apache-2.0",
