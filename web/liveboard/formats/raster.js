@@ -1,5 +1,6 @@
 // Paints marks for PNG and PDF: on white, and with images decoded from their files one at a time.
 
+import { pixelsMax } from "./canvas_limit.js";
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { meets } from "../geometry/boxes.js";
 import { isPage } from "../geometry/groups.js";
@@ -15,7 +16,7 @@ import { pdfOf } from "./pdf_export.js";
 
 const PNG_SCALE = 2 / UNITS_PER_PIXEL;
 /** What browsers can draw and show. */
-const [PNG_PIXELS_MAX, PNG_SIDE_MAX] = [2 ** 26, 32_767];
+const PNG_SIDE_MAX = 32_767;
 /** For paper: 288 pixels per inch. The pages of an opened PDF have fewer, and keep them. */
 const PDF_SCALE = 3 / UNITS_PER_PIXEL;
 /** A layer consists of at most so many pictures, of at most this side. */
@@ -58,8 +59,9 @@ export class Raster {
   async png({ box, marks }) {
     await this.#measureImages(marks);
     const { width, height } = sizeOfBox(box);
-    const most = Math.min(Math.sqrt(PNG_PIXELS_MAX / (width * height)), (PNG_SIDE_MAX - 2) / Math.max(width, height));
     const sharp = this.#scaleOf(marks, 1 / UNITS_PER_PIXEL);
+    const pixels = pixelsMax(width * height * Math.max(sharp, PNG_SCALE) ** 2);
+    const most = Math.min(Math.sqrt(pixels / (width * height)), (PNG_SIDE_MAX - 2) / Math.max(width, height));
     this.detail = Math.min(1, most / sharp);
     const scale = Math.min(most, Math.max(sharp, PNG_SCALE));
     const { blob } = await this.#paint({ box, marks, scale }, "image/png");
