@@ -50,6 +50,34 @@ def test_second_screen_draws_first_and_a_kept_drawing_leaves_that_out(open_page,
     assert [mark["tool"] for mark in marks(page, tmp_path)] == ["highlighter"]
 
 
+def test_greeting_stroke_with_a_comment_is_kept(open_page, tmp_path):
+    page = open_page(private_demo()).page
+    greeted(page)
+    choose(page, "listing")
+    page.locator("#listing-items").get_by_role("button").first.click()
+    page.locator("#listing").get_by_role("button", name="Close").click()
+    page.get_by_role("application").press("c")
+    page.get_by_role("textbox", name="Comment").fill("Hello back")
+    page.get_by_role("button", name="Post comment").click()
+    page.get_by_role("complementary", name="Comments").get_by_role("button", name="Close").click()
+    page.get_by_role("button", name="Keep this drawing").click()
+    expect(page.locator("#title")).to_have_text("My drawing")
+    expect(page.locator("#state")).to_have_text("Saved")
+    (stroke,) = marks(page, tmp_path)
+    assert "Hello back" in str(stroke)
+
+
+def test_links_show_again_when_an_enlarged_code_fails(open_page, host_url):
+    room = make_room(host_url)
+    page = enter(open_page, room["edit_url"].partition("/liveboard/")[2], allowed=("ERR_FAILED",))
+    page.get_by_role("button", name="Share").click()
+    page.get_by_role("button", name="Enlarge").click()
+    page.route("**/qr-code", lambda route: route.abort())
+    page.get_by_role("button", name="Use the view link").click()
+    expect(page.locator("#sharing-qr")).to_contain_text("There is no QR code")
+    expect(page.locator("#link-view-link")).to_be_visible()
+
+
 def test_new_board_is_untitled_and_nobody_is_asked_to_keep_the_greeting(open_page):
     page = open_page(private_demo()).page
     greeted(page)

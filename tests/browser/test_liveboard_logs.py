@@ -76,7 +76,7 @@ def work_on_board(page):
     expect(page.locator(BOARD)).to_have_attribute("data-rev", "2")
     wait_until(page, IS_KEPT)
     page.reload()
-    with page.expect_response("**/qr-code"):
+    with page.expect_response(lambda answer: "/qr-code" in answer.url and answer.ok):
         shared_link(page)
     settle(page)
     choose(page, "rooms")

@@ -137,3 +137,23 @@ def test_changes_behind_a_running_write_survive_the_page(open_page: Open) -> Non
     page.mouse.move(600, 400, steps=4)
     page.reload()
     expect_revision(page, 2)
+
+
+def test_svg_report_names_connections_markers_links_and_transparent_layers(open_page: Open) -> None:
+    page = enter(open_page, "svg-losses")
+    opening = '<svg xmlns="http://www.w3.org/2000/svg" xmlns:inkscape="http://www.inkscape.org/namespaces/inkscape">'
+    box = '<rect id="box" width="50" height="50"/>'
+    line = '<path d="M60 10L100 50L200 10" fill="none" stroke="black" {}/>'
+    markers = '<marker id="dot"><circle r="4"/></marker><marker id="tip"><path d="M0 0L9 4L0 8z"/></marker>'
+    said_of_content = {
+        line.format('inkscape:connection-start="#box"'): "Not kept: connections of Inkscape (1).",
+        line.format('marker-start="url(#dot)"'): "Not kept: special arrowheads (1).",
+        line.format('marker-mid="url(#tip)"'): "Not kept: markers within lines (1).",
+        line.format('marker-end="url(#tip)"'): "",
+        '<g opacity="0"><text>answer</text></g>': "Not kept: hidden layers (1).",
+        f'<a href="https://a.example"><a href="https://b.example">{box}</a></a>': "Not kept: links around links (1).",
+        f'<a href="https://a.example"><a href="https://b.example">{box}</a>{box}</a>': "",
+    }
+    for content, words in said_of_content.items():
+        said = drop(page, "drawing.svg", f"{opening}{markers}{box}{content}</svg>")
+        assert said.partition(".")[2].strip() == words, content

@@ -9,7 +9,7 @@ import { TARGETS_MAX } from "../core/operations.js";
 export function checkConnections(marks, lose) {
   const ids = new Set(marks.map(({ id }) => id));
   for (const anchor of marks.flatMap(({ set }) => [set?.start, set?.end])) {
-    if (anchor && !ids.has(anchor.of)) lose("connections to missing objects");
+    if (anchor && !ids.has(anchor.of)) lose("connections to groups, labels or missing objects");
   }
 }
 

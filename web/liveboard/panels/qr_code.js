@@ -41,6 +41,7 @@ export async function showQrCode(board, links) {
     controls.append(enlarger());
   } catch (error) {
     picture.remove();
+    delete byId("sharing").dataset.enlarged;
     words.firstElementChild?.replaceChildren(`There is no QR code. ${explain(error).headline}. Copy the link instead.`);
   }
 }

@@ -72,6 +72,7 @@ export function marksOfScene({ elements, files, paper = WHITE }, measure, lose) 
       if (!first) return [];
       const isOne = others.length === 0 && first.kind !== "stroke";
       if (first.kind === "stroke" && (label || element.startBinding || element.endBinding || element.type === "arrow")) lose("heads, labels and connections of very long lines");
+      if (element.link && label?.link && label.link !== element.link) lose("links of labels");
       const attachments = [...extraStyleOf(note ?? element, first, label, label && element.points ? paperAt(label, areas, paper) : paper), ...linksOf(element.link || label?.link, lose)];
       const { author } = note ?? (element.note ? element : {});
       if (author) attachments.push({ key: "author", value: String(author) });

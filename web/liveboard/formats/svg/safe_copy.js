@@ -15,12 +15,13 @@ const TOOLTIPS = ["title", "desc"];
 const GEOMETRY = "id class x y dx dy x1 y1 x2 y2 cx cy r rx ry width height d points transform viewBox preserveAspectRatio textLength lengthAdjust data-liveboard".split(" ");
 const PROPERTIES = [
   "fill", "fill-rule", "fill-opacity", "stroke", "stroke-width", "stroke-opacity", "stroke-dasharray", "opacity", "color", "display", "visibility",
-  "font-size", "text-anchor", "dominant-baseline", "marker-start", "marker-end", "transform", "transform-origin", "clip-path", "mask-image", "filter",
+  "font-size", "text-anchor", "dominant-baseline", "marker-start", "marker-mid", "marker-end", "transform", "transform-origin", "clip-path", "mask-image", "filter",
   "direction", "unicode-bidi", "white-space", "background-color",
 ];
 /** Comments and CDATA sections may contain what looks like a tag, and attribute values may contain ">". */
 const MARKUP = /<!--[^]*?(?:-->|$)|<!\[CDATA\[[^]*?(?:\]\]>|$)|<\/?[\w:](?:[^<>"']|"[^<"]*"|'[^<']*')*>/g;
 const ATTRIBUTE = /(\s)([\w:.-]+)(\s*=\s*(?:"[^"]*"|'[^']*'))/g;
+const INKSCAPE_CONNECTIONS = ["inkscape:connection-start", "inkscape:connection-end"];
 const BLOCKS = ["br", "div", "p", "li", "tr", "h1", "h2", "h3"];
 
 /** A value may refer only to something in the file itself. @param {string} value */
@@ -83,6 +84,7 @@ export function safeCopy(text, lose) {
     if (localName === "foreignObject" && element.querySelector("a[href], img")) lose("links and images inside texts");
     if (depth > 0 && [...element.children].some((child) => TOOLTIPS.includes(child.localName) && child.textContent?.trim())) lose("tooltips and descriptions");
     if (depth === 0 && element.getAttribute("content")?.includes("mxfile")) lose("connections and editing data of draw.io");
+    if (INKSCAPE_CONNECTIONS.some((key) => element.hasAttribute(key))) lose("connections of Inkscape");
     const href = element.getAttribute("href") ?? element.getAttribute("xlink:href") ?? "";
     if (localName === "a") made.dataset.link = href;
     if (localName === "image") made.dataset.href = href;

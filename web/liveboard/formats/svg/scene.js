@@ -68,8 +68,9 @@ function elementsOf(node, inherited, context) {
   const style = getComputedStyle(node);
   const opacity = inherited * Number(style.opacity);
   const matrix = node instanceof SVGGraphicsElement && node.getScreenCTM();
-  if (style.display === "none") context.lose(node.childElementCount ? "hidden layers" : "invisible objects");
-  if (style.display === "none" || !opacity || !matrix || node.dataset.liveboard === "paper") return [];
+  const isHidden = style.display === "none" || !opacity;
+  if (isHidden) context.lose(node.childElementCount ? "hidden layers" : "invisible objects");
+  if (isHidden || !matrix || node.dataset.liveboard === "paper") return [];
   if ([style.clipPath, style.maskImage, style.filter].some((value) => value !== "none")) context.lose("clipping, masks and filters");
   const { localName } = node;
   const { a, b, c, d, e, f } = matrix;
@@ -82,7 +83,9 @@ function elementsOf(node, inherited, context) {
   if (localName === "g" || localName === "svg") {
     const children = [...node.children].flatMap((child) => elementsOf(child, opacity, context));
     const { link } = node.dataset;
-    if (link && children[0]) children[0].link ??= link;
+    const unlinked = children.find((child) => child.link === undefined);
+    if (link && unlinked) unlinked.link = link;
+    else if (link && children.length) context.lose("links around links");
     return rejoined(node, children, boxOf);
   }
   if (style.visibility !== "visible") {
@@ -117,6 +120,7 @@ function elementsOf(node, inherited, context) {
     if (Math.abs(a * c + b * d) > 0.01 * scale ** 2) context.lose("skew");
     return box.width && box.height ? [{ ...base, ...box, type: localName === "rect" ? "rectangle" : "ellipse", roundness: radius && { value: radius * scale } }] : [];
   }
+  reportMarkers(style, context);
   const [startArrowhead, endArrowhead] = [style.markerStart, style.markerEnd].map((marker) => (marker === "none" ? null : "arrow"));
   const line = { ...base, type: "line", x: 0, y: 0, startArrowhead, endArrowhead, evenOdd: style.fillRule === "evenodd" };
   return outlinesOf(subpathsOf(pathDataOf(node)).map((path) => path.map(place)), line);
@@ -150,6 +154,15 @@ function outlinesOf(paths, line) {
     ...(line.backgroundColor !== "transparent" && paths.some(({ length }) => length > 2) ? [area] : []),
     ...(line.strokeColor === "transparent" ? [] : paths.map((points) => ({ ...line, backgroundColor: "transparent", points }))),
   ];
+}
+
+/** The board has one kind of arrowhead, and none within a line. @param {CSSStyleDeclaration} style @param {Context} context */
+function reportMarkers(style, { source, lose }) {
+  if (style.markerMid !== "none") lose("markers within lines");
+  for (const marker of [style.markerStart, style.markerEnd]) {
+    const id = /#([^")]+)/.exec(marker)?.[1];
+    if (id && source.getElementById(id)?.querySelector("circle, ellipse, rect, text, image")) lose("special arrowheads");
+  }
 }
 
 /** @param {Element} node */

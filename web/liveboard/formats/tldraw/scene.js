@@ -171,7 +171,7 @@ function arrowOf(shape, { shapes, bindings, lose }) {
   const endOf = (/** @type {string} */ name) => {
     const { boundShapeId, normalizedAnchor, isPrecise = true, isExact = false } = bindings.get(`${id} ${name}`) ?? props[name];
     const target = shapes.get(boundShapeId);
-    if (boundShapeId && !target) lose("connections to missing objects");
+    if (boundShapeId && !target) lose("connections to groups, labels or missing objects");
     if (!target) return { point: onPage(shape, [props[name].x, props[name].y]) };
     const [{ x, y }, [width, height]] = [isPrecise ? normalizedAnchor : { x: 0.5, y: 0.5 }, sizeOf(target)];
     const binding = { elementId: boundShapeId, fixedPoint: [x, y], isAnchor: elbowed || !(isExact || Math.abs(bend) >= 1) };
