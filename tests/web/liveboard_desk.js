@@ -3,6 +3,7 @@
 import { Others } from "../../web/liveboard/client/presence.js";
 import { encodePreview } from "../../web/liveboard/client/previews.js";
 import { Replica } from "../../web/liveboard/client/replica.js";
+import { UndoHistory } from "../../web/liveboard/client/undo_history.js";
 import { compareRanks } from "../../web/liveboard/core/features.js";
 import { keyOf } from "../../web/liveboard/core/operations.js";
 import { put } from "../../web/liveboard/editor/clipboard.js";
@@ -24,6 +25,7 @@ const measure = (text, size) => (text.length * size) / 2;
 
 export class Desk extends EventTarget {
   others = new Others();
+  undoHistory = new UndoHistory();
   role = 1;
   mayChangeOthers = true;
   title = "";

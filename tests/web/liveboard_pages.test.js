@@ -2,72 +2,36 @@
 
 import assert from "node:assert/strict";
 import test from "node:test";
-import { withSettings } from "../../web/liveboard/client/settings.js";
 import { keyOf } from "../../web/liveboard/core/operations.js";
+import { chosen } from "../../web/liveboard/editor/clipboard.js";
+import { cut } from "../../web/liveboard/editor/cutting.js";
 import { deletePage, insertPage, movePage } from "../../web/liveboard/editor/page_edits.js";
 import { csvOf, sectionsOf } from "../../web/liveboard/formats/notes_export.js";
+import { sheetsOf } from "../../web/liveboard/formats/sheets.js";
+import { withGroups } from "../../web/liveboard/geometry/groups.js";
 import { homesOf } from "../../web/liveboard/geometry/page_contents.js";
-import { framesOf, pagesOf } from "../../web/liveboard/geometry/page_order.js";
+import { placeForDocument } from "../../web/liveboard/geometry/page_layout.js";
+import { pagesOf } from "../../web/liveboard/geometry/page_order.js";
+import { notesOnOverlaps, notesOnSheets } from "../../web/liveboard/page/export_report.js";
 import { Desk } from "./liveboard_desk.js";
 import { LAYOUTS, pick, TIDY, whole } from "./liveboard_layouts.js";
+import {
+  addPage,
+  addPdf,
+  addShuffled,
+  addText,
+  cornerOf,
+  make,
+  messagesOf,
+  offsetOf,
+  orderOn,
+  pageKeyOf,
+  STYLE,
+  units,
+} from "./liveboard_page_kit.js";
 import { dice } from "./liveboard_ruler.js";
 
-/** @typedef {import("./liveboard_layouts.js").Meant} Meant */
-
 const SEEDS = Number(process.env.SEEDS ?? 60);
-const STYLE = { color: 0, size: 8, opacity: 100, fill: 0 };
-const SHEET = { width: 827, height: 1169, isSheet: true };
-
-/** @param {number} pixels */
-const units = (pixels) => Math.round(8 * pixels);
-
-/** @param {Desk} desk @param {any[]} marks */
-const make = (desk, marks) => desk.doAll(withSettings(marks, desk.replica));
-
-/** @param {Desk} desk @param {Meant} page @returns {string} the key of the frame */
-function addPage(desk, { x, y, width, height, isSheet, turn = 0 }, words = "Frame") {
-  const box = { x0: units(x), y0: units(y), x1: units(x) + units(width), y1: units(y) + units(height) };
-  const set = isSheet ? { turn, locked: 1, groupName: "page" } : { turn };
-  const frame = { kind: "shape", form: "rectangle", ...STYLE, ...box, set: { ...set, frame: 1, words } };
-  const file = { kind: "image", type: "image/webp", sha256: "a".repeat(64), fileBytes: 9 };
-  const picture = { ...file, x: box.x0, y: box.y0, width: units(width), height: units(height), set };
-  return make(desk, isSheet ? [frame, picture] : [frame])[0] ?? "";
-}
-
-/** @param {Desk} desk @param {number} x @param {number} y */
-function addText(desk, x, y, text = "x") {
-  return (
-    make(desk, [{ kind: "text", form: "text", ...STYLE, size: 80, x: units(x), y: units(y), width: 0, text }])[0] ?? ""
-  );
-}
-
-/** Makes the pages in a random order. @param {Desk} desk @param {Meant[]} meant @param {() => number} roll @returns {string[]} the keys in the meant order */
-function addShuffled(desk, meant, roll) {
-  const lots = meant.map((page) => ({ page, lot: roll(), key: "" }));
-  for (const each of lots.toSorted((one, other) => one.lot - other.lot)) each.key = addPage(desk, each.page);
-  return lots.map(({ key }) => key);
-}
-
-/** @param {Desk} desk @param {number} count @returns {string[]} */
-function addPdf(desk, count) {
-  return Array.from({ length: count }, (_, at) => addPage(desk, { x: 0, y: at * 1233, ...SHEET }, `Page ${at + 1}`));
-}
-
-/** @param {Desk} desk */
-const orderOn = (desk) => framesOf(desk.scene).map((frame) => keyOf(frame.operation));
-
-/** The upper left corner of a frame or a text. @param {Desk} desk @param {string} key */
-function cornerOf(desk, key) {
-  const { operation, dx, dy } = /** @type {any} */ (desk.scene.get(key));
-  return { x: (operation.x0 ?? operation.x) + dx, y: (operation.y0 ?? operation.y) + dy };
-}
-
-/** @param {Desk} desk @param {string} key @param {string} frame */
-function offsetOf(desk, key, frame) {
-  const mark = cornerOf(desk, key);
-  const page = cornerOf(desk, frame);
-  return { dx: mark.x - page.x, dy: mark.y - page.y };
-}
 
 /** @param {Desk} desk @param {string} message */
 function assertApart(desk, message) {
@@ -185,9 +149,7 @@ test("a frame takes the frames within it along, and those move only within it", 
   const left = addPage(desk, { x: 0, y: 0, width: 900, height: 500 });
   const inner = addPage(desk, { x: 50, y: 50, width: 200, height: 200 });
   const right = addPage(desk, { x: 1000, y: 0, width: 900, height: 500 });
-  /** @type {string[]} */
-  const said = [];
-  desk.editor.addEventListener("say", (event) => said.push(/** @type {CustomEvent} */ (event).detail));
+  const said = messagesOf(desk);
   movePage(desk.editor, left, 1);
   movePage(desk.editor, inner, -1);
   assert.deepEqual(orderOn(desk), [right, left, inner]);
@@ -205,4 +167,137 @@ test("CSV follows the order, and says where a label differs from it", () => {
     '"Page 2 (labelled “Page 1”)","one","",0',
     '"Page 3","three","",0',
   ]);
+});
+
+for (const [name, layOut] of Object.entries(TIDY)) {
+  test(`${name}: something far away leaves the order of the other pages alone`, () => {
+    for (let seed = 1; seed <= SEEDS; seed += 1) {
+      const roll = dice(seed);
+      const desk = new Desk("a");
+      const keys = addShuffled(desk, layOut(roll), roll);
+      for (let left = whole(roll, 0, 2); left > 0; left -= 1) insertPage(desk.editor, pick(roll, keys));
+      const before = orderOn(desk);
+      const x = pick(roll, [-40_000, 0, 40_000]);
+      const y = x ? roll(-1500, 1500) : pick(roll, [-40_000, 40_000]);
+      addPage(desk, { x, y, width: 827, height: roll(300, 6000), isSheet: roll() < 0.5 });
+      const after = orderOn(desk).filter((key) => before.includes(key));
+      assert.deepEqual(after, before, `seed ${seed}`);
+    }
+  });
+}
+
+test("pages that two people move to one place keep their pictures and their writing, and all are exported", () => {
+  const me = new Desk("a");
+  const you = new Desk("b");
+  const keys = addPdf(me, 3);
+  const texts = keys.map((_, at) => addText(me, 400, at * 1233 + 500));
+  const pictures = pagesOf(me.scene).map((page) => keyOf(page.picture?.operation));
+  me.save(you);
+  movePage(me.editor, keys[0], 1);
+  movePage(you.editor, keys[1], 1);
+  me.save(you);
+  you.save(me);
+  const pages = pagesOf(me.scene);
+  const sheets = sheetsOf(me.scene, pages, false);
+  for (const [at, page] of pages.entries()) {
+    const own = keys.indexOf(page.key);
+    const shown = sheets[at].layers.flatMap(({ marks }) => marks.map(({ operation }) => keyOf(operation)));
+    assert.deepEqual(shown, [pictures[own], texts[own]]);
+  }
+  assert.match(notesOnOverlaps(pages, [...me.scene.marks()]).join(), /pages 1 and 2 overlap/);
+  movePage(me.editor, pages[0].key, 1);
+  assertApart(me, "after the move");
+  assert.deepEqual(notesOnOverlaps(pagesOf(me.scene), [...me.scene.marks()]), []);
+  for (const [at, text] of texts.entries()) assert.deepEqual(offsetOf(me, text, keys[at]), { dx: 3200, dy: 4000 });
+});
+
+test("deleting a blank page leaves the page beneath it whole", () => {
+  const desk = new Desk("a");
+  const [first, last] = addPdf(desk, 2);
+  const old = addText(desk, 400, 1500);
+  deletePage(desk.editor, last);
+  const deletion = desk.replica.seq;
+  const blank = insertPage(desk.editor, first);
+  const fresh = addText(desk, 400, 1600);
+  desk.doAll([{ kind: "visibility", visible: false, seqs: [deletion] }]);
+  const said = messagesOf(desk);
+  deletePage(desk.editor, blank);
+  assert.match(said.join(), /with 1 object\./);
+  assert.ok(desk.scene.get(old) && pagesOf(desk.scene)[1].picture);
+  assert.equal(desk.scene.get(fresh), undefined);
+});
+
+test("a note stays with the page that it lies beside when a wider page comes next to it", () => {
+  const desk = new Desk("a");
+  const [first] = addPdf(desk, 2);
+  const wide = addPage(desk, { x: 0, y: 2466, width: 1169, height: 827, isSheet: true });
+  const near = addText(desk, 1150, 1100);
+  const far = addText(desk, 1900, 1100);
+  movePage(desk.editor, wide, -1);
+  assert.equal(pageKeyOf(desk, near), first);
+  assert.equal(pageKeyOf(desk, far), undefined);
+});
+
+test("a move says when a note from below its page comes to lie on another", () => {
+  const desk = new Desk("a");
+  const [, last] = addPdf(desk, 2);
+  addText(desk, 400, 2700);
+  const said = messagesOf(desk);
+  movePage(desk.editor, last, -1);
+  assert.match(said.join(), /now belong to page 2 \(1\)/);
+});
+
+test("an arrow between two pages is no part of a page that it passes", () => {
+  const desk = new Desk("a");
+  const [, middle] = addPdf(desk, 3);
+  const box = (/** @type {number} */ y) => ({ ...STYLE, kind: "shape", x0: 3000, y0: y, x1: 3500, y1: y + 500 });
+  const [start, end] = ["from", "to"].map((of) => ({ of, x: 500, y: 500 }));
+  const [, , arrow] = make(desk, [
+    { ...box(4000), form: "rectangle", id: "from" },
+    { ...box(24_000), form: "rectangle", id: "to" },
+    { ...box(0), form: "arrow", set: { start, end } },
+  ]);
+  const sheets = sheetsOf(desk.scene, pagesOf(desk.scene), false);
+  const showing = sheets.map(({ layers }) => layers[0].marks.includes(desk.scene.get(arrow)));
+  assert.deepEqual(showing, [true, false, true]);
+  assert.deepEqual(notesOnSheets(sheets).slice(0, 1), [
+    "Arrows between two pages end at the edges of their pages (1).",
+  ]);
+  deletePage(desk.editor, middle);
+  assert.ok(desk.scene.get(arrow));
+});
+
+test("a copy and a cut of a page include its margin", () => {
+  const desk = new Desk("a");
+  const [first] = addPdf(desk, 2);
+  const note = addText(desk, 1000, 500);
+  const other = addText(desk, 1000, 1800);
+  desk.editor.select(withGroups(desk.scene, [first]));
+  desk.editor.change(desk.editor.selected, (targets) => ({ kind: "arrange", targets, locked: 0 }));
+  const marks = chosen(desk.editor);
+  assert.ok(marks.includes(desk.scene.get(note)));
+  cut(desk.editor, marks);
+  assert.equal(desk.scene.get(note), undefined);
+  assert.ok(desk.scene.get(other));
+});
+
+test("the margins of a further PDF and of the one before it do not meet", () => {
+  const desk = new Desk("a");
+  addPdf(desk, 1);
+  const [x] = placeForDocument(desk.scene, pagesOf(desk.scene), units(1169));
+  assert.ok(x - units(1169) > units(2 * 827));
+});
+
+test("selected slides get a sheet each, and an inserted slide looks like its neighbour", () => {
+  const desk = new Desk("a");
+  const set = { frame: 1, words: "Slide 1", letters: 320 };
+  const [slide] = make(desk, [
+    { kind: "shape", form: "rectangle", ...STYLE, size: 16, x0: 0, y0: 0, x1: 7680, y1: 4320, set },
+  ]);
+  const blank = desk.scene.get(insertPage(desk.editor, slide));
+  assert.deepEqual([blank.size, blank.features.values.letters], [16, 320]);
+  const kinds = () => sheetsOf(desk.scene, pagesOf(desk.scene), true).map(({ kind }) => kind);
+  assert.deepEqual(kinds(), ["frame", "frame"]);
+  addText(desk, 0, 2000);
+  assert.deepEqual(kinds(), ["board", "frame", "frame"]);
 });

@@ -47,7 +47,8 @@ export function myBoards() {
 
 /** Removes a board from the list, with its links and offline copies. Unsaved changes wait for the next visit. @param {string} room */
 export async function forgetBoard(room) {
-  for (const item of [PREFIX, OPENED, "liveboard-view-", "liveboard-unclaimed-"]) forget(item + room);
+  for (const item of [PREFIX, OPENED, "liveboard-view-", "liveboard-ties-", "liveboard-unclaimed-"])
+    forget(item + room);
   await removeCopies(room);
 }
 

@@ -7,7 +7,7 @@ import { keyOf, partsOf } from "../core/operations.js";
  * The numbers by site, ascending: one site, unless the server took that from this page in the middle of the step.
  * `isReversed`: it took another step back, so doing that again is hiding it.
  * `hidden`: the removals that it has taken back. They count exactly while its other operations do not.
- * @typedef {{sites: Record<string, number[]>, isReversed?: boolean, hidden?: Record<string, number[]>}} Step
+ * @typedef {{sites: Record<string, number[]>, isReversed?: boolean, isPageEdit?: boolean, hidden?: Record<string, number[]>}} Step
  */
 /** A step and whether its operations are to count from now on. @typedef {Step & {visible: boolean}} Turn */
 

@@ -5,7 +5,7 @@ import { exportBoard, importBoard } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { boxOfNew } from "../formats/placement.js";
-import { withContents } from "../geometry/groups.js";
+import { withBelongings } from "../geometry/page_contents.js";
 import { layoutOf } from "../geometry/text_layout.js";
 import { lacksOf, sayLacks } from "./copy_lacks.js";
 import { revealSelection, SHIFT_UNITS, shiftOffStack, shiftToFreeSpace } from "./sight.js";
@@ -17,9 +17,9 @@ import { revealSelection, SHIFT_UNITS, shiftOffStack, shiftToFreeSpace } from ".
 /** A copy starts without the comments of its original. */
 const THREAD = ["comment", "resolved"];
 
-/** What is selected, with the contents of its frames, the lowest first. @param {EditorState} editor */
+/** What is selected, with the contents and margins of its frames, the lowest first. @param {EditorState} editor */
 export function chosen(editor) {
-  return editor.marksOf(withContents(editor.stage.scene, editor.selected)).sort(compareRanks);
+  return editor.marksOf(withBelongings(editor.stage.scene, editor.selected)).sort(compareRanks);
 }
 
 /** Marks as a text that is both a board file and a clipboard of Excalidraw. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] of their images @param {object} [about] further fields: what a copy lacks, and the cut */

@@ -2,12 +2,14 @@
 
 import { withSettings } from "../client/settings.js";
 import { COORDINATE_MAX, keyOf, partsOf } from "../core/operations.js";
+import { CLAIM, claimantOf } from "../geometry/page_claims.js";
 import { homesOf } from "../geometry/page_contents.js";
-import { planInsertion, planSwap, shiftOf, siblingsOf, withParents } from "../geometry/page_layout.js";
-import { BLANK_PAGE, pagesOf } from "../geometry/page_order.js";
+import { planInsertion, planSwap, shiftOf, siblingsOf } from "../geometry/page_layout.js";
+import { BLANK_PAGE, pagesOf, withParents } from "../geometry/page_order.js";
 import { draftOf } from "./editor_state.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
+/** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
 /** @typedef {import("../geometry/page_layout.js").Layout} Layout */
 /** @typedef {import("../geometry/page_layout.js").Plan} Plan */
@@ -28,9 +30,9 @@ export function movePage(editor, key, step) {
   }
   const plan = step > 0 ? planSwap(layout, page, other) : planSwap(layout, other, page);
   if (!isOnBoard(plan)) return editor.say(NO_ROOM);
-  editor.board.doAll(placing(editor, layout, plan));
+  doPageEdit(editor, placing(editor, layout, plan));
   const now = pagesOf(layout.scene).find((each) => each.key === key);
-  editor.say(`Page ${page.number} is now page ${now?.number}.`);
+  editor.say(`Page ${page.number} is now page ${now?.number}.${wordsOnStrays(editor, layout)}`);
 }
 
 /**
@@ -48,8 +50,8 @@ export function insertPage(editor, key) {
   }
   const frame = blankFrame(/** @type {Box} */ (plan.get(fresh)), before);
   const { board } = editor;
-  const [made = ""] = board.doAll([...withSettings([frame], board.replica), ...placing(editor, layout, plan)]);
-  editor.say(`Inserted a blank page after page ${before.number}.`);
+  const [made = ""] = doPageEdit(editor, [...withSettings([frame], board.replica), ...placing(editor, layout, plan)]);
+  editor.say(`Inserted a blank page after page ${before.number}.${wordsOnStrays(editor, layout)}`);
   return made;
 }
 
@@ -63,12 +65,32 @@ export function deletePage(editor, key) {
     if (withParents(home.page).includes(page)) gone.add(each);
   }
   const targets = editor.idsOf(gone).map((id) => ({ ...id, ranges: [] }));
-  /** @type {import("../core/types.d.ts").Body[]} */
+  /** @type {Body[]} */
   const erasing = partsOf(targets).map((part) => ({ kind: "erase", targets: part }));
-  editor.board.doAll([...editor.stage.bindings.released(gone, layout.scene), ...erasing]);
+  doPageEdit(editor, [...editor.stage.bindings.released(gone, layout.scene), ...erasing]);
   const count = gone.size - (page.picture ? 2 : 1);
   const along = count ? ` with ${count} ${count === 1 ? "object" : "objects"}` : "";
   editor.say(`Deleted page ${page.number}${along}. Undo brings it back.`);
+}
+
+/** Undo and Redo of such a step take along what is on its pages by then. @param {EditorState} editor @param {Body[]} bodies */
+function doPageEdit({ board }, bodies) {
+  const keys = board.doAll(bodies);
+  const step = board.undoHistory.nextUndo;
+  if (step) step.isPageEdit = true;
+  return keys;
+}
+
+/** What lay far above or below its page is at the height of another page once that comes next to it. @param {EditorState} editor @param {Layout} before */
+function wordsOnStrays(editor, before) {
+  const { homes } = layoutOf(editor);
+  const pagesNow = [...before.homes].flatMap(([key, { page }]) => {
+    const now = homes.get(key)?.page;
+    return now && now.key !== page.key ? now.number : [];
+  });
+  if (!pagesNow.length) return "";
+  const numbers = new Intl.ListFormat("en-GB").format(new Set(pagesNow.map(String)));
+  return ` Some objects from above or below a page now belong to page ${numbers} (${pagesNow.length}).`;
 }
 
 /** @param {EditorState} editor @returns {Layout} */
@@ -96,15 +118,36 @@ function placing(editor, { scene, homes }, plan) {
   const moves = [...homes].flatMap(([key, home]) => {
     const shift = shiftOf(plan, home.page);
     const shown = scene.get(key);
-    return shift && shown ? [{ shown, ...shift }] : [];
+    return shift && shown ? [{ shown, page: home.page, ...shift }] : [];
   });
-  return editor.placing(moves);
+  return [...editor.placing(moves), ...claiming(editor, moves)];
 }
 
-/** A blank page is locked among the pages of a PDF. @param {Box} box @param {Page} before @returns {import("../core/types.d.ts").Mark} */
+/**
+ * Somebody else may move another page to the same place at once. The claims then tell the two pages' objects apart.
+ * @param {EditorState} editor @param {{shown: import("../core/types.d.ts").Shown, page: Page}[]} moves @returns {Body[]}
+ */
+function claiming(editor, moves) {
+  /** @type {Map<Page, string[]>} */
+  const claimed = new Map();
+  for (const { shown, page } of moves) {
+    if (!claimed.has(page)) claimed.set(page, []);
+    // The claim on the frame says when the page has arrived.
+    if (shown === page.frame || claimantOf(shown) !== page.key) claimed.get(page)?.push(keyOf(shown.operation));
+  }
+  return [...claimed].flatMap(([page, keys]) => {
+    const value = JSON.stringify({ page: page.key });
+    return partsOf(editor.idsOf(keys)).map((targets) => ({ kind: "attach", targets, key: CLAIM, value }));
+  });
+}
+
+/** A blank page looks like the frame before it, and is locked among the pages of a PDF. @param {Box} box @param {Page} before @returns {import("../core/types.d.ts").Mark} */
 function blankFrame(box, before) {
-  const set = { frame: 1, words: BLANK_PAGE, ...(before.document && { locked: 1 }) };
-  return { kind: "shape", form: "rectangle", ...PAGE_OUTLINE, ...box, set };
+  const { color, size, opacity, features } = before.frame;
+  const { letters, dash } = features?.values ?? {};
+  const look = { ...(letters && { letters }), ...(dash && { dash }) };
+  const set = { frame: 1, words: BLANK_PAGE, ...look, ...(before.document && { locked: 1 }) };
+  return { kind: "shape", form: "rectangle", color, size, opacity, fill: 0, ...box, set };
 }
 
 /** The blank page as it will show, still on top of the page before it. @param {Page} before @returns {Page} */

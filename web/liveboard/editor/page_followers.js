@@ -1,54 +1,75 @@
-// Keeps this person's new objects on their page when a locked page moves without them. That happens to a stroke that is
-// under way or was drawn offline, because the mover has not seen it, and to later ink when the mover undoes the move.
+// Keeps objects on their page when it moves without them, and off the other pages when it goes without them. That happens
+// to work that the mover has not seen, because it is under way or was done offline, and to later work when a step is undone.
 
 import { keyOf } from "../core/operations.js";
 import { boxOf } from "../geometry/boxes.js";
-import { nearestPage } from "../geometry/page_contents.js";
+import { pageAt } from "../geometry/page_contents.js";
+import { shiftApart } from "../geometry/page_layout.js";
+import { coveredBy, pagesOf } from "../geometry/page_order.js";
+import { sceneOf } from "../geometry/page_past.js";
+import { followsItsShapes, isLockedPage, settleTies, tieOf, tiesOn } from "./page_ties.js";
+import { StoredTies } from "./stored_ties.js";
 
+/** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
 /** @typedef {import("../geometry/page_order.js").Page} Page */
-/** Where an object's page lay, and how far the object had been moved then. @typedef {{pageKey: string, box: Box, dx: number, dy: number}} Tie */
+/** @typedef {import("./page_ties.js").Move} Move */
 
-/** @param {Page} page */
-const isLockedPage = (page) => Boolean(page.document && page.frame.features?.values.locked);
+const MOVED = "Your page has moved. What you wrote on it has moved along.";
+const GONE = "Your page was deleted.";
+const BACK = "Your page is back, and what you wrote is on it again.";
 
 export class PageFollowers {
   #editor;
   #pager;
-  /** By the key of the object. @type {Map<string, Tie>} */
-  #ties = new Map();
-  /** The version of the scene with which the ties were compared last. */
-  #comparedVersion = -1;
+  #stored;
+  /** By the key of the object. */
+  #ties;
+  /** The keys of the stored ties that have not yet been compared with the whole board. */
+  #unchecked;
+  /** The version of the scene and the pages with which the ties were compared last. @type {{version: number, pages: Page[]}} */
+  #compared = { version: -1, pages: [] };
 
   /**
    * @param {import("./editor_state.js").EditorState} editor @param {import("../page/pager.js").Pager} pager
-   * @param {() => void} finishGesture
+   * @param {() => void} finishGesture @param {import("./stored_ties.js").Shelf} shelf
    */
-  constructor(editor, pager, finishGesture) {
+  constructor(editor, pager, finishGesture, shelf) {
     this.#editor = editor;
     this.#pager = pager;
+    this.#stored = new StoredTies(shelf);
+    this.#ties = this.#stored.read();
+    this.#unchecked = new Set(this.#ties.keys());
     const { board } = editor;
-    pager.addEventListener("moving", (event) => {
-      if (this.#isDraftOnMovingPage(/** @type {CustomEvent} */ (event).detail)) finishGesture();
-    });
+    const detailOf = (/** @type {Event} */ event) => /** @type {CustomEvent} */ (event).detail;
+    pager.addEventListener("moving", (event) => this.#carryDraft(detailOf(event), finishGesture));
     board.addEventListener("picture", () => this.#tieUnsaved());
-    board.addEventListener("renamed", (event) => this.#rename(/** @type {CustomEvent} */ (event).detail));
+    board.addEventListener("renamed", (event) => this.#rename(detailOf(event)));
     board.addEventListener("change", () => this.#follow());
+    editor.addEventListener("turned", (event) => this.#followTurn(detailOf(event)));
     this.#tieUnsaved();
+    this.#follow();
   }
 
-  /** @param {Page[]} next */
-  #isDraftOnMovingPage(next) {
-    const { draft, stage } = this.#editor;
-    const page = draft[0] && this.#lockedPageOf(boxOf(draft[0], stage.measure));
-    const after = page && next.find((each) => each.key === page.key);
-    return Boolean(page && after && (after.box.x0 !== page.box.x0 || after.box.y0 !== page.box.y0));
-  }
-
-  /** @param {Box} box */
-  #lockedPageOf(box) {
-    const page = nearestPage(box, this.#pager.pages);
-    return page && isLockedPage(page) ? page : undefined;
+  /** A stroke ends, and follows as an object. A new text goes along in its field. @param {Page[]} next @param {() => void} finishGesture */
+  #carryDraft(next, finishGesture) {
+    const editor = this.#editor;
+    const [draft] = editor.draft;
+    const box = draft && !editor.past && boxOf(draft, editor.stage.measure);
+    const page = box && pageAt(box, this.#pager.pages);
+    if (!page) return;
+    const after = next.find((each) => each.key === page.key);
+    const shift = after ? shiftBetween(page.box, after.box) : null;
+    if (after ? !shift : !isLockedPage(page)) return;
+    if (draft.operation.kind !== "text") {
+      if (isLockedPage(page)) finishGesture();
+      return;
+    }
+    // The text of an existing object moves with that object.
+    if (draft.operation.site) return;
+    const apart = pageAt(box, next) ? shiftApart(page.box, next) : 0;
+    editor.dispatchEvent(new CustomEvent("carried", { detail: shift ?? { dx: apart, dy: 0 } }));
+    editor.say(shift ? MOVED : `${GONE} ${whereWorkIs("What you are writing", apart !== 0)}`);
   }
 
   #tieUnsaved() {
@@ -57,50 +78,139 @@ export class PageFollowers {
     for (const { operation } of board.replica.unsaved) {
       const key = keyOf(operation);
       const shown = stage.scene.get(key);
-      if (!shown || this.#ties.has(key) || shown.features?.values.frame || shown.features?.values.locked) continue;
-      const page = this.#lockedPageOf(/** @type {Box} */ (stage.scene.boxOf(key)));
-      if (page) this.#ties.set(key, { pageKey: page.key, box: page.box, dx: shown.dx, dy: shown.dy });
+      if (!shown || this.#ties.has(key) || followsItsShapes(shown)) continue;
+      if (shown.features?.values.frame || shown.features?.values.locked) continue;
+      // Another tab may have left this object behind just now, together with its tie.
+      const left = operation.site === board.replica.identity.site ? undefined : this.#stored.readOne(key);
+      const page = pageAt(/** @type {Box} */ (stage.scene.boxOf(key)), this.#pager.pages);
+      if (left) this.#ties.set(key, left);
+      else if (page && isLockedPage(page)) this.#ties.set(key, tieOf(shown, page));
     }
   }
 
-  /** @param {Map<string, import("../core/types.d.ts").OpId>} names the new ids of unsaved operations */
+  /** @param {Map<string, import("../core/types.d.ts").OpId | null>} names the new ids of unsaved operations */
   #rename(names) {
     for (const [key, id] of names) {
       const tie = this.#ties.get(key);
       this.#ties.delete(key);
-      if (tie) this.#ties.set(keyOf(id), tie);
+      if (tie && id) this.#ties.set(keyOf(id), tie);
     }
   }
 
   /** It waits until this screen has the whole board and may edit. The mover's own move of an object has the same result. */
   #follow() {
     const editor = this.#editor;
-    const { scene } = editor.stage;
-    if (scene.version === this.#comparedVersion || !editor.board.replica.isSynced || !editor.canEdit) return;
-    this.#comparedVersion = scene.version;
-    const boxes = new Map(this.#pager.pages.filter(isLockedPage).map((page) => [page.key, page.box]));
-    const moves = [];
-    for (const [key, tie] of this.#ties) {
-      const shown = scene.get(key);
-      const box = boxes.get(tie.pageKey);
-      const isUnlocked = !box && scene.get(tie.pageKey);
-      if (isUnlocked) this.#ties.delete(key);
-      if (!shown || !box) continue;
-      const dx = box.x0 - tie.box.x0;
-      const dy = box.y0 - tie.box.y0;
-      const hasStayed = shown.dx === tie.dx && shown.dy === tie.dy;
-      const hasFollowed = shown.dx === tie.dx + dx && shown.dy === tie.dy + dy;
-      const hasKeptSize = box.x1 - tie.box.x1 === dx && box.y1 - tie.box.y1 === dy;
-      // Somebody has put the object elsewhere on purpose, or has resized the page.
-      if (!(hasStayed || hasFollowed) || !hasKeptSize) {
-        this.#ties.delete(key);
-        continue;
-      }
-      if (!hasFollowed) moves.push({ shown, dx, dy });
-      this.#ties.set(key, { ...tie, box, dx: tie.dx + dx, dy: tie.dy + dy });
+    const { version } = editor.stage.scene;
+    const { pages } = this.#pager;
+    const isNews = version !== this.#compared.version || pages !== this.#compared.pages;
+    if (isNews && editor.board.replica.isSynced && editor.canEdit) {
+      if (pages !== this.#compared.pages) this.#reportOverlap(this.#compared.pages, pages);
+      this.#compared = { version, pages };
+      this.#unchecked.clear();
+      this.#untieUnlocked();
+      const moves = this.#make(settleTies(this.#ties, editor.stage.scene, pages));
+      const own = moves.filter(({ shown }) => editor.board.isMine(shown.operation.site));
+      if (own.length) editor.say(wordsForWriter(own));
     }
-    if (!moves.length) return;
-    editor.board.adjust(editor.placing(moves));
-    editor.say("Your page has moved. What you wrote on it has moved along.");
+    this.#store();
   }
+
+  /** Two people's edits, or an undo, can put two pages in one place. @param {Page[]} before @param {Page[]} pages */
+  #reportOverlap(before, pages) {
+    const covering = (/** @type {Page[]} */ all) => all.filter((page) => isLockedPage(page) && coveredBy(page, all));
+    const known = new Set(covering(before).map((page) => page.key));
+    const page = covering(pages).find(({ key }) => !known.has(key));
+    if (!page) return;
+    this.#editor.say(
+      `Page ${page.number} lies on page ${coveredBy(page, pages)?.number}. Move one of them under Pages.`,
+    );
+  }
+
+  /** Whoever drags a frame, or deletes it, decides what goes along. */
+  #untieUnlocked() {
+    const unlocked = new Set(this.#pager.pages.filter((page) => !isLockedPage(page)).map((page) => page.key));
+    const present = new Set(this.#pager.pages.map((page) => page.key));
+    for (const [key, { pageKey, isOrphaned }] of this.#ties) {
+      const isNoFrame = !present.has(pageKey) && this.#editor.stage.scene.get(pageKey);
+      if (isNoFrame || (unlocked.has(pageKey) && !isOrphaned)) this.#ties.delete(key);
+    }
+  }
+
+  /**
+   * An undo or redo moves only what its step has moved. This takes along whatever else is on the pages now.
+   * @param {{step: import("../client/undo_history.js").Step, before: Shown[]}} turn
+   */
+  #followTurn({ step, before }) {
+    const editor = this.#editor;
+    const { scene } = editor.stage;
+    const { pages } = this.#pager;
+    const frames = before.filter((shown) => shown.features?.values.frame);
+    if (frames.every((frame) => scene.get(keyOf(frame.operation)) === frame)) return;
+    const earlier = sceneOf(before, scene.measure);
+    const boxes = new Map(pages.map((page) => [page.key, page.box]));
+    const ties = tiesOn(earlier, pagesOf(earlier), (page) => {
+      const box = boxes.get(page.key);
+      return (step.isPageEdit || isLockedPage(page)) && (!box || shiftBetween(page.box, box) !== null);
+    });
+    const moves = settleTies(ties, scene, pages);
+    // These ties bring the objects back when their page returns.
+    for (const [key, tie] of ties) if (tie.isOrphaned) this.#ties.set(key, tie);
+    const returning = new Map([...this.#ties].filter(([key, tie]) => tie.isOrphaned && !ties.has(key)));
+    moves.push(...settleTies(returning, scene, pages));
+    for (const [key, tie] of returning) this.#ties.set(key, tie);
+    const made = this.#make(moves);
+    if (moves.length) editor.say(wordsForTurner(made, moves.length - made.length));
+  }
+
+  /** @param {Move[]} moves @returns {Move[]} those that this person may make */
+  #make(moves) {
+    const editor = this.#editor;
+    const { board } = editor;
+    const allowed = moves.filter(({ shown }) => board.mayChangeOthers || board.isMine(shown.operation.site));
+    const real = allowed.filter(isReal);
+    if (real.length) board.adjust(editor.placing(real));
+    return allowed;
+  }
+
+  #store() {
+    const unsaved = new Set(this.#editor.board.replica.unsaved.map(({ operation }) => keyOf(operation)));
+    const { scene } = this.#editor.stage;
+    const needed = [...this.#ties].filter(
+      ([key, tie]) => unsaved.has(key) || this.#unchecked.has(key) || (tie.isOrphaned && scene.get(key)),
+    );
+    this.#stored.write(needed);
+  }
+}
+
+/** @param {Move} move */
+const isReal = ({ dx, dy }) => dx !== 0 || dy !== 0;
+
+/** Null if the box has stayed, or has changed its size. @param {Box} before @param {Box} after */
+function shiftBetween(before, after) {
+  const dx = after.x0 - before.x0;
+  const dy = after.y0 - before.y0;
+  const hasKeptSize = after.x1 - before.x1 === dx && after.y1 - before.y1 === dy;
+  return hasKeptSize && (dx || dy) ? { dx, dy } : null;
+}
+
+/** @param {string} work @param {boolean} isApart */
+function whereWorkIs(work, isApart) {
+  return `${work} is kept ${isApart ? "to the left of the pages" : "without a page"}.`;
+}
+
+/** @param {Move[]} moves at least one */
+function wordsForWriter(moves) {
+  const orphans = moves.filter(({ cause }) => cause === "gone");
+  if (orphans.length) return `${GONE} ${whereWorkIs("What you wrote on it", orphans.some(isReal))}`;
+  return moves.some(({ cause }) => cause === "back") ? BACK : MOVED;
+}
+
+/** @param {Move[]} moves @param {number} refusedCount */
+function wordsForTurner(moves, refusedCount) {
+  const orphans = moves.filter(({ cause }) => cause === "gone");
+  const sentences = [];
+  if (orphans.length) sentences.push(whereWorkIs("Later work on the removed page", orphans.some(isReal)));
+  if (moves.length > orphans.length) sentences.push("Later work has moved along with its page.");
+  if (refusedCount) sentences.push(`Other people's objects could not move with their page (${refusedCount}).`);
+  return sentences.join(" ");
 }

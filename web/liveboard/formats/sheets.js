@@ -1,11 +1,12 @@
-// Lays a board out on the sheets of a PDF. Every object is whole on at least one sheet. No browser needed.
+// Lays a board out on the sheets of a PDF. Every object is whole on at least one sheet, except a bare arrow between two pages.
+// No browser needed.
 
 import { compareRanks } from "../core/features.js";
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { grown, holds, meets, united } from "../geometry/boxes.js";
-import { withContents } from "../geometry/groups.js";
-import { homesOf } from "../geometry/page_contents.js";
-import { BLANK_PAGE } from "../geometry/page_order.js";
+import { areaOf, withContents } from "../geometry/groups.js";
+import { homesOf, shapesOf } from "../geometry/page_contents.js";
+import { BLANK_PAGE, overlap, withParents } from "../geometry/page_order.js";
 import { clustersOf } from "./clusters.js";
 import { paperOf, sizeOfBox } from "./paper.js";
 
@@ -21,6 +22,7 @@ import { paperOf, sizeOfBox } from "./paper.js";
  * @property {Box} view the part of the board that the sheet shows
  * @property {Layer[]} layers later ones cover earlier ones
  * @property {Paper} [paper] without it, the sheet is as large as its view
+ * @property {Shown[]} [cutLines] the arrows that lead from this page to another, and are whole on no sheet
  */
 
 /** The white space around a drawing. */
@@ -41,7 +43,8 @@ export function sheetsOf(scene, allPages, isSelection) {
   const pages = allPages.filter((page) => scene.get(page.key));
   const layout = new Layout(scene, pages);
   if (pages.some((page) => page.document)) return layout.document();
-  return [layout.board(), ...(isSelection ? [] : pages.map((page) => layout.frame(page)))];
+  const frames = pages.map((page) => layout.frame(page));
+  return isSelection && layout.isAllOnPages ? frames : [layout.board(), ...frames];
 }
 
 /**
@@ -59,9 +62,12 @@ export function pictureOf(scene, allPages) {
 class Layout {
   #scene;
   #pages;
+  /** @type {ReturnType<typeof homesOf>} */
   #homes;
   /** The frames that no sheet shows. @type {Set<Shown | undefined>} */
   #borders;
+  /** The arrows without words that connect two pages of PDFs, with those pages. @type {Map<Shown, Page[]>} */
+  #cutLines = new Map();
 
   /** @param {Scene} scene @param {Page[]} pages */
   constructor(scene, pages) {
@@ -69,6 +75,16 @@ class Layout {
     this.#pages = pages;
     this.#homes = homesOf(scene, pages);
     this.#borders = new Set(pages.filter(hasOnlyBorder).map((page) => scene.get(page.key)));
+    for (const shown of scene.marks()) {
+      if (this.#homes.has(keyOf(shown.operation)) || shown.features?.words) continue;
+      const homes = shapesOf(shown, scene).map((key) => this.#homes.get(key)?.page);
+      const ends = homes.flatMap((home) => withParents(home).find((page) => page.document) ?? []);
+      if (ends.length === 2) this.#cutLines.set(shown, ends);
+    }
+  }
+
+  get isAllOnPages() {
+    return this.#pages.length > 0 && [...this.#scene.marks()].every((shown) => this.#homes.has(keyOf(shown.operation)));
   }
 
   /** @returns {Sheet} */
@@ -84,7 +100,7 @@ class Layout {
     const view = grown(this.#around([...keys].flatMap((key) => this.#scene.get(key) ?? [])), MARGIN_UNITS);
     const isShown = (/** @type {Shown} */ shown) => {
       const key = keyOf(shown.operation);
-      if (this.#borders.has(shown)) return false;
+      if (this.#borders.has(shown) || this.#isOfPageBeneath(shown, page)) return false;
       if (keys.has(key) || !this.#homes.has(key)) return true;
       return !shown.features?.values.frame && meets(this.#boxOf(shown), page.box);
     };
@@ -108,7 +124,7 @@ class Layout {
     for (const shown of this.#scene.marks()) {
       const key = keyOf(shown.operation);
       const page = this.#homes.get(key)?.page;
-      if (this.#borders.has(shown)) continue;
+      if (this.#borders.has(shown) || this.#cutLines.has(shown)) continue;
       if (page?.document) belongings.get(page)?.push(shown);
       else if (!isOnItsFrame.has(key)) belongings.get(undefined)?.push(shown);
     }
@@ -141,19 +157,28 @@ class Layout {
     const margin = fitting.flat().sort(compareRanks);
     const layers = margin.length ? [{ box: this.#withClearance(margin), marks: margin }] : [];
     layers.push(this.#face(page));
+    const cutLines = [...this.#cutLines].filter(([, ends]) => ends.includes(page)).map(([line]) => line);
     /** @type {Sheet} */
-    const sheet = { kind: margin.length ? "shrunk page" : "page", view, layers, paper: paperOf(page) };
+    const sheet = { kind: margin.length ? "shrunk page" : "page", view, layers, paper: paperOf(page), cutLines };
     return [sheet, ...this.#extras(left, page)];
   }
 
   /** What the board shows within a page's edges, without other pages that overlap it. @param {Page} page @returns {Layer} */
   #face(page) {
     const marks = this.#scene.in(page.box).filter((shown) => {
-      const home = this.#homes.get(keyOf(shown.operation))?.page;
-      const isOtherPage = home !== page && home?.picture === shown;
-      return !this.#borders.has(shown) && !isOtherPage;
+      const isOnlyPassing = this.#cutLines.get(shown)?.includes(page) === false;
+      return !this.#borders.has(shown) && !isOnlyPassing && !this.#isOfPageBeneath(shown, page);
     });
     return { box: page.box, marks };
+  }
+
+  /** Whether an object belongs to another page that lies on or beneath this one by accident. @param {Shown} shown @param {Page} page */
+  #isOfPageBeneath(shown, page) {
+    const home = this.#homes.get(keyOf(shown.operation))?.page;
+    if (!home || home === page) return false;
+    if (page.document && home.picture === shown) return true;
+    const areAlike = Boolean(home.document && page.document) || areaOf(home.box) === areaOf(page.box);
+    return areAlike && home.parent === page.parent && overlap(home.box, page.box);
   }
 
   /** Sheets of a page's size for objects that do not fit on it. @param {Shown[][]} clusters @param {Page} page @returns {Sheet[]} */

@@ -2,9 +2,9 @@
 // so a plan that is returned gives exactly the wanted order.
 
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
-import { grown, holds, meets, middleOf } from "./boxes.js";
+import { holds, middleOf } from "./boxes.js";
 import { moved } from "./extents.js";
-import { pagesOf } from "./page_order.js";
+import { overlap, pagesOf, withParents } from "./page_order.js";
 import { ACROSS, areInLine, DOWN } from "./reading_order.js";
 import { Scene } from "./scene.js";
 
@@ -17,14 +17,8 @@ import { Scene } from "./scene.js";
 
 export const PAGE_GAP_UNITS = 64 * UNITS_PER_PIXEL;
 
-/** A page and the pages that it lies in. @param {Page | undefined} page @returns {Page[]} */
-export const withParents = (page) => (page ? [page, ...withParents(page.parent)] : []);
-
 /** The pages with the same parent, in their order. @param {Page[]} pages @param {Page} page */
 export const siblingsOf = (pages, page) => pages.filter((other) => other.parent === page.parent);
-
-/** Whether two boxes share more than an edge. @param {Box} one @param {Box} other */
-export const overlap = (one, other) => meets(grown(one, -2 * UNITS_PER_PIXEL), other);
 
 /** How far a plan moves a page; null if the page stays. @param {Plan} plan @param {Page | undefined} page */
 export function shiftOf(plan, page) {
@@ -71,13 +65,25 @@ export function planInsertion(layout, fresh, before) {
 
 /**
  * Where a further PDF starts: to the right of everything, with room for the margins of both. It then follows the PDFs that are there.
- * @param {Scene} scene @param {Page[]} pages @returns {import("./boxes.js").Point | null} null: the board has no PDF
+ * @param {Scene} scene @param {Page[]} pages @param {number} width of the new PDF's widest page
+ * @returns {import("./boxes.js").Point | null} null: the board has no PDF
  */
-export function placeForDocument(scene, pages) {
+export function placeForDocument(scene, pages, width) {
   const top = pages.findLast((page) => page.document)?.document?.[0];
   const { bounds } = scene;
   if (!top || !bounds) return null;
-  return [bounds.x1 + lengthOf(top.box, ACROSS), top.box.y0];
+  const margins = pages.filter((page) => page.document).map(({ box }) => box.x1 + lengthOf(box, ACROSS));
+  return [Math.max(bounds.x1, ...margins) + PAGE_GAP_UNITS + width, top.box.y0];
+}
+
+/**
+ * How far the objects of a page that is gone move across, to lie left of all pages and their margins.
+ * Every screen finds the same place.
+ * @param {Box} box of that page @param {Page[]} pages at least one
+ */
+export function shiftApart(box, pages) {
+  const left = Math.min(...pages.map((page) => page.box.x0 - lengthOf(page.box, ACROSS)));
+  return left - PAGE_GAP_UNITS - lengthOf(box, ACROSS) - box.x1;
 }
 
 /** Both axes, and first the one along which the order runs at a page. @param {Page[]} pages @param {Page} page */

@@ -1,8 +1,9 @@
 // The order of a board's pages. Every frame is a page, and the order follows from where the frames lie.
 // It uses no measure of text, so screens with different fonts agree.
 
+import { compareRanks } from "../core/features.js";
 import { byName, keyOf } from "../core/operations.js";
-import { boxAround, cornersOf, grown, holds, middleOf, rotationOf, united, upright } from "./boxes.js";
+import { boxAround, cornersOf, grown, holds, meets, middleOf, rotationOf, united, upright } from "./boxes.js";
 import { areaOf, groupOf } from "./groups.js";
 import { inReadingOrder } from "./reading_order.js";
 
@@ -32,6 +33,7 @@ export const framesOf = (scene) => pagesOf(scene).map((page) => page.frame);
 export function pagesOf(scene) {
   const frames = [...scene.marks()].filter((shown) => shown.features?.values.frame);
   const pages = frames.map((frame) => pageOf(frame, scene));
+  givePictures(pages, scene);
   // The ids decide only between frames that lie exactly on each other.
   pages.sort((one, other) => areaOf(other.box) - areaOf(one.box) || byName(one.frame.operation, other.frame.operation));
   const byKey = new Map(pages.map((page) => [page.key, page]));
@@ -64,11 +66,56 @@ export function nameOf(page) {
   return page.frame.features?.words.trim() || `Frame ${page.number}`;
 }
 
+/** A page and the pages that it lies in. @param {Page | undefined} page @returns {Page[]} */
+export const withParents = (page) => (page ? [page, ...withParents(page.parent)] : []);
+
+/** Whether two boxes share more than an edge. @param {Box} one @param {Box} other */
+export const overlap = (one, other) => meets(grown(one, -SAME_UNITS), other);
+
+/** The first earlier page on which a page lies, other than those that hold it. @param {Page} page @param {Page[]} pages */
+export function coveredBy(page, pages) {
+  return pages.find(
+    (other) => other.number < page.number && other.parent === page.parent && overlap(other.box, page.box),
+  );
+}
+
 /** @param {Shown} frame @param {Scene} scene @returns {Page} */
 function pageOf(frame, scene) {
   const box = edgesOf(frame, scene);
-  const picture = marksAtMiddle(box, scene).find((shown) => isPictureOf(frame, shown, scene));
-  return { key: keyOf(frame.operation), frame, box, number: 0, picture, parent: undefined, document: undefined };
+  return {
+    key: keyOf(frame.operation),
+    frame,
+    box,
+    number: 0,
+    picture: undefined,
+    parent: undefined,
+    document: undefined,
+  };
+}
+
+/**
+ * A page's picture fills its frame, and is grouped with it or else locked. No picture serves two pages that lie on each other.
+ * @param {Page[]} pages @param {Scene} scene
+ */
+function givePictures(pages, scene) {
+  /** @type {Set<Shown | undefined>} */
+  const taken = new Set();
+  /** @param {Page} page @param {(picture: Shown) => unknown} isSuitable */
+  const give = (page, isSuitable) => {
+    const free = marksAtMiddle(page.box, scene).filter(
+      (shown) => shown.operation.kind === "image" && !taken.has(shown),
+    );
+    page.picture = free.find((shown) => isSuitable(shown) && fills(shown, page.box, scene));
+    taken.add(page.picture);
+  };
+  const lowestFirst = pages.toSorted((one, other) => compareRanks(one.frame, other.frame));
+  for (const page of lowestFirst) {
+    const group = groupOf(page.frame);
+    if (group) give(page, (picture) => groupOf(picture) === group);
+  }
+  for (const page of lowestFirst) {
+    if (!page.picture) give(page, (picture) => picture.features?.values.locked);
+  }
 }
 
 /** Whole units, because browsers differ in the last digits of a sine. @param {Shown} shown @param {Scene} scene @returns {Box} */
@@ -84,22 +131,22 @@ function marksAtMiddle(box, scene) {
   return scene.in({ x0: x, y0: y, x1: x, y1: y });
 }
 
-/** A picture that fills a frame, and is locked or grouped with it. @param {Shown} frame @param {Shown} shown @param {Scene} scene */
-function isPictureOf(frame, shown, scene) {
-  if (shown.operation.kind !== "image") return false;
-  const isGrouped = groupOf(frame) !== "" && groupOf(frame) === groupOf(shown);
-  if (!isGrouped && !shown.features?.values.locked) return false;
-  const outer = edgesOf(frame, scene);
+/** @param {Shown} shown @param {Box} outer @param {Scene} scene */
+function fills(shown, outer, scene) {
   const inner = edgesOf(shown, scene);
   return holds(grown(outer, SAME_UNITS), inner) && holds(grown(inner, SAME_UNITS), outer);
 }
 
-/** The smallest larger frame that holds the page. A page of half its size may stick out. @param {Page} page @param {Page[]} near */
-function parentOf({ box }, near) {
+/**
+ * The smallest larger frame that holds the page. A page of half its size may stick out. The pages of a PDF only overlap.
+ * @param {Page} page @param {Page[]} near
+ */
+function parentOf(page, near) {
+  const { box } = page;
   const [x, y] = middleOf(box);
   const middle = { x0: x, y0: y, x1: x, y1: y };
   const around = near.filter((other) => {
-    if (areaOf(other.box) <= areaOf(box)) return false;
+    if (areaOf(other.box) <= areaOf(box) || (isSheet(page) && isSheet(other))) return false;
     return holds(other.box, 2 * areaOf(box) <= areaOf(other.box) ? middle : box);
   });
   around.sort(

@@ -19,8 +19,7 @@ export function inReadingOrder(blocks) {
   if (rows.length > 1) return rows.flatMap(inReadingOrder);
   const columns = bandsOf(blocks, ACROSS);
   if (columns.length === 1) return alongTheirSpread(blocks);
-  const parts = withGridsJoined(columns);
-  return (parts.length > 1 ? parts : columns).flatMap(inReadingOrder);
+  return withGridsJoined(columns).flatMap(inReadingOrder);
 }
 
 /**
@@ -56,18 +55,26 @@ export function areInLine(one, other, { start, end }) {
   return 2 * shared > shorter;
 }
 
-/** A grid beside a tall block is still read row by row, so its columns become one part. @template {Block} T @param {T[][]} columns */
+/**
+ * A grid beside a tall block is still read row by row. So neighbouring columns become one part wherever they form
+ * several rows without the rest.
+ * @template {Block} T @param {T[][]} columns together they form one row
+ */
 function withGridsJoined(columns) {
   /** @type {T[][]} */
   const parts = [];
-  let followsGrid = false;
   for (const column of columns) {
-    const isOfGrid = rowsOf(column).length > 1;
-    if (isOfGrid && followsGrid) parts.at(-1)?.push(...column);
-    else parts.push([...column]);
-    followsGrid = isOfGrid;
+    let part = column;
+    while (parts.length) {
+      const joined = [...(parts.at(-1) ?? []), ...part];
+      if (rowsOf(joined).length === 1) break;
+      parts.pop();
+      part = joined;
+    }
+    parts.push(part);
   }
-  return parts;
+  // Blocks that start at the same point can form other rows in another order.
+  return parts.length > 1 ? parts : columns;
 }
 
 /** Blocks that overlap like a fan of cards are read in the fan's direction. @template {Block} T @param {T[]} blocks */

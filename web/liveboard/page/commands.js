@@ -75,6 +75,7 @@ function turn(editor, isUndo) {
   if (!step || editor.isReadOnly) return;
   const before = [...scene.marks()];
   const rest = isUndo ? board.undo() : board.redo();
+  editor.dispatchEvent(new CustomEvent("turned", { detail: { step, before } }));
   const after = [...scene.marks()];
   const loading = import("../editor/restore.js");
   if (rest) void loading.then(({ undoByRestoring }) => undoByRestoring(editor, rest));

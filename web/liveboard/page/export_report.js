@@ -3,6 +3,7 @@
 import { linkOf } from "../client/links.js";
 import { keyOf } from "../core/operations.js";
 import { storedSizeOf } from "../formats/paper.js";
+import { coveredBy } from "../geometry/page_order.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/scene.js").Scene} Scene */
@@ -54,6 +55,21 @@ export function notesOnExcalidraw(elements, exported, pages) {
   return notes;
 }
 
+/** Names the exported pages that lie on each other. @param {import("../geometry/page_order.js").Page[]} pages @param {Shown[]} marks */
+export function notesOnOverlaps(pages, marks) {
+  const exported = new Set(marks);
+  const overlapping = pages.flatMap((page) => {
+    const covered = coveredBy(page, pages);
+    const isExported = covered && (exported.has(page.frame) || exported.has(covered.frame));
+    return isExported ? [covered.number, page.number] : [];
+  });
+  if (!overlapping.length) return [];
+  const numbers = [...new Set(overlapping)].sort((one, other) => one - other);
+  return [
+    `On the board, ${named(numbers)} overlap, so an object may be on the wrong one. Move one of them under Pages.`,
+  ];
+}
+
 /** Sentences on the sheets of a PDF. @param {Sheet[]} sheets */
 export function notesOnSheets(sheets) {
   const numbersOf = (/** @type {Sheet["kind"]} */ kind) =>
@@ -63,6 +79,8 @@ export function notesOnSheets(sheets) {
   const notes = [];
   if (shrunk.length) notes.push(`The content of ${named(shrunk)} is smaller, so that objects in the margin fit.`);
   if (extra.length) notes.push(`Objects that fit on no page are on the added ${named(extra)}.`);
+  const cutLines = new Set(sheets.flatMap((sheet) => sheet.cutLines ?? []));
+  if (cutLines.size) notes.push(`Arrows between two pages end at the edges of their pages (${cutLines.size}).`);
   if (sheets.some(({ paper }) => paper?.isAssumed)) {
     notes.push("The board does not know the paper size of some pages, so they got a usual one.");
   }

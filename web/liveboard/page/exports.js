@@ -12,14 +12,14 @@ import { Raster } from "../formats/raster.js";
 import { pictureOf, sheetsOf } from "../formats/sheets.js";
 import { fontElements } from "../formats/svg/fonts.js";
 import { svgOf } from "../formats/svg_export.js";
-import { withContents } from "../geometry/groups.js";
+import { withBelongings } from "../geometry/page_contents.js";
 import { pagesOf } from "../geometry/page_order.js";
 import { Scene } from "../geometry/scene.js";
 import { pollsForFile, voteLabels } from "../meeting/results.js";
 import { pollOf } from "../meeting/state.js";
 import { counted } from "./describe.js";
 import { ExportProgress } from "./export_progress.js";
-import { notesOnExcalidraw, notesOnFormat, notesOnSheets } from "./export_report.js";
+import { notesOnExcalidraw, notesOnFormat, notesOnOverlaps, notesOnSheets } from "./export_report.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -30,10 +30,10 @@ const NAME_LETTERS_MAX = 55;
 const LOADS_MAX = 6;
 const NO_FONTS = "The server did not send the fonts, so the file has none. Try again later.";
 
-/** What an export holds, and sentences on what it lacks. A selected frame brings its contents along. @param {App["editor"]} editor @param {boolean} isSelection */
+/** What an export holds, and sentences on what it lacks. A selected frame brings its contents and its margin along. @param {App["editor"]} editor @param {boolean} isSelection */
 function contentOf(editor, isSelection) {
   const { board, stage, selected } = editor;
-  const marks = isSelection ? editor.marksOf(withContents(stage.scene, selected)) : [...stage.scene.marks()];
+  const marks = isSelection ? editor.marksOf(withBelongings(stage.scene, selected)) : [...stage.scene.marks()];
   const poll = pollOf(editor.picture);
   const notes = [];
   if (!board.replica.isSynced) notes.push("This page is not up to date, so the latest changes may be missing.");
@@ -70,6 +70,7 @@ export async function exportNotes({ editor }, format, isSelection, isCopy) {
   // Excel reads UTF-8 only after a byte-order mark.
   const [start, type] = format === "md" ? ["", "text/markdown"] : ["\ufeff", "text/csv"];
   if (!isCopied) save(new Blob([start, text], { type }), `${name}.${format}`);
+  notes.push(...notesOnOverlaps(pagesOf(editor.stage.scene), marks));
   const count = sections.flatMap((section) => section.notes).length;
   editor.say([`${isCopied ? "Copied" : "Saved"} ${counted(count, "note")}.`, ...notes].join(" "));
 }
@@ -105,7 +106,7 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
     : frame.dataset.travel
       ? "the revision that History shows"
       : "the whole board";
-  notes.push(...notesOnFormat(format, { marks, polls, scene }));
+  notes.push(...notesOnFormat(format, { marks, polls, scene }), ...notesOnOverlaps(pages, marks));
   const progress = new ExportProgress(editor, what);
   try {
     const files = await imageFiles(marks, images, (done, total) => progress.report("Loading image", done, total));

@@ -38,7 +38,8 @@ export async function openPdf({ editor, images, look, pointers }, file, place) {
   pointers.finish();
   byId("travel-close").click();
   const earlier = pagesOf(stage.scene);
-  let [x = 0, y = 0] = (placeForDocument(stage.scene, earlier) ?? place).map(Math.round);
+  const widest = Math.max(...pages.map((page) => page.width)) * UNITS_PER_DOT;
+  let [x = 0, y = 0] = (placeForDocument(stage.scene, earlier, widest) ?? place).map(Math.round);
   /** @type {import("../core/types.d.ts").Mark[]} */
   const marks = [];
   for (const [at, { sha256, bytes, ...dots }] of pages.entries()) {

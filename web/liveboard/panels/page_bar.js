@@ -3,6 +3,7 @@
 import { button, html, icon, one, setDisabled, write } from "/assets/dom.js";
 import { PageFollowers } from "../editor/page_followers.js";
 import { differingLabelOf, nameOf } from "../geometry/page_order.js";
+import { recall, remember } from "../page/address.js";
 import { loadStyle } from "../page/elements.js";
 import { Pager } from "../page/pager.js";
 import { isTyping } from "../page/shortcuts.js";
@@ -20,7 +21,9 @@ let shared;
 export function pagerOf(app) {
   if (shared) return shared;
   shared = new Pager(app);
-  new PageFollowers(app.editor, shared, () => app.pointers.finish());
+  const item = `liveboard-ties-${app.place.room}`;
+  const shelf = { read: () => recall(item), write: (/** @type {string} */ text) => remember(item, text) };
+  new PageFollowers(app.editor, shared, () => app.pointers.finish(), shelf);
   void addBar(app, shared);
   turnByKeys(app, shared);
   return shared;

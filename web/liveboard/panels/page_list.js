@@ -2,8 +2,7 @@
 
 import { button, html, setDisabled } from "/assets/dom.js";
 import { deletePage, insertPage, movePage } from "../editor/page_edits.js";
-import { overlap, withParents } from "../geometry/page_layout.js";
-import { nameOf } from "../geometry/page_order.js";
+import { coveredBy, differingLabelOf, nameOf, withParents } from "../geometry/page_order.js";
 import { panel, stylesLoaded } from "../meeting/widgets.js";
 import { NO_PAGES } from "../page/pager.js";
 import { pagerOf, pageStyles } from "./page_bar.js";
@@ -94,14 +93,20 @@ class PageList {
 
   /** @param {Page} page */
   #rowOf(page) {
-    const before = this.#pager.pages[page.number - 2];
-    const isCovering = before && before.parent === page.parent && overlap(before.box, page.box);
+    const { pages } = this.#pager;
+    const covered = coveredBy(page, pages);
     const row = button(html("b", {}, String(page.number)), () => this.#pager.goTo(page.key), {
       class: "page-row",
       tabindex: -1,
     });
-    row.append(" ", html("bdi", {}, nameOf(page)));
-    if (isCovering) row.append(" ", html("small", {}, `overlaps page ${before.number}`));
+    // The row starts with the page's number, so the label stands alone.
+    row.append(" ", html("bdi", {}, differingLabelOf(page) || nameOf(page)));
+    const firstPages = pages.filter((each) => each.document?.[0] === each);
+    const documentNumber = firstPages.findIndex((first) => first.document === page.document) + 1;
+    const remarks = [];
+    if (documentNumber && firstPages.length > 1) remarks.push(`PDF ${documentNumber}`);
+    if (covered) remarks.push(`overlaps page ${covered.number}`);
+    if (remarks.length) row.append(" ", html("small", {}, remarks.join(", ")));
     row.style.setProperty("--depth", String(withParents(page.parent).length));
     return html("li", {}, row);
   }

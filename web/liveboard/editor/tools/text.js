@@ -83,6 +83,7 @@ export class TextEditor {
     field.parentElement?.addEventListener("input", ({ target }) => target === field && this.#typed());
     document.addEventListener("selectionchange", () => this.#open && this.#tell());
     editor.addEventListener("looked", () => this.place());
+    editor.addEventListener("carried", (event) => this.#carry(/** @type {CustomEvent} */ (event).detail));
     editor.board.addEventListener("picture", (event) => this.#follow(/** @type {CustomEvent} */ (event).detail));
     editor.board.addEventListener("change", () => (field.readOnly = !editor.canEdit));
     unapplied?.addEventListener("refused", (event) => {
@@ -227,6 +228,17 @@ export class TextEditor {
     this.place();
     panToField(this.#field, this.#editor);
     this.#tell();
+  }
+
+  /** Moves a new text with its page. @param {{dx: number, dy: number}} shift */
+  #carry({ dx, dy }) {
+    const before = this.#open?.body;
+    if (!before) return;
+    const body = { ...before, x: before.x + dx, y: before.y + dy };
+    this.#open = { mark: draftOf(body), body };
+    this.place();
+    // The view may still follow the page by itself.
+    queueMicrotask(() => this.#typed());
   }
 
   /** The field shows the text instead of the canvas. @param {Shown} mark */
