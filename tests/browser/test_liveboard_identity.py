@@ -81,7 +81,9 @@ def test_first_paste_moves_and_the_second_says_what_its_copy_lacks(open_page: Op
     page.wait_for_selector(".board[data-selected]")
     page.mouse.move(900, 500)
     page.keyboard.press("Control+v")
-    expect(page.locator("#say")).to_have_text("The copy lacks the original's comments.")
+    expect(page.locator("#say")).to_have_text(
+        "This is a copy, because the cut objects are back on the board. The copy lacks the original's comments."
+    )
     settle(page)
     moved, copy = marks(page, tmp_path)
     assert moved["x"] < copy["x"]
@@ -100,7 +102,7 @@ def test_restore_reports_a_failed_request_and_an_older_host(open_page: Open, hos
 
     page.route("**/revivals/*", lambda route: route.fulfill(status=200, body="not JSON"), times=1)
     restore(page, whole)
-    expect(page.locator("#say")).to_contain_text("Nothing was restored.")
+    expect(page.locator("#say")).to_contain_text("The Restore is not complete.")
     assert settle(page) == deleted
 
     page.route("**/revivals/*", lambda route: route.fulfill(status=404, json={"title": "Not Found"}))

@@ -21,6 +21,8 @@ from plugins.liveboard.storage.committer import RevisionRegressed, disk_bytes
 from plugins.liveboard.storage.quotas import WHY_FULL
 
 ATTEMPTS_MAX: Final = 10
+KEEPER_PREFIX: Final = b"keep"
+"""By this, pages tell the keeper's erasures from people's."""
 _CHANGE_KINDS: Final = frozenset(KINDS[kind] for kind in o.CHANGES if kind is not o.Erase)
 
 
@@ -60,7 +62,7 @@ async def revive(
 async def _try(rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId], visitor: str) -> Revival:
     log = room.log
     datas = log.board.datas()
-    keeper = hmac.digest(room.row.secret, b"keeper", "sha256")[: o.SITE_BYTES]
+    keeper = (KEEPER_PREFIX + hmac.digest(room.row.secret, b"keeper", "sha256"))[: o.SITE_BYTES]
     kinds = await _kinds_of(room, marks | changes)
     removals = await trio.to_thread.run_sync(removals_in, datas)
     sites = await trio.to_thread.run_sync(lambda: {mark: removals.sites_removing(mark) for mark in marks})

@@ -5,11 +5,13 @@ import { headersOf } from "../page/address.js";
 
 /** @typedef {import("./board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
-/** `purged` and `unshared` are keys, as in the server's answer. @typedef {{failure?: string, isOldHost?: boolean, purged?: string[], unshared?: string[]}} Outcome */
+/** `purged` and `unshared` are keys, as in the server's answer. @typedef {{failure?: string, mayBeSaved?: boolean, isOldHost?: boolean, purged?: string[], unshared?: string[]}} Outcome */
 
 const PATIENCE_MS = 60_000;
 const OFFLINE = "Bringing these objects back needs the server, which does not answer. Try again later.";
-const UNKNOWN = "The server did not answer in time. Some objects may come back without the rest. Try again.";
+const UNKNOWN = "The server's answer did not arrive. Some objects may come back without the rest. Try again.";
+const RENAMED = "The page had to save your earlier changes first. Try again.";
+const SERVER_ERROR = 500;
 const NEWS = ["change", "state"];
 /** A host up to 0.2.0 lacks the route. */
 const NO_ROUTE = [404, 405];
@@ -20,18 +22,29 @@ export async function askToRevive(board, { marks, changes = [] }) {
   // The server must know this page's own marks and deletions.
   const waiting = new Set(replica.unsaved);
   const isSaved = () => replica.isSynced && !replica.unsaved.some((entry) => waiting.has(entry));
-  if (!(await until(board, isSaved))) return { failure: OFFLINE };
+  let isRenamed = false;
+  const noteRenaming = () => {
+    isRenamed = true;
+  };
+  board.addEventListener("renamed", noteRenaming);
+  const isReady = await until(board, isSaved);
+  board.removeEventListener("renamed", noteRenaming);
+  if (!isReady) return { failure: OFFLINE };
+  // The wish, and the step that it belongs to, may have the old names.
+  if (isRenamed) return { failure: RENAMED };
   const body = { token: replica.identity.token, marks: seqsBySite(marks), changes: seqsBySite(changes) };
   const options = { method: "POST", body, headers: headersOf(board.person), timeout_ms: PATIENCE_MS };
   try {
     const { data } = await requestJson(`/api/liveboard/revivals/${board.room}`, options);
     // The page loads the board again if the marks come from the archive.
     const hasArrived = await until(board, () => replica.isSynced && replica.rev >= data.rev);
-    return hasArrived ? data : { failure: UNKNOWN };
+    return hasArrived ? data : { failure: UNKNOWN, mayBeSaved: true };
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
     if (NO_ROUTE.includes(error.status)) return { isOldHost: true };
-    return { failure: error.kind === "http" ? inWords(error) : UNKNOWN };
+    // A proxy's error, or the loss of the database, can come after the save.
+    const isRefused = error.kind === "http" && error.status < SERVER_ERROR;
+    return isRefused ? { failure: inWords(error) } : { failure: UNKNOWN, mayBeSaved: true };
   }
 }
 

@@ -6,9 +6,14 @@ import { pollsOf, threadsOf } from "../meeting/state.js";
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
-const WORDS = { comments: "comments", votes: "votes", connections: "connections to objects that were not copied" };
+const WORDS = {
+  comments: "comments",
+  votes: "votes",
+  connections: "connections to objects that were not copied",
+  arrows: "attached arrows",
+};
 
-/** The keys of `WORDS` that a copy of these marks would lack. @param {EditorState} editor @param {Shown[]} marks */
+/** The keys of `WORDS` that a copy of these marks would lack. Arrows stay with the original, so only a cut misses them. @param {EditorState} editor @param {Shown[]} marks */
 export function lacksOf({ picture }, marks) {
   const keys = new Set(marks.map(({ operation }) => keyOf(operation)));
   const lacks = [];
@@ -20,11 +25,17 @@ export function lacksOf({ picture }, marks) {
   return lacks;
 }
 
-/** @param {EditorState} editor @param {unknown} lacks from `lacksOf`, perhaps by way of the clipboard */
-export function sayLacks(editor, lacks) {
+/** A sentence, or an empty string. @param {unknown} lacks from `lacksOf`, perhaps by way of the clipboard */
+export function lackWords(lacks) {
   const named = Object.entries(WORDS).filter(([name]) => Array.isArray(lacks) && lacks.includes(name));
   const list = new Intl.ListFormat("en").format(named.map(([, words]) => words));
-  if (list) editor.say(`The copy lacks the original's ${list}.`);
+  return list && `The copy lacks the original's ${list}.`;
+}
+
+/** @param {EditorState} editor @param {string[]} lacks */
+export function sayLacks(editor, lacks) {
+  const words = lackWords(lacks);
+  if (words) editor.say(words);
 }
 
 /** The fields of a board's own clipboard text; none for any other text. @param {string} text @returns {Record<string, any>} */
@@ -36,6 +47,3 @@ export function clipboardFields(text) {
     return {};
   }
 }
-
-/** @param {EditorState} editor @param {string} text that was pasted as a copy */
-export const sayWhatCopyLacks = (editor, text) => sayLacks(editor, clipboardFields(text).lacks);

@@ -3,10 +3,12 @@
 import { keyOf } from "../core/operations.js";
 import { ANCHOR_MAX } from "../core/properties.js";
 import { middleOf } from "../geometry/boxes.js";
+import { withBelongings } from "../geometry/page_contents.js";
 import { Scene } from "../geometry/scene.js";
 import { copiesOf, making, shifted } from "./clipboard.js";
-import { clipboardFields, lacksOf, sayLacks } from "./copy_lacks.js";
-import { idOfKey, NotRevived, prepareRevival, revive } from "./reviving.js";
+import { clipboardFields, lacksOf, lackWords } from "./copy_lacks.js";
+import { renamedCut, unsavedAmong } from "./renamed_cut.js";
+import { idOfKey, mayChangeMark, NotRevived, prepareRevival, revive, whatRulesChanged } from "./reviving.js";
 import { revealSelection, shiftToFreeSpace } from "./sight.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
@@ -20,8 +22,11 @@ import { revealSelection, shiftToFreeSpace } from "./sight.js";
  * @property {string[]} marks
  * @property {string[]} stayed marks that were locked or somebody else's, and are only copied
  * @property {Tie[]} ties
+ * @property {Record<string, string>} [unsaved] how to find the operations that may still get other names
  */
 
+const NOT_ALL_BACK = "Some of the cut objects could not come back. Paste again to get copies of all.";
+const SOME_COPIED = "The objects that could not be cut are copied.";
 const ENDS = /** @type {const} */ ({ start: 1, end: 2 });
 const KEY = /^[0-9a-f]{16}:[1-9]\d{0,14}$/;
 /** The boards on which a cut is being pasted. @type {WeakSet<object>} */
@@ -31,15 +36,19 @@ const underWay = new WeakSet();
 export function cut(editor, marks) {
   const { replica } = editor.board;
   const ties = [...replica.picture.shown()].flatMap(tiesOf);
-  editor.erase(editor.carried());
+  // A frame that must stay keeps its contents.
+  const free = editor.stillChangeable(editor.marksOf(editor.selected)).map(({ operation }) => keyOf(operation));
+  editor.erase([...editor.selected, ...withBelongings(editor.stage.scene, free)]);
   const keys = marks.map(({ operation }) => keyOf(operation));
   const gone = new Set(keys.filter((key) => !replica.picture.get(key)));
   if (gone.size === 0) return undefined;
+  const erasure = keyOf({ site: replica.identity.site, seq: replica.seq });
   return {
-    erasure: keyOf({ site: replica.identity.site, seq: replica.seq }),
+    erasure,
     marks: [...gone],
     stayed: keys.filter((key) => !gone.has(key)),
     ties: ties.filter(({ line, mark }) => gone.has(mark) && !gone.has(line)),
+    unsaved: unsavedAmong(editor.board, new Set([erasure, ...keys, ...ties.map(({ line }) => line)])),
   };
 }
 
@@ -58,17 +67,18 @@ function tiesOf({ operation, features }) {
  */
 export async function pasteCut(editor, text, at) {
   const { board } = editor;
-  const { cut } = clipboardFields(text);
-  if (!isCut(cut) || underWay.has(board) || !isStillCut(board, cut)) return false;
+  const fields = clipboardFields(text);
+  if (!isCut(fields.cut)) return false;
+  const cut = renamedCut(board, fields.cut);
+  if (whyNoMove(board, cut)) return false;
   const marks = cut.marks.map(idOfKey);
-  if (!board.mayChangeOthers && !marks.every(({ site }) => board.isMine(site))) return false;
   // A second paste during the wait for the server is a copy.
   underWay.add(board);
   try {
     return move(editor, cut, await prepareRevival(board, { marks }), at);
   } catch (error) {
     if (!(error instanceof NotRevived)) throw error;
-    editor.say(`Nothing was pasted. ${error.message}`);
+    editor.say(`${error.mayBeSaved ? "The paste is not complete." : "Nothing was pasted."} ${error.message}`);
     return true;
   } finally {
     underWay.delete(board);
@@ -83,12 +93,23 @@ function isCut(cut) {
   return cut.ties.every(isTie) && [cut.erasure, ...cut.marks].every((key) => typeof key === "string" && KEY.test(key));
 }
 
-/** Whether the marks were cut from this board, and no paste, Undo or Restore has brought them back. @param {EditorState["board"]} board @param {Cut} cut */
-function isStillCut({ replica }, { erasure, marks }) {
-  const { saved, unsaved, picture } = replica;
+/** Why a paste cannot move the marks, as the end of a sentence. Empty if it can try. @param {EditorState["board"]} board @param {Cut} cut */
+function whyNoMove(board, { erasure, marks }) {
+  const { saved, unsaved, picture } = board.replica;
+  if (underWay.has(board) || marks.some((key) => picture.get(key))) return "the cut objects are back on the board";
   const entry = saved.get(idOfKey(erasure)) ?? unsaved.find(({ operation }) => keyOf(operation) === erasure);
-  if (entry?.operation.kind !== "erase" || picture.isHidden(erasure)) return false;
-  return !marks.some((key) => picture.get(key));
+  if (entry?.operation.kind !== "erase") return "this page does not find the cut on this board";
+  if (picture.isHidden(erasure)) return "a paste, an Undo or a Restore has ended the cut";
+  return marks.every((key) => mayChangeMark(board, idOfKey(key))) ? "" : "you can only edit your own drawings here";
+}
+
+/** What to say about a text that was pasted as a copy, or an empty string. @param {EditorState} editor @param {string} text */
+export function wordsAboutCopy({ board }, text) {
+  const { cut, lacks } = clipboardFields(text);
+  if (!isCut(cut)) return lackWords(lacks);
+  const why = whyNoMove(board, renamedCut(board, cut)) || "the originals cannot come back";
+  const all = [lacks, cut.ties.length ? "arrows" : []].flat();
+  return `This is a copy, because ${why}. ${lackWords(all)}`.trim();
 }
 
 /**
@@ -107,17 +128,30 @@ function move(editor, cut, prepared, at) {
     const copies = copiesOf(editor, stayed).map((body) => shifted(body, dx, dy));
     const { identity, seq } = board.replica;
     copyKeys = copies.map((_, index) => keyOf({ site: identity.site, seq: seq + index + 1 }));
-    return [...making(board.replica, copies), ...editor.moving(back, dx, dy), ...tying(editor, cut.ties)];
+    return [...making(board.replica, copies), ...moving(editor, back, dx, dy), ...tying(editor, cut.ties)];
   });
   const keys = cut.marks.filter((key) => board.replica.picture.get(key));
   if (keys.length === 0) return false;
   editor.choose("select");
   editor.select([...keys, ...copyKeys]);
   revealSelection(editor);
-  if (keys.length < cut.marks.length)
-    editor.say("Some of the cut objects could not come back. Paste again to get copies of all.");
-  else sayLacks(editor, lacksOf(editor, stayed));
+  const sentences = [
+    keys.length < cut.marks.length && NOT_ALL_BACK,
+    stayed.length > 0 && SOME_COPIED,
+    lackWords(lacksOf(editor, stayed)),
+    whatRulesChanged(board, prepared),
+  ].filter(Boolean);
+  if (sentences.length) editor.say(sentences.join(" "));
   return true;
+}
+
+/** The editor's own `moving` would leave everything in place after a freeze. @param {EditorState} editor @param {Shown[]} marks @param {number} dx @param {number} dy */
+function moving(editor, marks, dx, dy) {
+  if (dx === 0 && dy === 0) return [];
+  const { scene, bindings } = editor.stage;
+  const free = marks.filter(({ operation }) => mayChangeMark(editor.board, operation) && !editor.isLocked(operation));
+  const keys = new Set(free.map(({ operation }) => keyOf(operation)));
+  return [...bindings.freed(keys, scene), ...editor.placing(free.map((shown) => ({ shown, dx, dy })))];
 }
 
 /** A frame goes to free space, or it would take the marks beneath it. @param {EditorState} editor @param {Shown[]} marks @param {{x: number, y: number}} at */
@@ -143,7 +177,7 @@ function tying({ board }, ties) {
   return ties.flatMap(({ line, end, mark, x, y }) => {
     const shown = picture.get(line);
     if (!shown || shown.features?.[end] || !picture.get(mark)) return [];
-    if (!board.mayChangeOthers && !board.isMine(shown.operation.site)) return [];
+    if (!mayChangeMark(board, shown.operation)) return [];
     return { kind: "bind", targets: [idOfKey(line)], ends: ENDS[end], anchor: { ...idOfKey(mark), x, y } };
   });
 }

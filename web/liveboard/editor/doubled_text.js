@@ -4,7 +4,7 @@ import { wordsOf } from "../client/links.js";
 import { turning } from "../client/undo_history.js";
 import { keyOf } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
-import { operationsOf } from "./reviving.js";
+import { despiteFreeze, operationsOf } from "./reviving.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
@@ -18,7 +18,7 @@ export function avoidDoubledText(board, seqBefore) {
   const { replica } = board;
   const { site } = replica.identity;
   const known = operationsOf(board).filter(isWrite);
-  const own = known.filter((write) => write.site === site && write.seq > seqBefore);
+  let own = known.filter((write) => write.site === site && write.seq > seqBefore);
   if (own.length === 0) return;
   const earlierKeys = new Set(known.map(keyOf));
   for (const write of own) earlierKeys.delete(keyOf(write));
@@ -37,7 +37,7 @@ export function avoidDoubledText(board, seqBefore) {
 
   /** @param {string[]} marks */
   function stepBack(marks) {
-    if (board.isFrozen || replica.identity.site !== site) return;
+    if (replica.identity.site !== site) return;
     const operations = operationsOf(board);
     const rivals = operations.filter((each) => isWrite(each) && each.site < site && !earlierKeys.has(keyOf(each)));
     const doubled = new Set();
@@ -55,9 +55,16 @@ export function avoidDoubledText(board, seqBefore) {
     for (const mark of doubled) wantedWords.delete(mark);
     // A Redo must not show them again.
     if (step) step.sites[site] = (step.sites[site] ?? []).filter((seq) => !seqs.includes(seq));
-    board.undoHistory.without(() => board.doAll(turning(seqs, false)));
+    despiteFreeze(board, () => board.doAll(turning(seqs, false)));
   }
 
+  /** @param {Event} event */
+  function rename(event) {
+    const names = /** @type {CustomEvent} */ (event).detail;
+    own = own.map((write) => ({ ...write, ...names.get(keyOf(write)) }));
+  }
+
+  board.addEventListener("renamed", rename, { signal: end.signal });
   board.addEventListener("picture", look, { signal: end.signal });
   board.addEventListener("saved", () => setTimeout(() => end.abort(), WATCH_MS), { once: true });
 }

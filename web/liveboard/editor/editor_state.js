@@ -69,6 +69,17 @@ export class EditorState extends EventTarget {
     this.board = board;
     this.view = view;
     this.stage = stage;
+    board.addEventListener("renamed", (event) => this.#rename(/** @type {CustomEvent} */ (event).detail));
+  }
+
+  /** The selected marks stay selected under their new names. @param {Map<string, OpId | null>} names */
+  #rename(names) {
+    const now = (/** @type {string} */ key) => {
+      const id = names.get(key);
+      return id ? keyOf(id) : key;
+    };
+    this.selected = new Set([...this.selected].map(now));
+    this.pointedAt = now(this.pointedAt);
   }
 
   /** The picture on the screen. */

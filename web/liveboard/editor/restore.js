@@ -14,8 +14,9 @@ import { Picture } from "../core/picture.js";
 import { groupOf } from "../geometry/groups.js";
 import { resized } from "../geometry/scaling.js";
 import { pointsOf } from "../geometry/shapes.js";
+import { untieLooseEnds } from "./loose_ends.js";
 import { finishTakenOverTurn } from "./taken_over.js";
-import { archivedOf, NotRevived, prepareRevival, revive, wishFor } from "./reviving.js";
+import { archivedOf, mayChangeMark, NotRevived, prepareRevival, revive, whatRulesChanged, wishFor } from "./reviving.js";
 import { textEdits } from "./text_diff.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -192,13 +193,15 @@ export async function undoByRestoring(editor, turn) {
   } catch (error) {
     board.undoHistory.putBack(isUndo);
     if (!(error instanceof NotRevived)) throw error;
-    return editor.say(`This step was not ${isUndo ? "undone" : "redone"}. ${error.message}`);
+    return editor.say(`This step was not ${error.mayBeSaved ? "completely " : ""}${isUndo ? "undone" : "redone"}. ${error.message}`);
   }
   const { purged, wish } = prepared;
   // Colleagues may have drawn during the wait for the server.
   const wanted = [...turned(board, archived, turn).picture.shown()].filter(({ operation }) => !purged.has(keyOf(operation)));
   const before = [...board.replica.picture.shown()];
+  const drawnBefore = [...editor.stage.scene.marks()];
   const isChanged = revive(board, prepared, () => restoringAllowed(board, wanted));
+  editor.dispatchEvent(new CustomEvent("turned", { detail: { step: turn, before: drawnBefore } }));
   const lacking = whatIsLacking(board, prepared);
   if (!isChanged) return editor.say(lacking || NO_EFFECT);
   if (isUndo) board.undoHistory.tookBack();
@@ -232,12 +235,14 @@ function turned({ replica }, archived, { sites, hidden = {}, visible }) {
  * Sentences about the wished marks that have not come back as themselves, or an empty string.
  * @param {import("../client/board.js").Board} board @param {import("./reviving.js").Prepared} prepared
  */
-export function whatIsLacking({ replica }, { wish, purged, whyCopied }) {
-  const copied = wish.marks.map(keyOf).filter((key) => !replica.picture.get(key) && !purged.has(key)).length;
+export function whatIsLacking(board, prepared) {
+  const { wish, purged, whyCopied } = prepared;
+  const allowed = wish.marks.filter((mark) => mayChangeMark(board, mark));
+  const copied = allowed.map(keyOf).filter((key) => !board.replica.picture.get(key) && !purged.has(key)).length;
   const sentences = [];
   if (purged.size) sentences.push(`${purged.size === 1 ? "1 object was" : `${purged.size} objects were`} deleted for good with the board's history.`);
   if (copied) sentences.push(`${copied === 1 ? "1 object is a copy" : `${copied} objects are copies`}, because ${whyCopied}. ${COPY_LACKS}`);
-  return sentences.join(" ");
+  return [...sentences, whatRulesChanged(board, prepared)].join(" ").trim();
 }
 
 /**
@@ -246,9 +251,9 @@ export function whatIsLacking({ replica }, { wish, purged, whyCopied }) {
  * @param {Shown[]} before @param {Shown[]} after @param {boolean} isUndo
  */
 export async function explainTurn(editor, step, before, after, isUndo) {
-  const finishing = finishTakenOverTurn(editor, step);
-  if (finishing) await finishing;
-  else sayWhatTurnDid(editor, step, before, after, isUndo);
+  const finishing = finishTakenOverTurn(editor, step, () => sayWhatTurnDid(editor, step, before, after, isUndo));
+  untieLooseEnds(editor, step, before);
+  await finishing;
 }
 
 /**

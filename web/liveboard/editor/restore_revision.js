@@ -1,9 +1,10 @@
 // History's Restore: makes the board look as it did at a revision, in one step that Undo takes back.
 
 import { keyOf } from "../core/operations.js";
+import { onTodaysPages } from "../geometry/page_past.js";
 import { restoringVote } from "../meeting/results.js";
 import { restoringAllowed, whatIsLacking } from "./restore.js";
-import { NotRevived, prepareRevival, revive, wishFor } from "./reviving.js";
+import { NotRevived, prepareRevival, revive, whatRulesChanged, wishFor } from "./reviving.js";
 import { avoidDoubledText } from "./doubled_text.js";
 
 /**
@@ -24,10 +25,16 @@ export async function restoreRevision(editor, history, wantedRev, gapWords) {
     prepared = await prepareRevival(board, wishFor(board, picture, history.operationsUntil(rev)));
   } catch (error) {
     if (!(error instanceof NotRevived)) throw error;
-    return editor.say(`Nothing was restored. ${error.message}`);
+    const outcome = error.mayBeSaved ? "The Restore is not complete." : "Nothing was restored.";
+    return editor.say(`${outcome} ${error.message}`);
   }
   const { purged } = prepared;
-  const wanted = marks.filter(({ operation }) => !purged.has(keyOf(operation)));
+  const kept = marks.filter(({ operation }) => !purged.has(keyOf(operation)));
+  // Under the limit, other people's pages stay where they are today.
+  const isStaying = (/** @type {import("../core/types.d.ts").Shown} */ frame) => !board.isMine(frame.operation.site);
+  const wanted = board.mayChangeOthers
+    ? kept
+    : onTodaysPages(kept, board.replica.picture, editor.stage.measure, isStaying);
   const seqBefore = board.replica.seq;
   const isChanged = revive(board, prepared, () => {
     const bodies = restoringAllowed(board, wanted);
@@ -35,7 +42,10 @@ export async function restoreRevision(editor, history, wantedRev, gapWords) {
   });
   avoidDoubledText(board, seqBefore);
   const gaps = [isPartial ? gapWords : "", whatIsLacking(board, prepared)].join(" ").trim();
-  if (!isChanged) return editor.say(gaps ? `Nothing was restored. ${gaps}` : unchangedWords(board));
+  // Under a new limit, the server's half may be all.
+  if (!isChanged && !whatRulesChanged(board, prepared))
+    return editor.say(gaps ? `Nothing was restored. ${gaps}` : unchangedWords(board));
+  if (!isChanged) return editor.say(gaps);
   if (isPartial || purged.size) return editor.say(`The rest of revision ${rev} is back. ${gaps}`);
   const what = board.mayChangeOthers ? "The board is as it was" : "Your own drawings are as they were";
   editor.say(`${what} at revision ${rev}. Undo takes that back. ${gaps}`.trim());

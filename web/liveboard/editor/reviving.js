@@ -22,12 +22,39 @@ import { Picture } from "../core/picture.js";
  * @property {string} whyCopied the end of a sentence about the other missing marks
  */
 
-/** The message says why, and can follow "Nothing was restored." */
-export class NotRevived extends Error {}
+/** The message says why, and follows a sentence about the command. */
+export class NotRevived extends Error {
+  /** @param {string} message @param {boolean} [mayBeSaved] the server may have brought the marks back all the same */
+  constructor(message, mayBeSaved = false) {
+    super(message);
+    this.mayBeSaved = mayBeSaved;
+  }
+}
 
 const OLD_HOST = "this host runs an older version";
 const OLD_DELETER = "an older version of the page or another program has deleted the originals";
 const DROPPED = "the server no longer has the originals";
+const NOW_FROZEN = "The board was frozen meanwhile, so the others see only a part of this until the freeze ends.";
+const NOW_LIMITED =
+  "The owner has just limited people to their own drawings. Other people's objects that came back stay as they are.";
+
+/** @param {Board} board @param {OpId} mark */
+export const mayChangeMark = (board, mark) => board.mayChangeOthers || board.isMine(mark.site);
+
+/**
+ * Completes a step whose first half is made, without a new undo step. The operations wait for the end of a freeze.
+ * A new limit does apply, because the server would refuse the operations for good.
+ * @param {Board} board @param {() => void} action
+ */
+export function despiteFreeze(board, action) {
+  board.finishWork({ ...board.rights, isFrozen: false }, () => board.undoHistory.without(action));
+}
+
+/** Sentences about the rules that came during the wait for the server, or an empty string. @param {Board} board @param {Prepared} prepared */
+export function whatRulesChanged(board, { wish }) {
+  const isLimited = !wish.marks.every((mark) => mayChangeMark(board, mark));
+  return [board.isFrozen && NOW_FROZEN, isLimited && NOW_LIMITED].filter(Boolean).join(" ");
+}
 
 /** @param {string} key @returns {OpId} */
 export function idOfKey(key) {
@@ -43,7 +70,8 @@ export function operationsOf({ replica }) {
 /** The saved operations with those that compaction has taken from this page. Null if the server does not answer. @param {Board} board */
 export async function archivedOf(board) {
   const entries = [...board.replica.saved.entries];
-  if (!entries.some(({ operation }) => operation.kind === "pruned")) return entries;
+  const isWhole = !board.replica.isLoading && !entries.some(({ operation }) => operation.kind === "pruned");
+  if (isWhole) return entries;
   try {
     const { revisionsOf, withArchived } = await import("../client/archive.js");
     return await withArchived(board, await revisionsOf(board));
@@ -65,7 +93,7 @@ export async function prepareRevival(board, whole) {
     throw new NotRevived("The server does not answer. Try again later.");
   });
   const outcome = await askToRevive(board, wish);
-  if (outcome.failure) throw new NotRevived(outcome.failure);
+  if (outcome.failure) throw new NotRevived(outcome.failure, outcome.mayBeSaved);
   if (outcome.isOldHost) return { ...prepared, whyCopied: OLD_HOST };
   return { wish, purged: new Set(outcome.purged), whyCopied: outcome.unshared?.length ? OLD_DELETER : DROPPED };
 }
@@ -77,22 +105,24 @@ export async function prepareRevival(board, whole) {
 export function revive(board, { wish }, rest) {
   const { replica, undoHistory } = board;
   const { site } = replica.identity;
-  const byServer = wish.marks.filter((id) => replica.picture.get(keyOf(id)));
-  const own = ownRevival(board, wish);
+  const marks = wish.marks.filter((id) => mayChangeMark(board, id));
+  const byServer = marks.filter((id) => replica.picture.get(keyOf(id)));
+  const own = ownRevival(board, { ...wish, marks });
   // No operation of this page has brought the server's marks back. So Undo gets an erasure, which is hidden until then.
   const erasures = partsOf(byServer.sort(byName)).map(erasing);
   const erasureSeqs = erasures.map((_, at) => replica.seq + at + 1);
   const hidden = [...own.removals, ...erasureSeqs];
-  const turns = [...erasures, ...turning(hidden, false), ...turning(own.undone, true)];
+  // Showing it first tells other pages that it is no deletion of its own.
+  const turns = [...erasures, ...turning(erasureSeqs, true), ...turning(hidden, false), ...turning(own.undone, true)];
   const done = own.undone.map((seq) => ({ site, seq }));
   const reversed = hidden.map((seq) => ({ site, seq }));
   /** @param {Body[]} bodies */
   const make = (bodies) => (bodies.length ? board.doAll(bodies).map(idOfKey) : []);
-  undoHistory.without(() => make(turns));
+  despiteFreeze(board, () => make(turns));
   /** @type {OpId[]} */
   let made = [];
   try {
-    undoHistory.without(() => {
+    despiteFreeze(board, () => {
       made = make(own.reshapes);
       made = made.concat(make(rest()));
     });
@@ -180,9 +210,7 @@ function canTakeBack(board, operation, marks, keys) {
 export function wishFor(board, wanted, operations) {
   const { picture } = board.replica;
   const isMissing = (/** @type {OpId} */ id) => wanted.get(keyOf(id)) && !picture.get(keyOf(id));
-  const marks = operations.filter(
-    (each) => isMark(each) && isMissing(each) && (board.mayChangeOthers || board.isMine(each.site)),
-  );
+  const marks = operations.filter((each) => isMark(each) && isMissing(each) && mayChangeMark(board, each));
   const keys = new Set(marks.map(keyOf));
   // A lean page cannot tell which of these were undone together with their mark.
   const changes = operations.filter((each) => {

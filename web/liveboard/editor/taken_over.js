@@ -1,68 +1,108 @@
 // Completes an undo of a deletion that somebody's Restore has taken back already, perhaps only for some of its marks.
 
-import { isMark, keyOf } from "../core/operations.js";
+import { NOT_YOURS } from "../client/edit_rules.js";
+import { byName, isMark, keyOf } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
-import { archivedOf, NotRevived, operationsOf, prepareRevival, revive } from "./reviving.js";
+import { withoutLaterRemovals } from "./later_removals.js";
+import { archivedOf, mayChangeMark, NotRevived, operationsOf, prepareRevival, revive } from "./reviving.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
+/** An operation of the step, whether it counts now, and the clock of the server's turn. @typedef {{operation: Operation, visible: boolean, takenOverAt: number}} Turned */
+
+const SAME_AS_RESTORE = "This step changes nothing, because a Restore has done the same.";
+const DELETED_SINCE = "This step changes nothing, because its objects have been deleted since.";
+const STILL_DELETED = "Some objects of this step are still deleted.";
 
 /**
  * Brings back the marks that this page's last turn of a step should have brought. The next turn removes them again.
+ * What somebody has deleted after the Restore stays deleted.
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
- * @returns {Promise<void> | undefined} nothing if no Restore has touched the step
+ * @param {() => void} ifUntouched is called at once if the page knows of no Restore that has touched the step
  */
-export function finishTakenOverTurn(editor, step) {
+export async function finishTakenOverTurn(editor, step, ifUntouched) {
   const { board } = editor;
-  const turned = turnedTwice(board, step, operationsOf(board));
-  return turned.length ? bringBack(editor, turned) : undefined;
-}
-
-/** @param {import("./editor_state.js").EditorState} editor @param {Operation[]} turned */
-async function bringBack(editor, turned) {
-  const { board } = editor;
-  const isMissing = (/** @type {OpId} */ id) => !board.replica.picture.get(keyOf(id));
-  const hasClearing = turned.some(({ kind }) => kind === "clear");
-  const archived = hasClearing ? await archivedOf(board) : [];
+  const known = operationsOf(board);
+  const turned = turnedTwice(board, step, known);
+  if (turned.length === 0) ifUntouched();
+  const canAsk = board.replica.isSynced || board.link.state === "connecting";
+  const mayBeForgotten = canAsk && isPartlyDropped(board, step, known);
+  const needsArchive = turned.some(({ operation }) => operation.kind === "clear") || mayBeForgotten;
+  if (!needsArchive && turned.length === 0) return;
+  if (!needsArchive && missingOf(board, turned, known).length === 0) return editor.say(SAME_AS_RESTORE);
+  const archived = await archivedOf(board);
   if (!archived)
     return editor.say("Some objects of this step may still be deleted, because the server does not answer.");
-  const operations = [...archived.map(({ operation }) => operation), ...operationsOf(board)];
-  const meant = turned.flatMap((operation) => meantBy(operation, board.replica.picture, operations));
-  const marks = meant.filter((id) => isMissing(id) && (board.mayChangeOthers || board.isMine(id.site)));
-  if (marks.length === 0) return editor.say("This step changes nothing, because a Restore has done the same.");
+  const all = [...archived.map(({ operation }) => operation), ...known, ...operationsOf(board)];
+  const whole = all.filter(({ kind }) => kind !== "pruned");
+  const operations = [...new Map(whole.map((operation) => [keyOf(operation), operation])).values()];
+  const allTurned = turnedTwice(board, step, operations);
+  if (allTurned.length) await bringBack(editor, allTurned, operations);
+}
+
+/** A lean page drops a deletion of long ago, and the server's turn with it. @param {Board} board @param {import("../client/undo_history.js").Step} step @param {Operation[]} known */
+function isPartlyDropped({ replica }, { sites, hidden }, known) {
+  const { site } = replica.identity;
+  const own = known.filter((operation) => operation.site === site && operation.kind !== "pruned");
+  const seqs = new Set(own.map(({ seq }) => seq));
+  return [...(sites[site] ?? []), ...(hidden?.[site] ?? [])].some((seq) => !seqs.has(seq));
+}
+
+/** @param {Board} board @param {Turned[]} turned @param {Operation[]} operations */
+function missingOf({ replica }, turned, operations) {
+  const meant = turned.flatMap((each) => meantBy(each, operations));
+  return meant.filter((id) => !replica.picture.get(keyOf(id)));
+}
+
+/** @param {import("./editor_state.js").EditorState} editor @param {Turned[]} turned @param {Operation[]} operations with the archive's */
+async function bringBack(editor, turned, operations) {
+  const { board } = editor;
+  const isMissing = (/** @type {OpId} */ id) => !board.replica.picture.get(keyOf(id));
+  const missing = missingOf(board, turned, operations);
+  if (missing.length === 0) return editor.say(SAME_AS_RESTORE);
+  const takenOverAt = turned.reduce((earliest, each) => Math.min(earliest, each.takenOverAt), Infinity);
+  const wanted = withoutLaterRemovals(missing, operations, takenOverAt);
+  if (wanted.length === 0) return editor.say(DELETED_SINCE);
+  const marks = wanted.filter((id) => mayChangeMark(board, id));
+  if (marks.length === 0) return editor.say(`${STILL_DELETED} ${NOT_YOURS}`);
+  if (board.isFrozen) return editor.say(`${STILL_DELETED} The board was frozen meanwhile.`);
   try {
     const prepared = await prepareRevival(board, { marks });
     board.undoHistory.without(() => revive(board, prepared, () => []));
   } catch (error) {
     if (!(error instanceof NotRevived)) throw error;
-    return editor.say(`Some objects of this step are still deleted. ${error.message}`);
+    return editor.say(`${STILL_DELETED} ${error.message}`);
   }
   if (marks.some(isMissing)) editor.say("Some objects of this step are still deleted, and cannot come back.");
+  else if (marks.length < wanted.length) editor.say(`${STILL_DELETED} ${NOT_YOURS}`);
 }
 
 /**
  * The step's operations whose last two turns went the same way. The earlier of the two was the server's.
  * @param {Board} board @param {import("../client/undo_history.js").Step} step @param {Operation[]} operations
+ * @returns {Turned[]}
  */
 function turnedTwice({ replica }, { sites, hidden }, operations) {
   const { site } = replica.identity;
-  const own = operations.filter((operation) => operation.site === site);
-  /** @type {Map<number, boolean[]>} */
+  const own = operations.filter((operation) => operation.site === site).sort(byName);
+  /** @type {Map<number, {visible: boolean, lamport: number}[]>} */
   const turns = new Map([...(sites[site] ?? []), ...(hidden?.[site] ?? [])].map((seq) => [seq, []]));
   for (const operation of own) {
     if (operation.kind !== "visibility") continue;
-    for (const seq of operation.seqs) turns.get(seq)?.push(operation.visible);
+    for (const seq of operation.seqs) turns.get(seq)?.push(operation);
   }
-  return own.filter(({ seq }) => {
-    const ways = turns.get(seq) ?? [];
-    return ways.length > 1 && ways.at(-1) === ways.at(-2);
+  return own.flatMap((operation) => {
+    const ways = turns.get(operation.seq) ?? [];
+    const earlier = ways.at(-2);
+    if (!earlier || earlier.visible !== ways.at(-1)?.visible) return [];
+    return { operation, visible: earlier.visible, takenOverAt: earlier.lamport };
   });
 }
 
-/** The marks that show by an operation's present state. @param {Operation} operation @param {Picture} picture @param {Operation[]} operations @returns {OpId[]} */
-function meantBy(operation, picture, operations) {
-  if (!picture.isHidden(keyOf(operation))) return isMark(operation) ? [operation] : [];
+/** The marks that show by an operation's present state. @param {Turned} turned @param {Operation[]} operations @returns {OpId[]} */
+function meantBy({ operation, visible }, operations) {
+  if (visible) return isMark(operation) ? [operation] : [];
   if (operation.kind === "erase") return operation.targets.filter(({ ranges }) => ranges.length === 0);
   if (operation.kind !== "clear") return [];
   // A clearing also covers marks that were deleted before it.

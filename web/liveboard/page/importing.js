@@ -5,8 +5,8 @@ import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
 import { importAny } from "../formats/import.js";
 import { add, centred } from "../editor/clipboard.js";
 import { readableColor } from "../editor/contrast.js";
-import { clipboardFields, sayWhatCopyLacks } from "../editor/copy_lacks.js";
-import { pasteCut } from "../editor/cutting.js";
+import { clipboardFields } from "../editor/copy_lacks.js";
+import { pasteCut, wordsAboutCopy } from "../editor/cutting.js";
 import { texts } from "../geometry/long_text.js";
 import { bounded } from "./board_images.js";
 import { fontSizeOf } from "../editor/restyle.js";
@@ -54,8 +54,8 @@ export async function pasteText(app, text, at) {
   try {
     const { bodies, words } = await marksIn(app, text, true);
     add(editor, centred(editor, bodies, at));
-    sayWhatCopyLacks(editor, text);
-    if (words.includes("Not kept")) editor.say(words);
+    const said = `${wordsAboutCopy(editor, text)} ${words.includes("Not kept") ? words : ""}`.trim();
+    if (said) editor.say(said);
   } catch (error) {
     if (!(error instanceof ImportError)) throw error;
     pasteWords(editor, text.replaceAll("\r", "").replace(/^\n+|\s+$/g, ""), at);

@@ -3,6 +3,7 @@
 import { button, html, write } from "/assets/dom.js";
 import { urlFrom } from "../client/addresses.js";
 import { linkOf, URL_LENGTH_MAX } from "../client/links.js";
+import { keyOf } from "../core/operations.js";
 import { byId, showSheet } from "../page/elements.js";
 import { opening } from "./link_badges.js";
 
@@ -25,7 +26,7 @@ export function setLink(editor, keys, url) {
 /** @param {EditorState} editor */
 export function showLinkDialog(editor) {
   if (!editor.canEdit) return;
-  const keys = [...editor.selected];
+  let keys = [...editor.selected];
   const marks = keys.flatMap((key) => editor.stage.scene.get(key) ?? []);
   if (!marks.length) return editor.say("Select an object to give it a link.");
   if (marks.every(({ operation }) => editor.isLocked(operation)))
@@ -75,7 +76,16 @@ export function showLinkDialog(editor) {
     field.setAttribute("aria-invalid", "true");
     write(note, `Enter an http, https or mailto address of at most ${URL_LENGTH_MAX} characters.`);
   };
-  sheet.onclose = () => sheet.remove();
+  /** Unsaved marks may get other names. @param {Event} event */
+  const rename = (event) => {
+    const names = /** @type {CustomEvent} */ (event).detail;
+    keys = keys.map((key) => (names.get(key) ? keyOf(names.get(key)) : key));
+  };
+  editor.board.addEventListener("renamed", rename);
+  sheet.onclose = () => {
+    editor.board.removeEventListener("renamed", rename);
+    sheet.remove();
+  };
   document.getElementById("link")?.remove();
   byId("say").after(sheet);
   // The dialog gives the focus back to where it was.

@@ -7,7 +7,7 @@ const HOST = process.argv[2];
 const PATIENCE_MS = 60_000;
 const [BINARY, PING, PONG] = [2, 9, 10];
 
-/** By a person's name for a board: `{isOnline, cache, stores}`. The name is `room~person`. */
+/** By a person's name for a board: `{isOnline, cache, stores, beforeAnswer}`. The name is `room~person`. */
 export const devices = new Map();
 /** Gets each function that a module wants repeated. */
 export const intervals = { take() {} };
@@ -65,6 +65,7 @@ async function fetch(path, { method = "GET", headers, body, cache } = {}) {
     request(addressOf(path), { method, headers }, resolve).on("error", reject).end(data);
   });
   const bytes = Buffer.concat(await answer.toArray());
+  await device?.beforeAnswer?.(path);
   const response = {
     ok: answer.statusCode < 300,
     status: answer.statusCode,

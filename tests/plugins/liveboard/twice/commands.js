@@ -84,20 +84,22 @@ const attaching = (key, fieldsOf) => (tab, dice) => {
 };
 
 const turning = (isUndo) => async (tab) => {
-  const { board, editor, marks } = tab;
+  const { board, editor } = tab;
+  const before = [...editor.stage.scene.marks()];
   const step = isUndo ? board.undoHistory.nextUndo : board.undoHistory.nextRedo;
   const rest = isUndo ? board.undo() : board.redo();
   if (rest) await undoByRestoring(editor, rest);
-  else if (step) await explainTurn(editor, step, marks, tab.marks, isUndo);
+  else if (step) await explainTurn(editor, step, before, [...editor.stage.scene.marks()], isUndo);
 };
 
-/** Cuts the selection. `between` may return another tab to paste in. */
+/** Cuts the selection. `between` may return another tab to paste in. Returns the clipboard's text. */
 export async function cutAndPaste(tab, at, between = () => tab) {
   const marks = chosen(tab.editor);
   const copies = copiesOf(tab.editor, marks);
   const text = textOf(tab.editor, marks, new Map(), { cut: cut(tab.editor, marks) });
   const { editor } = await between();
   if (!(await pasteCut(editor, text, at))) put(editor, copies);
+  return text;
 }
 
 export const COMMANDS = {

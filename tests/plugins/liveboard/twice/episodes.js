@@ -6,10 +6,11 @@ import { revisionsOf, withArchived } from "../../../../web/liveboard/client/arch
 import { History } from "../../../../web/liveboard/client/history.js";
 import { keyOf } from "../../../../web/liveboard/core/operations.js";
 import { arrange } from "../../../../web/liveboard/editor/arrange.js";
+import { wordsAboutCopy } from "../../../../web/liveboard/editor/cutting.js";
 import { restoreRevision } from "../../../../web/liveboard/editor/restore_revision.js";
 import { textEdits } from "../../../../web/liveboard/editor/text_diff.js";
 import { groupOf } from "../../../../web/liveboard/geometry/groups.js";
-import { devices } from "./browser.js";
+import { devices, until } from "./browser.js";
 import { COMMANDS, cutAndPaste, Dice } from "./commands.js";
 import { lineOf, Meaning } from "./meaning.js";
 import { Tab } from "./tab.js";
@@ -87,16 +88,89 @@ export class Episodes {
       return this.#turn(remover, back, before);
     }
     const restorer = dice.pick(NAMES);
-    await this.#restore([restorer], whole);
+    if (dice.below(8) === 0) return this.#loseAnswer(restorer, whole);
+    await this.#restore([restorer], whole, { mayFreeze: true });
     // A Restore that changes nothing is no step.
     if (JSON.stringify(whole.moment) === JSON.stringify(after)) return;
+    const isSimple = ["delete", "clear", "undo the creation"].includes(way) && before.length === whole.moment.length;
+    if (isSimple && restorer !== remover && dice.below(2)) return this.#deleteAgain(remover, back, whole, after);
     if (restorer === remover || dice.below(2)) {
       await this.#turn(restorer, "undo", after);
       if (dice.below(2)) return this.#turn(restorer, "redo", whole.moment);
       if (restorer === remover && back === "redo") return;
-    } else if (!["delete", "clear", "undo the creation"].includes(way) || before.length > whole.moment.length) return;
+    } else if (!isSimple) return;
     await this.#turn(remover, back, before);
-    if (dice.below(2)) await this.#turn(remover, again, after);
+    if (dice.below(4) === 0) return;
+    const loosened = after.filter(({ tag, pointsAt }) => !pointsAt && this.#meaning.find(tag)?.pointsAt);
+    const ends = () => loosened.map(({ tag }) => this.#endOf(remover, tag));
+    const endsBefore = ends();
+    await this.#turn(remover, again, after);
+    assert.deepEqual(ends(), endsBefore, "an arrow's end has jumped");
+    this.#count("untied again", loosened.length);
+    if (dice.below(2)) await this.#turn(remover, back, before);
+  }
+
+  #endOf(name, tag) {
+    const { x1, y1 } = this.#tabs.get(name).editor.stage.scene.get(keyOf(this.#ids.get(tag))).operation;
+    return { x1, y1 };
+  }
+
+  /** Somebody else removes what a Restore has brought back. That stands, whatever the first remover presses. */
+  async #deleteAgain(remover, back, whole, after) {
+    const dice = this.#dice;
+    const [second, third] = NAMES.filter((name) => name !== remover).sort(() => dice.below(2) - 0.5);
+    const tab = this.#tabs.get(second);
+    const restored = whole.moment.map(({ tag }) => tag).filter((tag) => !after.some((thing) => thing.tag === tag));
+    const isClearing = dice.below(3) === 0;
+    const tags = isClearing ? whole.moment.map(({ tag }) => tag) : [dice.pick(restored)];
+    if (isClearing) COMMANDS.clear(tab);
+    else tab.editor.erase(tags.map((tag) => keyOf(this.#ids.get(tag))));
+    this.#meaning.remove(tags);
+    await this.#check(`${second} removes ${tags.join(" and ")} again`);
+    const removed = this.#meaning.moment;
+    if (dice.below(3) === 0) {
+      await this.#restore([third], whole);
+      await this.#turn(third, "undo", removed);
+    }
+    if (dice.below(4) === 0) await this.#week();
+    await this.#turn(remover, back, removed);
+    this.#count("deleted again");
+    await this.#turn(second, "undo", whole.moment);
+  }
+
+  /** The server saves its half of a Restore, and its answer is lost. The second attempt completes it. */
+  async #loseAnswer(name, whole) {
+    const tab = this.#tabs.get(name);
+    let isLost = false;
+    onRevival(tab, () => {
+      isLost = true;
+      throw new TypeError("offline");
+    });
+    const history = new History(await withArchived(tab.board, await revisionsOf(tab.board)));
+    await restoreRevision(tab.editor, history, whole.rev, "A part is gone.");
+    onRevival(tab, () => {});
+    if (isLost) assert.match(tab.said.at(-1), /^The Restore is not complete/);
+    this.#count("lost answer", Number(isLost));
+    await this.#settle();
+    await this.#restore([name], whole);
+  }
+
+  /** Runs a command. If it asks the server for a revival, the owner freezes the board before the answer comes. */
+  async #withFreeze(name, command) {
+    const freeze = async (frozen) => {
+      const headers = { "x-liveboard-key": this.#room.owner_key, "content-type": "application/json" };
+      await fetch(`${ROOMS}/${this.#room.room}/rules`, { method: "PATCH", headers, body: JSON.stringify({ frozen }) });
+      for (const each of this.#online.filter(({ board }) => board.role !== 0))
+        await until(each, () => each.board.isFrozen === frozen, "the new rules");
+    };
+    onRevival(this.#tabs.get(name), () => freeze(true));
+    await command();
+    const tab = this.#tabs.get(name);
+    onRevival(tab, () => {});
+    if (!tab.board.isFrozen) return;
+    assert.match(tab.said.at(-1), /frozen meanwhile/);
+    this.#count("frozen meanwhile");
+    await freeze(false);
   }
 
   async #furnish() {
@@ -165,7 +239,9 @@ export class Episodes {
     const tab = this.#tabs.get(name);
     const meaning = this.#meaning;
     if (way === "delete") {
-      const tags = [meaning.things.at(-1).tag, this.#pick("note"), this.#dice.pick(meaning.things).tag];
+      const several = [meaning.things.at(-1).tag, this.#pick("note"), this.#dice.pick(meaning.things).tag];
+      const { pointsAt } = meaning.things.at(-1);
+      const tags = pointsAt && this.#dice.below(3) ? [pointsAt] : several;
       tab.editor.erase(tags.map((tag) => keyOf(this.#ids.get(tag))));
       meaning.remove(tags);
     } else if (way === "clear") {
@@ -190,11 +266,13 @@ export class Episodes {
     this.#count(way);
   }
 
-  async #restore(names, { rev, moment }) {
+  async #restore(names, { rev, moment }, { mayFreeze = false } = {}) {
     const tabs = names.map((name) => this.#tabs.get(name));
     const histories = [];
     for (const { board } of tabs) histories.push(new History(await withArchived(board, await revisionsOf(board))));
-    await Promise.all(tabs.map(({ editor }, at) => restoreRevision(editor, histories[at], rev, "A part is gone.")));
+    const restore = () =>
+      Promise.all(tabs.map(({ editor }, at) => restoreRevision(editor, histories[at], rev, "A part is gone.")));
+    await (mayFreeze && this.#dice.below(3) === 0 ? this.#withFreeze(names[0], restore) : restore());
     this.#meaning.returnTo(moment);
     this.#count(`restored by ${names.length}`);
     await this.#check(`${names.join(" and ")} restore`);
@@ -213,19 +291,46 @@ export class Episodes {
 
   /** The remover has unsaved work when somebody else takes the removal back. */
   async #restoreWhileAway(remover, whole) {
-    const { board } = this.#tabs.get(remover);
+    const { board, editor } = this.#tabs.get(remover);
+    const left = whole.moment.filter(({ tag, kind }) => kind === "note" && this.#meaning.find(tag)?.words === tag);
+    const isPointedAt = (tag) => (thing) => thing.pointsAt === tag && !this.#meaning.find(thing.tag);
+    const free = left.filter(({ tag }) => !whole.moment.some(isPointedAt(tag)));
+    if (free.length && this.#dice.below(2)) return this.#cutWhileAway(remover, whole, this.#dice.pick(free).tag);
     board.link.setFault("cut", true);
     await this.#restore([NAMES.find((name) => name !== remover)], whole);
     const tag = await this.#add(remover, "note");
     board.attach([this.#ids.get(tag)], "comment", { id: "away", person: remover, text: "from the train" });
     this.#meaning.comment(tag, "from the train");
+    editor.select([keyOf(this.#ids.get(tag))]);
     board.link.setFault("cut", false);
     await this.#settle();
     // Unsaved work may get another id.
     this.#ids.set(tag, idOf(this.#tabs.get(remover).marks.find((shown) => tagOf(shown) === tag)));
+    assert.deepEqual([...editor.selected], [keyOf(this.#ids.get(tag))], "the selection is lost");
     this.#count("restored while the remover was away");
     await this.#check(`${remover} comes back`, { ignoresLayers: true });
     await this.#turn(remover, "undo", whole.moment);
+  }
+
+  /** The remover cuts an old note and a new one offline. The paste moves both, although the cut has other names by then. */
+  async #cutWhileAway(remover, whole, oldTag) {
+    const tab = this.#tabs.get(remover);
+    tab.board.link.setFault("cut", true);
+    await this.#restore([NAMES.find((name) => name !== remover)], whole);
+    const newTag = await this.#add(remover, "note");
+    tab.editor.select([oldTag, newTag].map((tag) => keyOf(this.#ids.get(tag))));
+    await cutAndPaste(tab, this.#dice.point(), async () => {
+      tab.board.link.setFault("cut", false);
+      await this.#settle();
+      if (this.#dice.below(2)) await this.#open(remover);
+      return this.#tabs.get(remover);
+    });
+    this.#ids.set(newTag, idOf(this.#tabs.get(remover).marks.find((shown) => tagOf(shown) === newTag)));
+    this.#count("cut while away");
+    await this.#check(`${remover} comes back and pastes`, { ignoresLayers: true });
+    this.#tabs.get(remover).editor.erase([keyOf(this.#ids.get(newTag))]);
+    this.#meaning.remove([newTag]);
+    await this.#check(`${remover} deletes ${newTag}`);
   }
 
   async #cutAndPaste(name) {
@@ -235,12 +340,22 @@ export class Episodes {
     const whole = this.#meaning.moment;
     tab.editor.select([keyOf(this.#ids.get(tag))]);
     const at = this.#dice.point();
-    await cutAndPaste(tab, at, async () => {
+    const between = async () => {
       this.#meaning.remove([tag]);
       await this.#check(`${name} cuts ${tag}`);
       if (this.#dice.below(3) === 0) await this.#open(name);
       return this.#tabs.get(name);
+    };
+    let text = "";
+    await this.#withFreeze(name, async () => {
+      text = await cutAndPaste(tab, at, between);
     });
+    const secondPaste = wordsAboutCopy(this.#tabs.get(name).editor, text);
+    assert.match(secondPaste, /^This is a copy, because/);
+    assert.equal(
+      secondPaste.includes("arrows"),
+      whole.some(({ pointsAt }) => pointsAt === tag),
+    );
     const cut = this.#meaning.moment;
     this.#meaning.returnTo(whole);
     this.#count("cut");
@@ -311,6 +426,7 @@ export class Episodes {
       const { operation, features, removed } = shown;
       const said = (key) => (features?.said ?? []).filter((each) => each.key === key).map(({ value }) => value);
       const anchor = features?.end && board.replica.picture.get(keyOf(features.end));
+      const looseEnd = features?.end ? "a deleted object" : null;
       const maker = NAMES.find((name) => this.#tabs.get(name).board.isMine(operation.site));
       return lineOf({
         tag: tagOf(shown),
@@ -318,7 +434,7 @@ export class Episodes {
         author: operation.kind === "text" && said("author").at(-1) !== maker ? "somebody else" : maker,
         words: operation.text ?? "",
         mates: marks.filter((other) => groupOf(other) && groupOf(other) === groupOf(shown)).map(tagOf),
-        pointsAt: anchor ? tagOf(anchor) : null,
+        pointsAt: anchor ? tagOf(anchor) : looseEnd,
         isWhole: removed.length === 0 && (operation.kind !== "stroke" || operation.points.length === 2 * STROKE_POINTS),
         comments: said("comment").map((value) => JSON.parse(value).text),
         voters: [...new Set(said("vote").map((value) => JSON.parse(value).person))],
@@ -329,6 +445,11 @@ export class Episodes {
   #count(what, more = 1) {
     this.#counts[what] = (this.#counts[what] ?? 0) + more;
   }
+}
+
+/** `action` runs after the server has saved a revival for this person, and before the page gets the answer. */
+function onRevival({ device }, action) {
+  device.beforeAnswer = (path) => path.includes("/revivals/") && action();
 }
 
 const tagOf = ({ operation, color }) => `${operation.form ?? operation.kind} ${color}`;
