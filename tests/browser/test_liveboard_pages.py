@@ -226,6 +226,30 @@ def test_ink_that_the_mover_has_not_seen_stays_on_its_page(join) -> None:
     assert pages_in_pdf(teacher) == ["red", "green with ink", "blue"]
 
 
+def test_note_follows_its_page_while_it_is_typed_and_through_undo(join) -> None:
+    teacher = join("owner", **TABLET)
+    pupil = join("edit", **TABLET)
+    open_pdf(teacher, "red", "green")
+    expect(pupil.locator("#page-number")).to_have_text("1 / 2")
+    tap(pupil, "Next page")
+    pupil.keyboard.press("n")
+    pupil.mouse.click(450, 450)
+    expect(pupil.locator("#words[data-form=note]")).to_be_visible()
+    pupil.keyboard.type("on")
+    edit_page(teacher, 1, "Insert blank page")
+    expect(pupil.locator("#page-number")).to_have_text("3 / 3")
+    expect(pupil.locator("#words")).to_be_in_viewport()
+    pupil.keyboard.type(" green")
+    pupil.keyboard.press("Escape")
+    settle(pupil, teacher)
+    pupil.close()
+
+    tap(teacher, "Undo")
+    expect(teacher.locator("#say")).to_have_text("Later work has moved along with its page.")
+    rows = list(csv.reader(exported(teacher, "save-csv").splitlines()))
+    assert [row[:2] for row in rows[1:]] == [["Page 2", "on green"]]
+
+
 def test_second_pdf_follows_the_first(join) -> None:
     page = join("owner", **TABLET)
     open_pdf(page, "red", "green")

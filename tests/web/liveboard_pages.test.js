@@ -177,8 +177,9 @@ for (const [name, layOut] of Object.entries(TIDY)) {
       const keys = addShuffled(desk, layOut(roll), roll);
       for (let left = whole(roll, 0, 2); left > 0; left -= 1) insertPage(desk.editor, pick(roll, keys));
       const before = orderOn(desk);
-      const x = pick(roll, [-40_000, 0, 40_000]);
-      const y = x ? roll(-1500, 1500) : pick(roll, [-40_000, 40_000]);
+      // A frame with exactly the edges of a PDF continues that PDF, so the new page is never flush with the others.
+      const x = pick(roll, [-40_000, 10, 40_000]);
+      const y = Math.abs(x) > 10 ? roll(-1500, 1500) : pick(roll, [-40_000, 40_000]);
       addPage(desk, { x, y, width: 827, height: roll(300, 6000), isSheet: roll() < 0.5 });
       const after = orderOn(desk).filter((key) => before.includes(key));
       assert.deepEqual(after, before, `seed ${seed}`);
@@ -253,8 +254,8 @@ test("an arrow between two pages is no part of a page that it passes", () => {
   const box = (/** @type {number} */ y) => ({ ...STYLE, kind: "shape", x0: 3000, y0: y, x1: 3500, y1: y + 500 });
   const [start, end] = ["from", "to"].map((of) => ({ of, x: 500, y: 500 }));
   const [, , arrow] = make(desk, [
-    { ...box(4000), form: "rectangle", id: "from" },
-    { ...box(24_000), form: "rectangle", id: "to" },
+    { ...box(8000), form: "rectangle", id: "from" },
+    { ...box(21_000), form: "rectangle", id: "to" },
     { ...box(0), form: "arrow", set: { start, end } },
   ]);
   const sheets = sheetsOf(desk.scene, pagesOf(desk.scene), false);

@@ -57,24 +57,27 @@ export function areInLine(one, other, { start, end }) {
 
 /**
  * A grid beside a tall block is still read row by row. So neighbouring columns become one part wherever they form
- * several rows without the rest.
+ * several rows without the rest. The nearest ones join first, so that something far away takes no column from a grid.
  * @template {Block} T @param {T[][]} columns together they form one row
  */
 function withGridsJoined(columns) {
-  /** @type {T[][]} */
-  const parts = [];
-  for (const column of columns) {
-    let part = column;
-    while (parts.length) {
-      const joined = [...(parts.at(-1) ?? []), ...part];
-      if (rowsOf(joined).length === 1) break;
-      parts.pop();
-      part = joined;
-    }
-    parts.push(part);
+  const parts = [...columns];
+  while (parts.length > 2) {
+    const nearestFirst = pairsOf(parts).sort((one, other) => one.gap - other.gap);
+    const pair = nearestFirst.find(({ joined }) => rowsOf(joined).length > 1);
+    if (!pair) break;
+    parts.splice(pair.at, 2, pair.joined);
   }
-  // Blocks that start at the same point can form other rows in another order.
-  return parts.length > 1 ? parts : columns;
+  return parts;
+}
+
+/** Each part together with the next one. @template {Block} T @param {T[][]} parts from left to right */
+function pairsOf(parts) {
+  return parts.slice(1).map((right, at) => {
+    const left = parts[at] ?? [];
+    const gap = Math.min(...right.map(({ box }) => box.x0)) - Math.max(...left.map(({ box }) => box.x1));
+    return { at, gap, joined: [...left, ...right] };
+  });
 }
 
 /** Blocks that overlap like a fan of cards are read in the fan's direction. @template {Block} T @param {T[]} blocks */

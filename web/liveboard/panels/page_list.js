@@ -105,7 +105,7 @@ class PageList {
     const documentNumber = firstPages.findIndex((first) => first.document === page.document) + 1;
     const remarks = [];
     if (documentNumber && firstPages.length > 1) remarks.push(`PDF ${documentNumber}`);
-    if (covered) remarks.push(`overlaps page ${covered.number}`);
+    if (covered) remarks.push(`overlaps number ${covered.number}`);
     if (remarks.length) row.append(" ", html("small", {}, remarks.join(", ")));
     row.style.setProperty("--depth", String(withParents(page.parent).length));
     return html("li", {}, row);
