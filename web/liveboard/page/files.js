@@ -28,7 +28,7 @@ export async function copyWithImages({ editor, images }, marks, about) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
-    editor.say("The images could not be copied. To take them to another board, save this one as JSON.");
+    editor.say("The images paste only into this board, because the browser refused their files. To take them to another board, save this one as JSON.");
   }
 }
 
