@@ -57,8 +57,8 @@ for (const { rule, reason } of [
     assertRefused(board, () => board.do(NOTE), reason);
     assertRefused(board, () => board.attach([], "timer", {}), reason);
     assertRefused(board, () => board.undo(), reason);
-    assertRefused(board, () => board.redo(), reason);
     assert.ok(board.undoHistory.canUndo);
+    assertRefused(board, () => board.redo(), reason);
   });
 }
 
