@@ -261,7 +261,8 @@ $(VENV)/.run: run.lock pyproject.toml
 $(VENV)/.ready: $(VENV)/.run requirements.lock
 	@echo "Adding what tests and checks need to $(VENV) (once) ..."
 	@# The tests import a small part of these packages, and compiling all of them takes a minute.
-	@$(PIP) install --no-compile --require-hashes --requirement requirements.lock
+	@# The lock file is complete. Without --no-deps, an older pip takes Selenium's `urllib3[socks]` for an unpinned package.
+	@$(PIP) install --no-compile --no-deps --require-hashes --requirement requirements.lock
 	@touch $@
 
 # The peer that has no wheel is built with the setuptools that is there, not with the newest.
