@@ -1,4 +1,4 @@
-"""What a request costs in the gateway, beside nginx, other gateways, the smallest apps and the release.
+"""What a request costs in the gateway, beside other gateways, the release, and the floors: nginx and the smallest apps.
 
     python -m benchmarks.gateway_requests [--seconds N] [--rounds N] [--starts N] [--only CONTESTANT ...]
         [--loads KIND ...]

@@ -26,23 +26,27 @@ This report compares the speed of each system with other software. Both sides of
 """
 _TARGETS: Final = """## Targets
 
-A target is a figure that a user feels, beside the program that this user would otherwise run, on the same protocol.
+A target sets a bound for a figure that users notice, as a ratio to another program on the same protocol.
+For most targets, that program is a peer, which a user could run instead of Quartet. The gateway's targets use nginx as
+a floor. nginx only forwards bytes and replaces no gateway, so these targets limit what the gateway's own work may add.
+
 **Above 1× Quartet is better, and below 1× it is worse.** 0.25× is a quarter of the rate, or four times the cost.
 """
 _METHOD: Final = f"""## Method
 
-- A *peer* is another program that does the same work, or an earlier release. A *floor* is the bare minimum for that
-  work. Nobody could use a floor instead, so it has no target.
+- A *peer* is another program that does the same work, or an earlier release. A *floor* does only the bare minimum of
+  that work, so nobody could use it instead of Quartet. nginx is the only floor that targets refer to.
 - Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the rounds'
   ratios.
 - A comparison is *{TOO_NOISY}* if its ratio and its figures name different winners, or differ by more than
-  {DISAGREEMENT_MAX - 1:.0%}. It then meets no target. A target that both readings miss stays missed.
+  {DISAGREEMENT_MAX - 1:.0%}. Such a comparison meets no target. If both the ratio and the figures miss the target, the
+  target counts as missed.
 - The same code on both sides has given ratios as low as 0.87, so measure a narrow miss again.
-- The load generator runs on the same machine, so take absolute figures on yours. Ratios to nginx also depend on the
-  machine and on how Python was built.
+- The load generator runs on the same machine, so measure absolute figures on your own hardware. Ratios to nginx also
+  depend on the machine and on how Python was built.
 - In `latest.json`, the `ratio` of a cost to a floor is the inverse of the ratio here.
 
-A run replaces the figures that it measures. The others keep their date, commit and machine.
+A run replaces the figures that it measures. The other figures keep their date, commit and machine.
 
 | command | what it measures |
 | --- | --- |
@@ -53,7 +57,7 @@ A run replaces the figures that it measures. The others keep their date, commit 
 | `python -m benchmarks --only NAME` | one benchmark; `--help` lists the names |
 | `python -m benchmarks.MODULE` | one module, whose first lines explain its figures; it only prints them |
 
-No run includes the modules `idle`, `raft_page`, `best_available` and `gateway_versions`.
+The commands of make leave out the modules `idle`, `raft_page`, `best_available` and `gateway_versions`.
 `python -m tests.browser.first_load` measures how long each page takes to load.
 """
 _ENTRIES: Final = {entry.name: entry for entry in CATALOGUE}

@@ -33,7 +33,7 @@ ROWS: Final = (
     (
         "Median delay of a chunk among 100 streams over TLS",
         ("gateway_streams", "ours.light.text.delay_p50_ms"),
-        {"nginx": "nginx, which only forwards"},
+        {"nginx": "nginx, a floor that only forwards"},
     ),
     (
         "HTTP requests per second, a bare ASGI app on one core",

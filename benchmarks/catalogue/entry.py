@@ -5,9 +5,10 @@ a ratio, because machines differ fourfold in speed. `Beside.times` bounds the ra
 `Measure.times` that to the best peer, and `floor_times` that to every floor. `least` and `most` bound the figure
 itself, and are for figures that are ratios already.
 
-Twenty-one figures have a target: those that a user feels, each beside the program that this user would otherwise run,
-on the same protocol. Two rules need none: each `count` is exact, and no figure falls below `RELEASE_RATIO_MIN` of the
-last release.
+Twenty-one figures have a target: those that a user feels. Most stand beside a peer that a user could run instead, on
+the same protocol. The gateway's targets stand beside nginx, which is a floor: it only forwards bytes, and replaces no
+gateway. Two rules need no target: each `count` is exact, and no figure falls below `RELEASE_RATIO_MIN` of the last
+release.
 """
 
 from dataclasses import dataclass, replace

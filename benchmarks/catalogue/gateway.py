@@ -6,7 +6,7 @@ from typing import Final
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 _SMG: Final = Beside("smg", "smg")
-_NGINX: Final = Beside("nginx", "nginx", phrase="with nginx, which only forwards, it is {}")
+_NGINX: Final = Beside("nginx", "nginx", is_floor=True, phrase="with nginx, which only forwards, it is {}")
 _RIVALS: Final = (Beside("LiteLLM", "litellm"), Beside("Portkey", "portkey"))
 _ANSWER: Final = Beside("smallest answering app", "answer", is_floor=True)
 _RELEASE: Final = release("release")
@@ -28,7 +28,7 @@ def _cost(label: str, path: str, *others: Beside, unit: str = "µs", phrase: str
 
 def _stream(label: str, path: str, nginx_times_max: float | None = None) -> Measure:
     """A figure of `gateway_streams`, with its target as a multiple of nginx's."""
-    nginx = replace(_NGINX, times=nginx_times_max and 1 / nginx_times_max)
+    nginx = replace(_NGINX, times=nginx_times_max)
     unit = "ms" if path.endswith("_ms") else "µs"
     return _cost(label, path, nginx, _RELEASE, unit=unit, phrase=f"{label[0].upper()}{label[1:]}: {{}}")
 
@@ -54,7 +54,7 @@ GATEWAY: Final = (
                 "processor time of an agent's request of 125 kB",
                 "agent_cpu_us",
                 _SMG,
-                replace(_NGINX, times=1 / 10),
+                replace(_NGINX, times=10),
                 _RELEASE,
                 phrase="An agent's request of 125 kB takes {} of processor time",
             ),

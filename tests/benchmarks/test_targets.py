@@ -19,9 +19,14 @@ def test_few_figures_have_a_target_and_each_stands_beside_another_program():
         for measure in entry.measures:
             assert (measure.least, measure.most, measure.times, measure.floor_times) == (None,) * 4
             for beside in (each for each in measure.beside if each.times):
-                assert not beside.is_floor
+                assert beside.is_floor == (beside.name == "nginx")
                 assert not beside.is_release
                 assert entry.run != "bench-all"
+
+
+def test_nginx_is_a_floor_in_every_comparison():
+    others = [each for entry in CATALOGUE for measure in entry.measures for each in measure.beside]
+    assert {each.is_floor for each in others if each.name == "nginx"} == {True}
 
 
 @pytest.fixture

@@ -61,6 +61,7 @@ async def test_figures_stand_beside_their_peers_dated_with_what_was_missed(web: 
     assert 'href="#fanout-p99"' in page
     assert 'id="fanout-p99"' in page
     assert 'Quartet misses 1 of <a href="#targets">its 4 speed targets</a>.' in page
+    assert page.index('<article class="comparison"') < page.index("Quartet misses")
     assert "<code>python -m benchmarks.fanout</code> 2026-11-22 15:04 UTC, commit 0feec4eb8b71" in page
     assert "Noisy" not in page
 
