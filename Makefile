@@ -25,7 +25,7 @@ ENGINE_TESTS := tests/browser/engines
 TESTS_OF_plugins := tests/plugins
 TESTS_OF_rest := tests --ignore=$(TESTS_OF_browser) --ignore=$(TESTS_OF_plugins)
 # Kubernetes' steps run alone, because its tests and leases have short time limits.
-# The longest steps come last, because a repair starts the check again.
+# The longest steps come last, so that the short ones show their failures early.
 RELEASE_STEPS := "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
   "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster \
   test-kubernetes-storage test-kubernetes-cluster \
@@ -74,9 +74,9 @@ coverage: setup
 	@QUARTET_TEST_EXAMPLES=few $(BIN)/coverage run -m pytest $(EVERY_CORE) $(TESTS); status=$$?; \
 	  $(BIN)/coverage combine --quiet && $(BIN)/coverage report && $(BIN)/coverage html && exit $$status
 
-## release-check: all tests once, the first tier in each other setting, short soaks, real clients, WebKit, Firefox and Kubernetes; a second call resumes
+## release-check: all tests once, the first tier in each other setting, short soaks, real clients, WebKit, Firefox and Kubernetes; a second call runs the steps that have not passed, and OPTIONS=--help lists the options
 release-check: setup
-	@CI=true .ci/list-not-run $(BIN)/python -m tests.release_check $(RELEASE_STEPS)
+	@CI=true .ci/list-not-run $(BIN)/python -m tests.release_check $(RELEASE_STEPS) $(OPTIONS)
 
 list-release-only:
 	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks, real clients, WebKit, Firefox, and Kubernetes' storage tests and control plane: make release-check"

@@ -1,113 +1,204 @@
-"""Runs the steps of `make release-check`, and skips those that have passed on the same files before.
+"""Runs the steps of `make release-check` that have not yet passed for this version, and records each step's commit.
 
-    python -m tests.release_check STEP ... [--shared STEP ...]
+A step is the arguments of one call of make. A failed step does not stop the others. Shared steps run first, three at a
+time, and the others run alone. `.cache/release-check` has each step's output, and `docs/reports/release-check.md` has
+the results.
 
-A step is the arguments of one call of make. All steps run, also after one has failed. `.cache/release-check` has each
-step's output, and the record of the passed ones. Shared steps run first, three at a time. The others run alone.
+A NAME is a whole step, such as 'test-all PART=rest', or a target of make, which stands for all its steps.
+The exit code is 0 if all steps have passed. With --only or --repeat, only the named steps count.
 """
 
 import argparse
 import hashlib
-import json
 import re
 import shlex
 import subprocess
 import sys
 import time
+import tomllib
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import closing
+from datetime import UTC, datetime
 from pathlib import Path
+from typing import NamedTuple
+
+from pydantic import ValidationError
+
+from tests.release_record import RECORD, REPORT, Outcome, Record, save
 
 FOLDER = Path(".cache/release-check")
 WRITTEN_BY_CHECKS = ("docs/reports/", "tests/durations.json")
+TESTED_FILES = ("--", ".", *(f":(exclude){path}" for path in WRITTEN_BY_CHECKS))
+"""For git: all files but those that the steps write."""
 NOT_RUN = "NOT RUN: "
 SHARED_AT_ONCE = 3
 OF_RECORDINGS = "test-recordings"
 
 
+class Ended(NamedTuple):
+    step: str
+    outcome: Outcome
+
+
 def _git(*arguments: str) -> str:
-    return subprocess.check_output(["git", *arguments], text=True)
+    return subprocess.check_output(["git", "--no-optional-locks", *arguments], text=True)
 
 
-def _digest() -> str:
-    """Of all files, committed or not. A commit of the reports that the steps wrote leaves it as it is."""
+def _files_digest() -> str:
+    """A digest of the tested files, committed or not. Committing the reports of the steps does not change it."""
+    names = _git("ls-files", "--cached", "--others", "--exclude-standard", "-z", *TESTED_FILES).split("\0")
     digest = hashlib.sha256()
-    for name in sorted(_git("ls-files", "--cached", "--others", "--exclude-standard", "-z").split("\0")):
-        if Path(name).is_file() and not name.startswith(WRITTEN_BY_CHECKS):
+    for name in sorted(names):
+        if Path(name).is_file():
             digest.update(f"{name}\0".encode() + hashlib.sha256(Path(name).read_bytes()).digest())
-    return digest.hexdigest()
+    return digest.hexdigest()[:16]
 
 
 def _log_of(step: str) -> Path:
     return FOLDER / (re.sub(r"[^\w.]+", "-", step) + ".log")
 
 
-def _run(step: str) -> dict | None:
-    """The record of a step, or None if it failed."""
+def _left_out_by(step: str) -> tuple[str, ...]:
+    """The parts that a step's output names as not run. Paths become relative, because the record is committed."""
+    output = _log_of(step).read_text(errors="replace")
+    output = output.replace(f"{Path.cwd()}/", "./").replace(f"{Path.cwd().parent}/", "../")
+    parts = [line.removeprefix(NOT_RUN) for line in output.splitlines() if line.startswith(NOT_RUN)]
+    return tuple(dict.fromkeys(parts))
+
+
+def _run(step: str) -> Ended:
     print(f"make {step}: running, output in {_log_of(step)}\n", end="", flush=True)
+    commit = _git("rev-parse", "--short=12", "HEAD").strip()
+    uncommitted = _git("status", "--porcelain", "--untracked-files=normal", *TESTED_FILES)
+    files_digest = _files_digest()
     began = time.monotonic()
     with _log_of(step).open("w") as log:
         command = ["make", "--no-print-directory", *shlex.split(step)]
-        if subprocess.run(command, stdout=log, stderr=subprocess.STDOUT, check=False).returncode:
-            return None
-    lines = _log_of(step).read_text(errors="replace").splitlines()
-    return {
-        "commit": _git("describe", "--always", "--dirty").strip(),
-        "minutes": round((time.monotonic() - began) / 60, 1),
-        "not_run": [line for line in lines if line.startswith(NOT_RUN)],
-    }
+        done = subprocess.run(command, stdout=log, stderr=subprocess.STDOUT, check=False)
+    outcome = Outcome(
+        has_passed=done.returncode == 0,
+        commit=commit,
+        files_digest=files_digest,
+        had_uncommitted_files=bool(uncommitted),
+        files_changed_meanwhile=_files_digest() != files_digest,
+        day=datetime.now(UTC).date(),
+        minutes=round((time.monotonic() - began) / 60, 1),
+        not_run=_left_out_by(step),
+    )
+    return Ended(step, outcome)
 
 
-def _results(steps: list[str]) -> Iterator[tuple[str, dict | None]]:
-    """Run the steps, and yield each one with its result as soon as it has ended."""
+def _run_together(steps: list[str]) -> Iterator[Ended]:
+    """Run the steps, and yield each one as soon as it has ended."""
     pool = ThreadPoolExecutor(SHARED_AT_ONCE)
     try:
-        running = {pool.submit(_run, step): step for step in steps}
-        for ended in as_completed(running):
-            yield running[ended], ended.result()
+        running = [pool.submit(_run, step) for step in steps]
+        for future in as_completed(running):
+            yield future.result()
     finally:
         pool.shutdown(cancel_futures=True)
 
 
-def _report(step: str, result: dict, when: str = "") -> None:
-    print(f"make {step}: passed{when} in {result['minutes']} min", *result["not_run"], sep="\n", flush=True)
+def _print_outcome(step: str, outcome: Outcome) -> None:
+    result = "passed" if outcome.has_passed else "FAILED"
+    lines = [f"make {step}: {result} on {outcome.checkout} in {outcome.minutes} min"]
+    lines += [NOT_RUN + part for part in outcome.not_run]
+    print("\n".join(lines) + "\n", end="", flush=True)
 
 
-def main(*arguments: str) -> int:
+def _print_summary(record: Record) -> None:
+    files_digest = _files_digest()
+    earlier = [step for step in record.passed if not record.outcomes[step].ran_on(files_digest)]
+    print(f"\n{record.verdict} The report is {REPORT}.")
+    if earlier:
+        print("These steps passed on an earlier commit, or on files that have changed since:")
+        for step in earlier:
+            print(f"  make {step}: {record.outcomes[step].checkout}")
+        print("Run .ci/run on the files that you release.")
+    if record.failed:
+        print(f"Failed: {', '.join(record.failed)}.")
+    for step in record.waiting:
+        print(f"{NOT_RUN}make {step}")
+    if record.failed or record.waiting:
+        print("Call make release-check again to run only the steps that have not passed.")
+
+
+def _open_record(steps: list[str], *, afresh: bool) -> Record:
+    """The record of the project's version. The record of another version counts for nothing."""
+    version = tomllib.loads(Path("pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
+    if afresh or not RECORD.exists():
+        return Record(version=version, steps=steps)
+    try:
+        stored = Record.model_validate_json(RECORD.read_bytes())
+    except ValidationError:
+        sys.exit(f"{RECORD} is damaged. Restore it from git, or start again with --afresh.")
+    if stored.version != version:
+        print(f"The record belongs to {stored.version}, so the check of {version} starts afresh.")
+        return Record(version=version, steps=steps)
+    return Record(version=version, steps=steps, outcomes=stored.outcomes)
+
+
+def _steps_named(names: list[str], steps: list[str]) -> list[str]:
+    named = []
+    for name in names:
+        matching = [step for step in steps if name in (step, step.split()[0])]
+        if not matching:
+            sys.exit(f"No step is called {name!r}. The steps are: {shlex.join(steps)}")
+        named += matching
+    return named
+
+
+def _is_due(step: str, record: Record) -> bool:
+    if step not in record.passed:
+        return True
+    # The recordings are no files of the project, and may have arrived since.
+    return step == OF_RECORDINGS and bool(record.outcomes[step].not_run)
+
+
+def _parse(arguments: tuple[str, ...]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("alone", nargs="*", metavar="STEP")
     parser.add_argument("--shared", nargs="*", default=[], metavar="STEP")
+    names = {"nargs": "+", "action": "extend", "default": [], "metavar": "NAME"}
+    parser.add_argument("--only", **names, help="run only these steps, unless they have passed")
+    parser.add_argument("--repeat", **names, help="run only these steps, even if they have passed")
+    parser.add_argument("--afresh", action="store_true", help="forget all results first")
+    parser.add_argument("--status", action="store_true", help="run no step; print the results and write the report")
     options = parser.parse_args(arguments)
+    if options.status and (options.only or options.repeat):
+        parser.error("--status runs no step, so it cannot be combined with --only or --repeat")
+    if not options.shared and not options.alone:
+        parser.error("no step is given; make release-check gives the steps")
+    return options
+
+
+def main(*arguments: str) -> int:
+    options = _parse(arguments)
     steps = [*options.shared, *options.alone]
+    repeated = _steps_named(options.repeat, steps)
+    chosen = [*_steps_named(options.only, steps), *repeated] or steps
+    record = _open_record(steps, afresh=options.afresh)
+    due = [] if options.status else [step for step in chosen if step in repeated or _is_due(step, record)]
+
+    # A repeated step loses its pass now, because it may hang or be interrupted.
+    for step in set(due) & set(record.passed):
+        del record.outcomes[step]
     FOLDER.mkdir(parents=True, exist_ok=True)
-    began, digest = time.monotonic(), _digest()
-    record = FOLDER / f"passed-{digest[:16]}.json"
-    passed = json.loads(record.read_text()) if record.exists() else {}
-    # The recordings are no files of the project, and may have arrived since.
-    if passed.get(OF_RECORDINGS, {}).get("not_run"):
-        del passed[OF_RECORDINGS]
+    save(record, FOLDER)
     for step in steps:
-        if step in passed:
-            _report(step, passed[step], f" earlier, on {passed[step]['commit']},")
-    for group in (options.shared, *([step] for step in options.alone)):
-        with closing(_results([step for step in group if step not in passed])) as results:
-            for step, result in results:
-                if _digest() != digest:
-                    sys.exit(f"Files changed during make {step}, so its result does not count. Start the check again.")
-                if result is None:
-                    print(f"make {step}: FAILED", flush=True)
-                    continue
-                passed[step] = result
-                record.with_suffix(".new").write_text(json.dumps(passed, indent=1))
-                record.with_suffix(".new").replace(record)
-                _report(step, result)
-    failed = [step for step in steps if step not in passed]
-    minutes = (time.monotonic() - began) / 60
-    print(f"{len(steps) - len(failed)} of {len(steps)} steps passed. This call took {minutes:.0f} min.")
-    if failed:
-        print(f"Failed: {', '.join(failed)}. Call make release-check again to repeat only these.")
-    return 1 if failed else 0
+        if step in record.outcomes and step not in due:
+            _print_outcome(step, record.outcomes[step])
+
+    groups = [options.shared, *([step] for step in options.alone)]
+    for group in groups:
+        with closing(_run_together([step for step in group if step in due])) as results:
+            for ended in results:
+                record.outcomes[ended.step] = ended.outcome
+                save(record, FOLDER)
+                _print_outcome(ended.step, ended.outcome)
+    _print_summary(record)
+    return 0 if set(chosen) <= set(record.passed) else 1
 
 
 if __name__ == "__main__":
