@@ -1,4 +1,4 @@
-"""Builds the wheel, in which `host`, `plugins` and `web` are parts of the package `quartet`.
+"""Builds the wheel, in which `host`, `plugins`, `web` and the manual are parts of the package `quartet`.
 
 A project that has folders of these names can then use Quartet, too.
 
@@ -59,7 +59,8 @@ class WheelHook(BuildHookInterface[Any]):
                 added[f"{SHORT_NAMES_FOLDER}/plugins/{name}/{stub}.pyi"] = f"from quartet.plugins.{module} import *\n"
         added["quartet_short_names.pth"] = f"{SHORT_NAMES_FOLDER}\n"
         for file in self.build_config.builder.recurse_included_files():
-            if file.path.endswith(".py"):
+            # The examples are for readers, who write the short names.
+            if file.path.endswith(".py") and not file.distribution_path.startswith("quartet/examples/"):
                 source = Path(file.path).read_text("utf-8")
                 rewritten = with_long_names(source)
                 if rewritten != source:

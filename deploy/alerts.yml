@@ -1,4 +1,4 @@
-# Rules for Prometheus. Each says what to look at first; docs/operating/monitoring.md says more.
+# Rules for Prometheus. Each says what to look at first; /-/manual/operating/monitoring says more.
 groups:
   - name: quartet
     rules:

@@ -54,6 +54,7 @@ from host.sign_in.guard import SignIn
 from host.sign_in.paths import SIGN_IN
 from host.sign_in.session_checks import SessionChecks
 from host.site.first_start import refuse_while_starting
+from host.site.manual.routes import manual_routes
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
 from host.site.start_proofs import StartProofs
@@ -252,6 +253,7 @@ class Application:
             self._membership = Membership(link, self.site, self.dispatcher, whole, self._change_asked_by_manager)
         self._plugins = RunningPlugins(self.site, self.supervisor, self.dispatcher, self._membership)
         routes = system_routes(whole, self._draining, WEB, authorize)
+        routes += manual_routes(WEB, is_on=settings.site.manual)
         sign_out = self._build_sign_in(services, authorize, pages)
         self.dispatcher.mount("host", [*routes, sign_out.mount(), event_sockets(self.dispatcher)])
         tls = server.tls

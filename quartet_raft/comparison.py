@@ -163,7 +163,7 @@ class Comparison:
         else:
             text = f"the state of {who} differs from the majority's at entry {index}. A majority can be wrong, so "
             text += "keep a copy of every folder before you refill a node"
-        return f"{text} (see docs/raft/differences.md)"
+        return f"{text} (see /-/manual/raft/differences#what-to-do)"
 
 
 def _is_majority(members: Container[int], group: Configuration) -> bool:

@@ -12,6 +12,7 @@ CODE_BLOCK = re.compile(r"^ *```.*?^ *```$", re.DOTALL | re.MULTILINE)
 LINK = re.compile(r"\]\((?!\w+:)([^)\s]+)\)")
 # A path that follows a slash belongs to a URL or to `web/docs`.
 MANUAL_PATH = re.compile(r"(?<![\w/.-])docs/[\w/-]+(?:\.\w+)?")
+SITE_ADDRESS = re.compile(r"/-/manual/((?:[a-z]+/)[a-z-]+)(?![\w/{-])(?:#([\w-]+))?")
 OTHER_PROJECTS = {"docs/gen-ai/gen-ai-spans.md"}
 
 
@@ -66,6 +67,23 @@ def test_every_page_that_the_source_names_exists() -> None:
         for path in MANUAL_PATH.findall(source.read_text(encoding="utf-8", errors="replace"))
         if path not in OTHER_PROJECTS and not (ROOT / path).exists()
     ]
+    assert missing == []
+
+
+def test_every_address_of_the_manual_in_the_source_leads_to_a_section() -> None:
+    named = {
+        (name(source), page, anchor)
+        for source in SOURCES
+        if not name(source).startswith("tests/")
+        for page, anchor in SITE_ADDRESS.findall(source.read_text(encoding="utf-8", errors="replace"))
+        if not page.startswith(("files/", "pictures/", "project/"))
+    }
+    missing = [
+        f"{source}: {page}#{anchor}"
+        for source, page, anchor in named
+        if not (DOCS / f"{page}.md").exists() or (anchor and anchor not in anchors(DOCS / f"{page}.md"))
+    ]
+    assert len(named) > 10
     assert missing == []
 
 

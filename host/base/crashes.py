@@ -28,7 +28,7 @@ _LACKS_ASYNCIO: Final = re.compile(
 """What asyncio, Trio and aiohttp say when code for asyncio runs on Trio."""
 _ASYNCIO_HINT: Final = (
     "plugins run on Trio: call asyncio code through host.api.AsyncioThread, "
-    "or mount its app with on_asyncio=True (docs/plugins/mounted-apps.md)"
+    "or mount its app with on_asyncio=True (see /-/manual/plugins/mounted-apps#libraries-for-asyncio)"
 )
 
 

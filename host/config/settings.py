@@ -501,13 +501,16 @@ class DataSettings(Section):
 
 
 class SiteSettings(Section):
-    """`[site]`: who made the site. The pages' footer shows the keys that are set."""
+    """`[site]`: who made the site, for the pages' footer, and whether the site has the manual."""
 
     author: Annotated[str, Field(max_length=100), AfterValidator(str.strip)] = Field(
         default="", description="The author's name, for the pages' footer."
     )
     author_url: WebAddress = Field(default="", description="The address that the author's name links to.")
     repository: WebAddress = Field(default="", description='The address of the footer\'s link "Source code".')
+    manual: bool = Field(
+        default=True, description="Whether the host serves the manual at /-/manual, with a link in the pages' header."
+    )
 
     @model_validator(mode="after")
     def _link_has_a_name(self) -> Self:

@@ -20,6 +20,7 @@ from host.loader.discovery import LoadedPlugin, commands_of
 from host.services.metrics import MetricsPage, plugin_metrics
 from host.services.postgres import Postgres
 from host.services.redis import Redis
+from host.site.manual.routes import manual_routes
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
 from host.workers.whole_host import WholeHost
@@ -47,6 +48,7 @@ def host_routes(web: Path) -> list[Mount | Page]:
     """All that the host mounts for itself, with its pages in `web`. Nothing of it can serve."""
     nothing: Any = None
     routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), web, lambda scope: None)
+    routes += manual_routes(web)
     return [*routes, SignOut(nothing, None, nothing, nothing).mount(), event_sockets(nothing)]
 
 

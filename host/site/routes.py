@@ -18,6 +18,7 @@ from host.http.pages.static import StaticFolder
 from host.runtime.status import as_seen
 from host.services.metrics import CONTENT_TYPE
 from host.site.benchmarks_page import benchmarks_page
+from host.site.manual.routes import ManualRoutes
 from host.site.openapi import openapi_document
 from host.site.people import People
 from host.site.people_routes import PeopleRoutes
@@ -191,4 +192,4 @@ def system_routes(
 
 def described() -> Mount:
     """The host's operations, for the API document and the list of routes. This mount serves nothing."""
-    return Mount("/", Router(), operations_of(_SystemRoutes, PeopleRoutes, SignOut))
+    return Mount("/", Router(), operations_of(_SystemRoutes, PeopleRoutes, SignOut, ManualRoutes))

@@ -1,7 +1,7 @@
 """The articles under `/writing`, and the sources and tests that they cite, line by line.
 
 Only those files of the program are shown that an article names with `cite("path")` or `code("path", "name")`;
-an installed wheel has no tests and no manual, so its articles name those files without a link.
+an installed wheel has no tests, so its articles name those files without a link.
 """
 
 import json

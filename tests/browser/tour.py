@@ -268,5 +268,8 @@ STOPS = (
     Stop("host", "/-/plugins"),
     Stop("people", "/-/people"),
     Stop("api", "/-/docs", use=api_opened),
+    Stop("manual", "/-/manual"),
+    Stop("manual-page", "/-/manual/{page:path}", _always("/-/manual/gateway/guide")),
+    Stop("manual-search", "/-/manual/search", _always("/-/manual/search?q=refund+a+ticket")),
     Stop("problem", "/{nowhere}", _always("/nowhere"), refusals=(404,)),
 )

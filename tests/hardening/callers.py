@@ -9,6 +9,10 @@ PUBLIC: Final = """
 GET /
 GET /-/docs
 GET /-/events
+GET /-/manual
+GET /-/manual/files/{path:path}
+GET /-/manual/search
+GET /-/manual/{page:path}
 GET /-/overview.json
 GET /-/people
 GET /-/person

@@ -20,6 +20,7 @@ import pytest
 from plugins.raft.process.local import LocalGroup
 from tests import without_google
 from tests.host.scratch import Scratch, make_scratch
+from tests.host.site.manual_kit import assert_manual_is_whole
 from tests.install.building import Built
 from tests.install.machine import network_variables
 from tests.plugins.raft.etcd.grpc_kit import connected
@@ -166,6 +167,7 @@ def test_run_in_an_empty_folder_serves_pages_and_assets(scratch: Scratch, tmp_pa
         article = client.get("/writing/frontrow-no-double-booking", headers=browser).text
         assert '<span class="k">SELECT</span>' in article
         assert "sold to Ada and Ben" in article
+        assert_manual_is_whole(client)
         for asset in ("/assets/tokens.css", "/assets/theme-boot.js", "/gateway/gateway.js"):
             assert client.get(asset).status_code == 200, asset
         process.terminate()

@@ -9,6 +9,7 @@ import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
 import "/assets/host-figures.js";
 import { follow } from "/assets/overview.js";
+import { writeWithManualLinks } from "./manual_links.js";
 
 /** @typedef {import("/assets/overview.js").PluginState} PluginState */
 
@@ -52,7 +53,7 @@ function update(plugin) {
   if ("workers" in plugin && Array.isArray(plugin.workers)) writeIn(article, "[data-workers]", plugin.workers.join(", "));
   const reason = /** @type {HTMLElement | null} */ (article.querySelector("[data-reason]"));
   if (reason !== null && plugin.enabled !== false) {
-    reason.textContent = plugin.reason ?? "";
+    writeWithManualLinks(reason, plugin.reason ?? "");
     reason.hidden = (plugin.reason ?? "") === "";
   }
   const checks = (plugin.checks ?? []).map(({ name, error }) => `${name}: ${error || "healthy"}`).join(", ");

@@ -208,9 +208,8 @@ class Api:
             return
         if is_models or exchange.endpoint or path == BALANCE:
             raise ApiError(405, "method_not_allowed", f"{path} does not take {method}")
-        raise ApiError(
-            404, "unknown_url", f"Unknown request URL: {method} {path}. See /v1/models and docs/gateway/api.md"
-        )
+        advice = "See /v1/models and /-/manual/gateway/api#endpoints"
+        raise ApiError(404, "unknown_url", f"Unknown request URL: {method} {path}. {advice}")
 
     async def _serve(self, exchange: Exchange) -> None:
         """Admit, parse and deliver a request. A cache hit whose bytes were seen before skips the parsing."""

@@ -344,7 +344,7 @@ class Settings(Part):
     providers: dict[Name, ProviderSettings] = Field(
         default={},
         description="Providers by name. Known providers (openai, anthropic, gemini, groq, mistral, …) need only their "
-        "key. See docs/gateway/providers.md.",
+        "key. See /-/manual/gateway/providers.",
     )
     providers_from_environment: bool = Field(
         default=True,
@@ -359,14 +359,16 @@ class Settings(Part):
     models: dict[ModelName, Group] = Field(
         default={},
         description="Names that clients may ask for, each with a list of targets that the gateway tries in order. A "
-        "table instead of the list sets strategy, weights, hedging or a shadow copy. See docs/gateway/routing.md.",
+        "table instead of the list sets strategy, weights, hedging or a shadow copy. "
+        "See /-/manual/gateway/routing#groups-of-models.",
     )
     direct_models: tuple[str, ...] = Field(
         default=("*",),
         description="The targets that clients may ask for beside `models`, as provider/model with * as a wildcard.",
     )
     litellm_requests: bool = Field(
-        default=False, description="Whether to read LiteLLM's own members of a request. See docs/gateway/litellm.md."
+        default=False,
+        description="Whether to read LiteLLM's own members of a request. See /-/manual/gateway/litellm.",
     )
     virtual_keys: dict[Name, KeySettings] = Field(
         default={},
@@ -419,7 +421,7 @@ class Settings(Part):
     tool_servers: dict[ToolServerName, ToolServerSettings] = Field(
         default={},
         description="MCP servers by name, whose tools are offered together at /mcp. Needs "
-        "`pip install 'quartet-host[mcp]'`. See docs/gateway/mcp.md.",
+        "`pip install 'quartet-host[mcp]'`. See /-/manual/gateway/mcp.",
     )
     batches: BatchSettings = BatchSettings()
     stored_responses: StoredResponsesSettings = StoredResponsesSettings()
@@ -427,7 +429,7 @@ class Settings(Part):
     filters: dict[Name, FilterSettings] = Field(
         default={},
         description="Required filters, by the name of their plugin. While one is missing or fails, the keys that it "
-        "guards are refused. See docs/plugins/gateway.md.",
+        "guards are refused. See /-/manual/plugins/gateway#filter-requests-and-answers.",
     )
 
     @property

@@ -173,7 +173,8 @@ def _steps_after_import(given: Namespace, url: str) -> str:
     if given.users_file or is_https(url):
         text += "The new store has no login, no client certificates and no TLS yet: "
         text += "anybody who reaches it can read and write every key.\n"
-        text += f"To protect it as etcd was, add these to each command (docs/raft/certificates.md):\n{SECURITY_OPTIONS}"
+        text += "To protect it as etcd was, add these to each command (see /-/manual/raft/certificates):\n"
+        text += SECURITY_OPTIONS
     text += "Move each folder to its member's machine, and start the node there:\n"
     for member in given.peers:
         text += start_command(member, given.peers, given.data_dir / f"n{member}", given.group) + "\n"

@@ -39,7 +39,8 @@ _EXAMPLE: Final = """example, three nodes on one machine, each in a terminal of 
 then: curl -L -X PUT -H 'content-type: application/json' -d '{"value": "red"}' http://127.0.0.1:8101/kv/colour
 
 Give all first members the same --peers: they form one group. A node that was started apart from the others, with other
---peers, has a group of its own; rename its folder to let it join. docs/raft/node.md has everything else."""
+--peers, has a group of its own; rename its folder to let it join.
+The manual has everything else. Start `quartet run`, and open /-/manual/raft/node."""
 
 
 def address(text: str) -> "Address":

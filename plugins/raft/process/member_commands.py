@@ -187,7 +187,7 @@ def _recover_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--data-dir", type=Path, required=True, help="its folder; the node must not run")
     parser.add_argument("--yes", action="store_true", help="confirm; writes that only the lost nodes had are gone")
     add_bump_option(parser)
-    parser.epilog = "docs/raft/node.md says when, and what comes after."
+    parser.epilog = "When to do this, and what comes after: /-/manual/raft/node#after-the-loss-of-a-majority"
 
 
 async def _recover(ctx: PluginContext, given: Namespace) -> int:

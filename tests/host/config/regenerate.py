@@ -21,9 +21,9 @@ ROOT: Final = Path(__file__).parents[3]
 KEY_TABLE: Final = "docs/operating/configuration-keys.md"
 BUILT_IN: Final = take_inventory(load_settings(None, {}), safe_mode=True)
 
-HEAD: Final = f"""\
+HEAD: Final = """\
 # The configuration of Quartet. It shows the keys that people usually set, at their defaults; you can leave any out.
-# `quartet schema --markdown` and {KEY_TABLE} list all keys.
+# `quartet schema --markdown` and /-/manual/operating/configuration-keys list all keys.
 #
 # A key can also be set from outside. Later sources win:
 #   this file
@@ -31,12 +31,13 @@ HEAD: Final = f"""\
 #   the command line  quartet run --set server.port=80
 #
 # Durations carry their unit ("250ms", "5s", "1h30m"), and so do sizes ("64KiB", "16MiB").
-# Secrets are given by reference: {{ env = "NAME_OF_VARIABLE" }} or {{ file = "/path/to/file" }}.
+# Secrets are given by reference: { env = "NAME_OF_VARIABLE" } or { file = "/path/to/file" }.
 # Relative paths start at the folder that `quartet` is run in.
 #
 # `quartet check-config` finds every mistake in here at once; `quartet schema` prints a JSON Schema for editors.
 """
 
+MANUAL_ADDRESS: Final = re.compile(r"/-/manual/(?P<page>[\w/-]+)(?P<anchor>#[\w-]+)?")
 KEY_TABLE_HEAD: Final = """\
 # Every key of the configuration
 
@@ -54,7 +55,7 @@ SHOWN: Final = {
     "postgres": "url session_url connections_max",
     "redis": "url",
     "data": "dir",
-    "site": "author author_url repository",
+    "site": "author author_url repository manual",
     "overview": "prove_at_start",
     "log": "format level access",
     "plugins.NAME": "enabled required on_failure",
@@ -76,6 +77,7 @@ EXAMPLES: Final[dict[str, Any]] = {
     "sign_in.client_id": "quartet",
     "sign_in.client_secret": {"env": "QUARTET_CLIENT_SECRET"},
     "postgres.session_url": {"env": "QUARTET_POSTGRES_SESSION_URL"},
+    "site.manual": False,
     "plugins.NAME.enabled": True,
     "plugins.NAME.required": True,
     "plugins.NAME.on_failure": "restart",
@@ -144,7 +146,14 @@ def key_table() -> str:
         rows = [_narrow(row) for row in table.splitlines()[2:]]
         parts += [heading, about, *_without_repeats(rows, earlier)]
         earlier[heading.removeprefix("## ")] = rows
-    return "\n\n".join(parts) + "\n"
+    return MANUAL_ADDRESS.sub(_as_link, "\n\n".join(parts)) + "\n"
+
+
+def _as_link(address: re.Match[str]) -> str:
+    """A relative link with the page's title, which works on the site and in the repository."""
+    path = f"{address['page']}.md"
+    first_line = (ROOT / "docs" / path).read_text(encoding="utf-8").partition("\n")[0]
+    return f"[{first_line.removeprefix('# ')}](../{path}{address['anchor'] or ''})"
 
 
 def _narrow(row: str) -> str:

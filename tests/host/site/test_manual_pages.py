@@ -1,0 +1,128 @@
+"""The manual on the site: every page and link works, and nothing else of the checkout is served."""
+
+from pathlib import Path
+
+import httpx
+import pytest
+
+from host.base.errors import HttpProblem
+from host.site.manual.library import Library
+from host.testing import host_process
+from tests.host.site.manual_kit import BROWSER, assert_manual_is_whole, crawl, found
+
+ROOT = Path(__file__).parents[3]
+
+
+@pytest.fixture(scope="module")
+def http(tmp_path_factory):
+    with (
+        host_process({}, data_dir=tmp_path_factory.mktemp("manual")) as host,
+        httpx.Client(base_url=host.url, timeout=60) as client,
+    ):
+        yield client
+
+
+def library_of(folder, **pages):
+    (folder / "docs").mkdir()
+    for name, text in pages.items():
+        (folder / "docs" / f"{name}.md").write_text(text)
+    return Library(folder)
+
+
+def test_every_link_picture_and_anchor_leads_somewhere(http):
+    assert_manual_is_whole(http)
+
+
+def test_every_file_of_the_manual_is_a_page(http):
+    addresses, _ = crawl(http)
+    names = {file.relative_to(ROOT / "docs").with_suffix("").as_posix() for file in (ROOT / "docs").rglob("*.md")}
+    assert {f"/-/manual/{name}" for name in names - {"README"}} <= addresses
+
+
+def test_header_and_articles_link_to_the_manual(http):
+    article = http.get("/writing/raft-from-scratch", headers=BROWSER).text
+    assert 'href="/-/manual"' in article
+    assert 'href="/-/manual/raft/library"' in article
+
+
+def test_name_of_a_file_leads_to_its_page(http):
+    answer = http.get("/-/manual/raft/etcd.md", headers=BROWSER, follow_redirects=True)
+    assert answer.url.path == "/-/manual/raft/etcd"
+    assert answer.status_code == 200
+
+
+@pytest.mark.parametrize(
+    "address",
+    [
+        "raft/nothing",
+        "project/config.toml",
+        "..%2fconfig.toml",
+        "files/config.toml",
+        "files/deploy/cluster/secrets.env",
+        "files/deploy/cluster/redis.conf",
+        "files/deploy/..%2fconfig.toml",
+        "pictures/..%2f..%2fpackage.json",
+    ],
+)
+def test_other_files_of_the_checkout_are_not_served(http, address):
+    assert http.get(f"/-/manual/{address}", headers=BROWSER).status_code == 404
+
+
+def test_operators_own_file_beside_a_linked_one_is_not_served(tmp_path):
+    (tmp_path / "deploy").mkdir()
+    (tmp_path / "deploy" / "alerts.yml").write_text("rules")
+    (tmp_path / "deploy" / "secrets.env").write_text("TOKEN=1")
+    library = library_of(tmp_path, one="# One\n\n[Alerts](../deploy/alerts.yml)")
+    assert library.attachment("deploy/alerts.yml") == b"rules"
+    with pytest.raises(HttpProblem, match="no page of the manual offers"):
+        library.attachment("deploy/secrets.env")
+
+
+def test_link_to_a_file_that_is_not_served_says_where_the_file_is(tmp_path):
+    library = library_of(tmp_path, one="# One\n\nSee [the test](../tests/test_one.py).")
+    html = library.document("/-/manual/one").html
+    assert html == '<p>See the test <span class="soft">(tests/test_one.py in the repository)</span>.</p>\n'
+
+
+def test_html_in_a_file_stays_text_apart_from_line_breaks_and_comments(tmp_path):
+    library = library_of(tmp_path, one="# One\n\n<!-- hidden -->\n\nA<br>key <NAME>\n\n| a |\n| ---: |\n| 1 |\n")
+    html = library.document("/-/manual/one").html
+    assert "A<br>key &lt;NAME&gt;" in html
+    assert "hidden" not in html
+    assert "style=" not in html
+
+
+def test_question_stays_text_and_an_unknown_word_is_named(http):
+    page = http.get("/-/manual/search", params={"q": 'backup "<i>xyzzy</i>"'}, headers=BROWSER).text
+    assert "<i>" not in page
+    assert "The manual does not contain “&lt;i&gt;xyzzy&lt;/i&gt;”. These results are for your other words." in page
+
+
+def test_too_long_a_question_is_refused(http):
+    answer = http.get("/-/manual/search", params={"q": "a " * 300})
+    assert answer.status_code == 422
+    assert "500 characters" in answer.text
+
+
+def test_manual_works_below_a_proxys_path(tmp_path):
+    with (
+        host_process({}, data_dir=tmp_path, sets=('server.path_prefix="/below"',)) as host,
+        httpx.Client(base_url=host.url, timeout=60) as http,
+    ):
+        addresses, faults = crawl(http, "/below/-/manual")
+        assert faults == []
+        assert [each for each in addresses if not each.startswith("/below/-/manual")] == []
+        assert found(http, "hold_ttl")[0].startswith("/below/-/manual/")
+
+
+def test_operator_can_switch_the_manual_off(tmp_path):
+    with (
+        host_process({}, data_dir=tmp_path, sets=("site.manual=false",)) as host,
+        httpx.Client(base_url=host.url, headers=BROWSER) as http,
+    ):
+        for page in ("/", "/writing/raft-from-scratch", "/benchmarks"):
+            assert 'href="/-/manual' not in http.get(page).raise_for_status().text
+        for address in ("", "/raft/etcd", "/search?q=port", "/pictures/frontrow.webp", "/files/deploy/alerts.yml"):
+            answer = http.get(f"/-/manual{address}")
+            assert answer.status_code == 404
+            assert "switched the manual off" in answer.text
