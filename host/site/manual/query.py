@@ -92,5 +92,6 @@ def _joined_pairs(words: list[str]) -> list[str]:
 
 
 def _synonyms(word: str) -> tuple[str, ...]:
-    singular = word.removesuffix("s")
-    return _SYNONYMS_OF.get(word) or _SYNONYMS_OF.get(singular, ())
+    if word in _SYNONYMS_OF:
+        return _SYNONYMS_OF[word]
+    return _SYNONYMS_OF.get(word.removesuffix("s"), ())

@@ -10,7 +10,8 @@ from typing import Final
 
 from markupsafe import Markup, escape
 
-from host.site.manual.markdown import Document, Passage
+from host.site.manual.markdown import Document
+from host.site.manual.passages import Passage
 from host.site.manual.places import INDEX_PATH
 from host.site.manual.query import Term, as_name, read_terms
 
