@@ -74,6 +74,11 @@ def test_container_copies_all_that_the_wheel_is_made_of() -> None:
         *wheel["only-include"],
         *wheel["force-include"],
     }
+    # A folder that the wheel has only in part is copied file by file, so that its secrets reach no layer of the image.
+    for excluded in wheel["exclude"]:
+        path = ROOT / excluded.removeprefix("/")
+        needed.remove(path.parent.name)
+        needed |= {each.relative_to(ROOT).as_posix() for each in path.parent.iterdir() if each != path}
     copied = re.findall(r"^COPY (?!--from)(.*) /source\S*$", (DEPLOY / "Containerfile").read_text(), re.MULTILINE)
     assert set(" ".join(copied).split()) == needed
 

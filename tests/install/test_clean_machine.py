@@ -7,6 +7,7 @@ import configparser
 import json
 import re
 import shlex
+from pathlib import Path
 
 import pytest
 
@@ -88,7 +89,7 @@ def test_commands_of_the_container_file_build_and_serve(machine, built):
         elif instruction == "COPY":
             *sources, target = rest.split()
             for source in sources:
-                stage.copy(built.source / source, target + source if target.endswith("/") else target)
+                stage.copy(built.source / source, target + Path(source).name if target.endswith("/") else target)
         elif instruction == "RUN":
             stage.run(rest)
         elif instruction == "USER":
