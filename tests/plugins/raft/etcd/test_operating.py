@@ -134,7 +134,7 @@ async def test_import_copies_one_revision_while_the_source_changes(tmp_path: Pat
 async def test_grpcio_accepts_the_certificates_of_the_manual(tmp_path: Path) -> None:
     for page in ("node", "certificates"):
         text = (Path(__file__).parents[4] / f"docs/raft/{page}.md").read_text().replace("\\\n", "")
-        for command in re.findall(r"^openssl req.*", text, re.MULTILINE):
+        for command in re.findall(r"^ *openssl req.*", text, re.MULTILINE):
             await trio.run_process(command.split(), cwd=tmp_path, capture_stderr=True)
     port, authority = ClientPort(tmp_path / "cert.pem", tmp_path / "key.pem"), tmp_path / "ca.pem"
     async with served(tmp_path, port=port, verify=ssl.create_default_context(cafile=authority)) as group:
