@@ -163,7 +163,7 @@ class Comparison:
         else:
             text = f"the state of {who} differs from the majority's at entry {index}. A majority can be wrong, so "
             text += "keep a copy of every folder before you refill a node"
-        return f"{text} (see /-/manual/raft/differences#what-to-do)"
+        return f"{text} (see /-/manual/raft/differences#repair-a-node-that-differs)"
 
 
 def _is_majority(members: Container[int], group: Configuration) -> bool:
