@@ -16,6 +16,7 @@ LEFT_OUT = {
         "systemctl": "needs a running systemd",
         "podman": "needs a container engine",
     },
+    "operating/backups.md": {"quartet restore": "needs a stopped host; tests/host/commands has the tests of restore"},
     "operating/upgrades.md": {
         "pipx install": "replaces an installation of pipx",
         "uv ": "replaces an installation of uv",

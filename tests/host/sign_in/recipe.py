@@ -31,8 +31,8 @@ def first_block(kind, text=MANUAL):
 
 
 def _set_below_a_prefix(key):
-    paragraph = MANUAL.partition("**Below a [path prefix]")[2].partition("\n\n")[0]
-    return re.search(rf'`{key} = "(.*?)"`', paragraph)[1]
+    section = MANUAL.partition("### oauth2-proxy below a path prefix")[2].partition("\n#")[0]
+    return re.search(rf'`{key} = "(.*?)"`', section)[1]
 
 
 def proxy_settings(*, prefix="", has_shop=False):

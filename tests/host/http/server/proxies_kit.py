@@ -17,7 +17,7 @@ START_TIMEOUT_S = 60
 
 def documented(proxy: str) -> str:
     """The configuration of the proxy in the documentation."""
-    found = re.search(rf"^{proxy} \(.*?^```\n(.*?)^```$", SERVING, re.MULTILINE | re.DOTALL)
+    found = re.search(rf"^### {proxy}\n.*?^```\w+\n(.*?)^```$", SERVING, re.MULTILINE | re.DOTALL)
     assert found is not None
     return found[1]
 
