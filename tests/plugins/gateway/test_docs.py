@@ -25,8 +25,10 @@ TIMEOUT_S = 100
 
 
 PYTHON = blocks("python", GUIDE)
-CURL = blocks("sh", GUIDE)
+CURL = [block for block in blocks("sh", GUIDE) if block.startswith("curl ")]
 NODE = blocks("js", GUIDE)
+CODEX = "# ~/.codex/config.toml\n"
+"""The start of the one TOML example that is not a configuration of Quartet."""
 
 
 def test_there_are_five_clients_to_copy() -> None:
@@ -54,7 +56,14 @@ def test_the_start_with_node(url: str) -> None:
     assert shown == "Hello\n"
 
 
-@pytest.mark.parametrize("block", blocks("toml", PAGES))
+def test_the_configuration_of_codex_names_the_gateway() -> None:
+    [block] = [block for block in blocks("toml", PAGES) if block.startswith(CODEX)]
+    settings = tomllib.loads(block)
+    provider = settings["model_providers"][settings["model_provider"]]
+    assert provider == {"name": "quartet", "base_url": f"{HOST}/v1", "env_key": "QUARTET_KEY", "wire_api": "responses"}
+
+
+@pytest.mark.parametrize("block", [block for block in blocks("toml", PAGES) if not block.startswith(CODEX)])
 def test_every_configuration_is_one(block: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for variable in ("AWS_BEARER_TOKEN_BEDROCK", *re.findall(r'env = "(\w+)"', block)):
         monkeypatch.setenv(variable, "a-key")
