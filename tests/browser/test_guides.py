@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 
 from host.testing import host_process
 from host.testing_servers import fresh_database
-from tests.browser.liveboard import draw, enter, make_room
+from tests.browser.liveboard import draw, enter, make_room, private_demo
 from tests.browser.people import COOKIES, sign_in
 
 pytestmark = pytest.mark.browser
@@ -61,7 +61,9 @@ def control(page, label):
 
 @pytest.mark.parametrize(("system", "line"), INSTRUCTIONS)
 def test_each_control_is_visible_once_the_one_before_it_is_pressed(open_page, host_url, system, line):
-    if system == "liveboard":
+    if "**Keep this drawing**" in line:
+        page = open_page(private_demo()).page
+    elif system == "liveboard":
         page = own_board(open_page, host_url, line)
     else:
         headers = {"authorization": f"Bearer {TOKEN}"} if "As an administrator" in line else {}
