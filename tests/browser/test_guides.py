@@ -8,7 +8,7 @@ from playwright.sync_api import expect
 
 from host.testing import host_process
 from host.testing_servers import fresh_database
-from tests.browser.liveboard import draw, enter, make_room, private_demo
+from tests.browser.liveboard import draw, enter, expect_revision, make_room, private_demo
 from tests.browser.people import COOKIES, sign_in
 
 pytestmark = pytest.mark.browser
@@ -47,6 +47,9 @@ def own_board(open_page, host_url, line):
     if "**Sign out**" in line:
         sign_in(page, "ada")
         page.reload()
+    if "**History**" in line:
+        draw(page, (500, 300), (600, 400))
+        expect_revision(page, 1)
     if "Select " in line:
         draw(page, (500, 300), (600, 400))
         page.keyboard.press("Control+a")
