@@ -6,10 +6,11 @@ from typing import Final
 
 _FILLERS: Final = frozenset(
     """
-    a about am an and any are as at be been but by can can't cannot could did do does doesn't don't for from get
-    happen happens has have how i if in into is isn't it it's its me mean means much must my need not of on or our
-    should so that the their them there this to us use want was we what what's when where which who why will with
-    would you your
+    a about again am an and another any anybody anyone are as at be been but by can can't cannot could did do does
+    doesn't don't every everything for from get getting go goes got happen happens has have how i if in into is isn't
+    it its just let like make many me mean means much must my need never not of on one or our out set should so
+    some somebody someone still that the their them there this to up us use using want was way we what when whenever
+    where which who why will with won't would you your
     """.split()  # noqa: SIM905
 )
 """The words of a question that say nothing about its topic."""
@@ -34,6 +35,14 @@ _SYNONYMS: Final = (
     ("turn off", "switch off", "disable"),
     ("turn on", "switch on", "enable"),
     ("fallback", "failover"),
+    ("buyer", "customer"),
+    ("share", "invite"),
+    ("export", "download"),
+    ("performance", "showing"),
+    ("systemd", "boot", "autostart"),
+    ("partition", "split"),
+    ("lease", "ttl"),
+    ("budget", "quota"),
     ("colour", "color"),
     ("theatre", "theater"),
     ("organiser", "organizer"),
@@ -64,8 +73,11 @@ def read_terms(question: str) -> list[Term]:
 
 
 def as_name(text: str) -> str:
-    """The form in which names are compared. `QUARTET__LOG__LEVEL`, `[log] level` and `log.level` are one name."""
-    name = text.strip().strip("`").lower()
+    """The form in which names are compared.
+
+    `QUARTET__LOG__LEVEL`, `[log] level` and `log.level` are one name, and so are `quartet doctor` and `doctor`.
+    """
+    name = text.strip().strip("`").lower().removeprefix("quartet ")
     if name.startswith(_VARIABLE_PREFIX):
         return name.removeprefix(_VARIABLE_PREFIX).replace("__", ".")
     return re.sub(r"^\[+([^\]]+)\]+\s*", r"\1.", name).removesuffix(".")
@@ -74,7 +86,8 @@ def as_name(text: str) -> str:
 def _words(question: str) -> list[str]:
     words: list[str] = []
     for phrase, word in _WORD.findall(question.replace("\N{RIGHT SINGLE QUOTATION MARK}", "'")):
-        text = phrase or as_name(word.strip(_PUNCTUATION))
+        bare = word.strip(_PUNCTUATION).removesuffix("'s")
+        text = phrase or as_name(bare)
         if any(character.isalnum() for character in text):
             words.append(text.lower())
     return words

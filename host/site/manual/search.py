@@ -6,6 +6,7 @@ import sqlite3
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 from typing import Final
 
 from markupsafe import Markup, escape
@@ -31,16 +32,22 @@ _BACKGROUND: Final = (
     "docs/development/",
     "docs/reports/",
     "docs/operating/old-releases.md",
+    "docs/operating/upgrade-from-0-2.md",
+    "SECURITY.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "plugins/",
 )
 """The pages for Quartet's developers, and those about its past. Users rarely look for them."""
 _BACKGROUND_WEIGHT: Final = 0.5
-_SECTION_WEIGHTS: Final = {"title": 0.8, "heading": 1.0, "names": 0.0, "text": 1.0}
+_REFERENCE_WEIGHT: Final = 0.75
+"""A guide answers a question in words better than a reference does. An exact name still finds the reference first."""
+_SECTION_WEIGHTS: Final = {"title": 0.8, "heading": 0.7, "names": 0.0, "text": 1.0}
 _ROW_WEIGHTS: Final = {"title": 0.4, "heading": 0.3, "names": 0.5, "text": 0.7}
 """What a term counts in each column. A row says less about its heading's topic than the text below that heading."""
 _SYNONYM_WEIGHT: Final = 0.8
+_VERBATIM_WEIGHT: Final = 3.0
+_COMMAND: Final = re.compile(r"[a-z][a-z-]*( [a-z][a-z-]*)*(?= |$)")
 _CONFIGURATION_SECTION: Final = re.compile(r"\[([\w.]+)\]")
 
 
@@ -104,21 +111,25 @@ class SearchIndex:
                 terms_found[number] += 1
         for number in scores:
             scores[number] *= terms_found[number]
-        ranked = sorted(scores, key=scores.__getitem__, reverse=True)
         name = as_name(question)
+        if " " in name:
+            # A pasted command or message stands in the manual word for word.
+            for number in self._matches(_quoted(name)).keys() & scores.keys():
+                scores[number] *= _VERBATIM_WEIGHT
+        ranked = sorted(scores, key=scores.__getitem__, reverse=True)
         ranked.sort(key=lambda number: name not in self._entries[number].names)
         chosen = self._spread(ranked, name)
         results = [self._result(number, " OR ".join(found)) for number in chosen]
         return Answer(results, unknown_words, has_more=len(ranked) > len(chosen))
 
     def _add(self, document: Document, passage: Passage) -> None:
-        names = _names_of(passage)
-        page_weight = _BACKGROUND_WEIGHT if document.path.startswith(_BACKGROUND) else 1.0
+        names = _names_of(document, passage)
         of_kind = _ROW_WEIGHTS if passage.is_row else _SECTION_WEIGHTS
-        weights = {column: weight * page_weight for column, weight in of_kind.items()}
+        weights = {column: weight * _weight_of(document) for column, weight in of_kind.items()}
         number = len(self._entries)
         self._entries.append(_Entry(document, passage, names, weights))
-        self._database.execute(_INSERT, (number, document.title, passage.heading, " ".join(names), passage.text))
+        name_words = " ".join(sorted(names))
+        self._database.execute(_INSERT, (number, document.title, passage.heading, name_words, passage.text))
 
     def _matches(self, expression: str) -> dict[int, float]:
         return dict(self._database.execute(_MATCHES, (expression,)))
@@ -143,13 +154,13 @@ class SearchIndex:
         return {number: strength * rarity for number, strength in strengths.items()}
 
     def _strengths(self, expression: str) -> dict[int, float]:
-        """Add the weights of the columns that match. The text counts between half and fully, by its bm25."""
+        """Add the weights of the columns that match. By its bm25, the text counts from a quarter to fully."""
         strengths: dict[int, float] = {}
         for column in _SECTION_WEIGHTS:
             matches = self._matches(f"{column} : {expression}")
             best = max(matches.values(), default=1.0)
             for number, score in matches.items():
-                share = (1 + score / best) / 2 if column == "text" else 1.0
+                share = (1 + 3 * score / best) / 4 if column == "text" else 1.0
                 strengths[number] = strengths.get(number, 0.0) + share * self._entries[number].weights[column]
         return strengths
 
@@ -173,16 +184,26 @@ class SearchIndex:
         return Result(url, entry.document.title, entry.passage.heading, marked)
 
 
-def _names_of(passage: Passage) -> frozenset[str]:
+def _weight_of(document: Document) -> float:
+    if document.path.startswith(_BACKGROUND):
+        return _BACKGROUND_WEIGHT
+    if document.path.endswith("reference.md"):
+        return _REFERENCE_WEIGHT
+    return 1.0
+
+
+def _names_of(document: Document, passage: Passage) -> frozenset[str]:
     """A row's names, also a key with its section's name in front, and a command without its options."""
     names = {as_name(name) for name in passage.names}
     section = _CONFIGURATION_SECTION.search(passage.heading)
     if section is not None:
         names |= {f"{section[1].lower()}.{name}" for name in names}
+    # A plugin's pages are in a folder of its name, and may list its commands without that name.
+    folder = PurePosixPath(document.path).parent.name
     for name in passage.names:
-        command = re.match(r"quartet( [a-z][a-z-]*)+", name)
+        command = _COMMAND.match(as_name(name))
         if command is not None:
-            names |= {command[0], command[0].removeprefix("quartet ")}
+            names |= {command[0], f"{folder} {command[0]}"}
     return frozenset(names)
 
 
