@@ -18,7 +18,7 @@ _FILLERS: Final = frozenset(
 _SYNONYMS: Final = (
     ("sign in", "log in", "login", "signin", "sso"),
     ("sign out", "log out", "logout"),
-    ("tls", "https", "ssl"),
+    ("tls", "ssl"),
     ("container", "docker", "podman"),
     ("remove", "delete", "erase"),
     ("upgrade", "update"),
@@ -28,13 +28,14 @@ _SYNONYMS: Final = (
     ("person", "people", "user"),
     ("pupil", "student"),
     ("administrator", "admin"),
-    ("configuration", "config", "setting"),
+    ("configuration", "config"),
     ("postgres", "postgresql", "database"),
     ("backup", "back up"),
     ("reduction", "discount", "concession"),
     ("turn off", "switch off", "disable"),
     ("turn on", "switch on", "enable"),
     ("fallback", "failover"),
+    ("everybody", "everyone"),
     ("buyer", "customer"),
     ("share", "invite"),
     ("export", "download"),
@@ -52,6 +53,9 @@ _SYNONYMS: Final = (
 """People use these words for the same thing. A search for one of them finds them all."""
 _SYNONYMS_OF: Final = {word: group for group in _SYNONYMS for word in group}
 
+_MISLEADING: Final = {"https": "tls", "setting": "configuration", "settings": "configuration"}
+"""The index takes these words for forms of "http" and "set", so the search looks for another word."""
+
 _WORD: Final = re.compile(r'"([^"]+)"|([^\s"]+)')
 _PUNCTUATION: Final = "?!,;:.()[]`'“”"
 _VARIABLE_PREFIX: Final = "quartet__"
@@ -59,9 +63,9 @@ _VARIABLE_PREFIX: Final = "quartet__"
 
 @dataclass(frozen=True, slots=True)
 class Term:
-    """A word or a quoted phrase as it was typed, and other words for the same thing."""
+    """A word or a quoted phrase of the question, and other words for the same thing."""
 
-    typed: str
+    text: str
     synonyms: tuple[str, ...]
 
 
@@ -69,7 +73,8 @@ def read_terms(question: str) -> list[Term]:
     """The terms that say what the question is about. A question that has only filler words keeps them."""
     words = _joined_pairs(_words(question))
     telling = [word for word in words if word not in _FILLERS] or words
-    return [Term(word, _synonyms(word)) for word in dict.fromkeys(telling)]
+    searched = dict.fromkeys(_MISLEADING.get(word, word) for word in telling)
+    return [Term(word, _synonyms(word)) for word in searched]
 
 
 def as_name(text: str) -> str:

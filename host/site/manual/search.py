@@ -104,7 +104,7 @@ class SearchIndex:
         for term in read_terms(question):
             expressions = self._expressions(term)
             if not expressions:
-                unknown_words.append(term.typed)
+                unknown_words.append(term.text)
             found += expressions
             for number, score in self._scores(expressions).items():
                 scores[number] = scores.get(number, 0.0) + score
@@ -137,9 +137,9 @@ class SearchIndex:
     def _expressions(self, term: Term) -> dict[str, float]:
         """FTS5's expressions that find a term, each with its weight. An unknown word may be the beginning of others."""
         weights = {_quoted(synonym): _SYNONYM_WEIGHT for synonym in term.synonyms}
-        weights[_quoted(term.typed)] = 1.0
+        weights[_quoted(term.text)] = 1.0
         known = {expression: weight for expression, weight in weights.items() if self._matches(expression)}
-        beginning = f"{_quoted(term.typed)} *"
+        beginning = f"{_quoted(term.text)} *"
         if not known and self._matches(beginning):
             return {beginning: 1.0}
         return known
