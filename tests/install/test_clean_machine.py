@@ -14,6 +14,7 @@ import pytest
 from tests.install.building import CHECKOUT
 from tests.install.kit import assert_four_proofs_pass
 from tests.install.machine import Machine
+from tests.manual.pages import commands, read
 from tests.needs import needed
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1200)]
@@ -25,9 +26,11 @@ def test_servers(postgres_url, redis_url):
 
 
 def manual_commands(heading):
-    """The first block of commands in that section of the operator's manual."""
-    section = (CHECKOUT / "docs/operating/install.md").read_text().partition(f"\n## {heading}\n")[2]
-    return [line.strip() for line in re.search(r"(?:^    .*\n)+", section, re.MULTILINE)[0].splitlines()]
+    """The commands of that section of the installation guide, up to the next heading."""
+    section = read("operating/install.md").partition(f"# {heading}\n")[2].partition("\n#")[0]
+    found = list(commands(section))
+    assert found, f"install.md has no commands under {heading!r}"
+    return found
 
 
 def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
@@ -113,7 +116,7 @@ def test_commands_of_the_systemd_recipe_install_and_serve(machine, built):
     machine.directory = "/srv/quartet"
     # Another test, or a developer, may use the default port.
     machine.environment = {"QUARTET__SERVER__PORT": "0"}
-    for line in manual_commands("Install") + manual_commands("systemd"):
+    for line in manual_commands("Install from a checkout") + manual_commands("systemd"):
         if not line.startswith("systemctl "):
             machine.run(line)
     machine.run("cd /; rm -r /srv/quartet")
