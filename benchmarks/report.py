@@ -21,7 +21,8 @@ from host.site.measurements import (
 
 _HEAD: Final = """# Benchmarks
 
-This report compares the speed of each system with other software. Both sides of a row ran in turns on the same machine.
+This report compares the speed of each system with other software.
+In each row, Quartet and the other program took turns on the same machine.
 `/benchmarks` on a running host shows every figure. [latest.json](../../web/benchmarks/latest.json) has the raw output.
 """
 _TARGETS: Final = """## Targets

@@ -33,7 +33,7 @@ ROWS: Final = (
     (
         "Median delay of a chunk among 100 streams over TLS",
         ("gateway_streams", "ours.light.text.delay_p50_ms"),
-        {"nginx": "nginx, a floor that only forwards"},
+        {"nginx": "nginx, which only forwards bytes (a floor, not a rival)"},
     ),
     (
         "HTTP requests per second, a bare ASGI app on one core",
@@ -43,7 +43,7 @@ ROWS: Final = (
 )
 """The words of each row, the entry and path of its figure, and the words for each peer."""
 SENTENCES: Final = {
-    "Deciding among 1,000 buyers takes {} inside the host, and {} over HTTP.": (
+    "When 1,000 buyers want one seat, FrontRow answers all of them in {} inside the host, and in {} over HTTP.": (
         ("stampede", "median_ms"),
         ("http_stampede", "total_ms"),
     ),
@@ -91,7 +91,7 @@ def with_speed(readme: str, found: Measurements) -> str:
     cores = f"{found.machine.cores} cores"
     place = cores if all(cores in each.elsewhere for each in found.benchmarks if each.elsewhere) else "machine"
     lines = (
-        f"## Speed\n\nBoth sides of a row ran in turns on the same {place}.\n",
+        f"## Speed\n\nIn each row, Quartet and the other program took turns on the same {place}.\n",
         table(found),
         *sentences,
         verdict(found, f"{report}#targets"),
