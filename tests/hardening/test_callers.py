@@ -98,6 +98,8 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
     assert len(set(listed)) == len(listed)
     # The files of a page are for those who may see it.
     served = {(method, path) for method, path in recorded if not path.endswith("/{file:path}")}
+    # OpenAPI has no mark for a parameter that takes the rest of the path.
+    documented -= {(method, path.replace(":path}", "}")) for method, path in served if ":path}" in path}
     assert served | documented | pages == set(listed)
     marked = {(m.upper(), path) for path, item in document["paths"].items() for m in item if "security" in item[m]}
     assert marked == set(callers.routes(callers.ADMINISTRATOR + callers.TEAM))

@@ -8,8 +8,8 @@ import { writeIn } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
 import "/assets/host-figures.js";
+import { writeWithManualLinks } from "/assets/manual-links.js";
 import { follow } from "/assets/overview.js";
-import { writeWithManualLinks } from "./manual_links.js";
 
 /** @typedef {import("/assets/overview.js").PluginState} PluginState */
 

@@ -4,6 +4,7 @@ import { askForToken } from "../admin-token.js";
 import { html, setDisabled, write, writeIn } from "../dom.js";
 import { explain, Problem, reach, requestJson } from "../fetch.js";
 import { OUTCOMES } from "../outcomes.js";
+import { writeWithManualLinks } from "../manual-links.js";
 import { follow, RUNNING } from "../overview.js";
 import { LiveNumber } from "./live-number.js";
 import "./verdict-mark.js";
@@ -84,7 +85,8 @@ export class ProofCard extends HTMLElement {
    */
   #showState(state, reason) {
     const isUp = RUNNING.has(state);
-    writeIn(this, "[data-down-reason]", reason);
+    const shownReason = /** @type {HTMLElement | null} */ (this.querySelector("[data-down-reason]"));
+    if (shownReason !== null) writeWithManualLinks(shownReason, reason);
     if (this.dataset.state === state) return;
     this.dataset.state = state;
     writeIn(this, "[data-state-word]", state);
