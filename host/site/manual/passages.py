@@ -1,5 +1,6 @@
 """Divides a parsed page into the passages that the search finds, each with an anchor."""
 
+import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
@@ -8,6 +9,8 @@ from markdown_it.tree import SyntaxTreeNode
 from mdit_py_plugins.anchors.index import slugify
 
 _ROW_ANCHOR_CHARACTERS_MAX: Final = 60
+_WORDS_BESIDE_NAMES_MAX: Final = 3
+"""As in "`429` Too Many Requests"."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +83,14 @@ def passages_of(tree: SyntaxTreeNode) -> Iterator[Passage]:
 
 
 def _passage_of_row(heading: str, row: SyntaxTreeNode) -> Passage:
-    names = [each.content for each in row.children[0].walk() if each.type == "code_inline"]
     cells = [text_of(cell) for cell in row.children]
     text = " · ".join(cell for cell in cells if cell)
-    return Passage(heading, anchor_of(row), text, is_row=True, names=tuple(names))
+    return Passage(heading, anchor_of(row), text, is_row=True, names=_names_in(row.children[0]))
+
+
+def _names_in(cell: SyntaxTreeNode) -> tuple[str, ...]:
+    """The code in a cell that lists names. A cell with a sentence only mentions its code."""
+    prose = " ".join(each.content for each in cell.walk() if each.type == "text")
+    if len(re.findall(r"\w+", prose)) > _WORDS_BESIDE_NAMES_MAX:
+        return ()
+    return tuple(each.content for each in cell.walk() if each.type == "code_inline")

@@ -42,6 +42,8 @@ _BACKGROUND: Final = (
 _BACKGROUND_WEIGHT: Final = 0.5
 _REFERENCE_WEIGHT: Final = 0.75
 """A guide answers a question in words better than a reference does. An exact name still finds the reference first."""
+_HOST_WEIGHT: Final = 1.15
+"""Raft's nodes have backups and certificates too, but more people look for those of the host."""
 _SECTION_WEIGHTS: Final = {"title": 0.8, "heading": 0.7, "names": 0.0, "text": 1.0}
 _ROW_WEIGHTS: Final = {"title": 0.4, "heading": 0.3, "names": 0.5, "text": 0.7}
 """What a term counts in each column. A row says less about its heading's topic than the text below that heading."""
@@ -112,10 +114,11 @@ class SearchIndex:
         for number in scores:
             scores[number] *= terms_found[number]
         name = as_name(question)
-        if " " in name:
-            # A pasted command or message stands in the manual word for word.
-            for number in self._matches(_quoted(name)).keys() & scores.keys():
-                scores[number] *= _VERBATIM_WEIGHT
+        if not name.isalnum():
+            # A pasted command, option or message stands in the manual as it is. The index ignores its punctuation.
+            for number in scores:
+                if name in self._entries[number].passage.text.lower():
+                    scores[number] *= _VERBATIM_WEIGHT
         ranked = sorted(scores, key=scores.__getitem__, reverse=True)
         ranked.sort(key=lambda number: name not in self._entries[number].names)
         chosen = self._spread(ranked, name)
@@ -189,6 +192,8 @@ def _weight_of(document: Document) -> float:
         return _BACKGROUND_WEIGHT
     if document.path.endswith("reference.md"):
         return _REFERENCE_WEIGHT
+    if document.path.startswith("docs/operating/"):
+        return _HOST_WEIGHT
     return 1.0
 
 

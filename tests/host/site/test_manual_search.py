@@ -86,9 +86,17 @@ def test_every_command_is_found(library):
     assert missed == []
 
 
+def test_row_that_explains_a_command_comes_before_rows_that_mention_it(library):
+    assert best(library, "quartet doctor")[0].url == "/-/manual/operating/command-line#row.doctor"
+
+
 @pytest.mark.parametrize("code", ["insufficient_quota", "model_not_allowed", "no-leader", "sign-in-needed"])
 def test_error_code_comes_first_with_its_row(library, code):
     assert f"#row.{code}" in best(library, code)[0].url
+
+
+def test_option_is_not_taken_for_a_word(library):
+    assert all("--set" in plain(result) for result in best(library, "--set"))
 
 
 def test_beginning_of_a_word_finds_the_word(library):
