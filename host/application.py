@@ -253,7 +253,7 @@ class Application:
             self._membership = Membership(link, self.site, self.dispatcher, whole, self._change_asked_by_manager)
         self._plugins = RunningPlugins(self.site, self.supervisor, self.dispatcher, self._membership)
         routes = system_routes(whole, self._draining, WEB, authorize)
-        routes += manual_routes(WEB, is_on=settings.site.manual)
+        routes += manual_routes(WEB, authorize, is_on=settings.site.manual)
         sign_out = self._build_sign_in(services, authorize, pages)
         self.dispatcher.mount("host", [*routes, sign_out.mount(), event_sockets(self.dispatcher)])
         tls = server.tls

@@ -48,7 +48,7 @@ def host_routes(web: Path) -> list[Mount | Page]:
     """All that the host mounts for itself, with its pages in `web`. Nothing of it can serve."""
     nothing: Any = None
     routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), web, lambda scope: None)
-    routes += manual_routes(web)
+    routes += manual_routes(web, lambda scope: None)
     return [*routes, SignOut(nothing, None, nothing, nothing).mount(), event_sockets(nothing)]
 
 

@@ -11,7 +11,8 @@ from pydantic import BaseModel, Field
 from host.asgi import Request, Response, Router
 from host.asgi.router import operations_of
 from host.base.errors import HttpProblem
-from host.descriptors import Mount, Operation, Page
+from host.descriptors import Mount, Operation, Page, RateLimit, Scope
+from host.http.guards.turns import Turns
 from host.http.pages.static import StaticFolder
 from host.site.manual.places import FILES, MANUAL, PICTURES, PICTURES_PATH, SEARCH
 
@@ -20,6 +21,10 @@ if TYPE_CHECKING:
 
 QUESTION_CHARACTERS_MAX: Final = 500
 """Enough for a pasted error message."""
+_SEARCH_SHARE_MS: Final = RateLimit(per_s=100, burst=20_000)
+"""A visitor's time for searches. A usual search takes 10 ms, and one of very many words up to 200 ms."""
+_SEARCHES_PER_VISITOR_MAX: Final = 30
+"""A whole class behind one address may search at the same moment."""
 
 _T = TypeVar("_T")
 
@@ -29,10 +34,12 @@ class _Question(BaseModel):
 
 
 class ManualRoutes:
-    """The handlers. `root` is the folder that contains `docs`."""
+    """The handlers. `root` is the folder that contains `docs`. `authorize` raises for anybody but an administrator."""
 
-    def __init__(self, root: Path) -> None:
+    def __init__(self, root: Path, authorize: Callable[[Scope], None]) -> None:
         self._root = root
+        self._authorize = authorize
+        self._searches = Turns("searches", self._is_admin, places=_SEARCHES_PER_VISITOR_MAX, share_ms=_SEARCH_SHARE_MS)
         self._library: Library | None = None
         self._one_thread = trio.CapacityLimiter(1)
 
@@ -54,7 +61,8 @@ class ManualRoutes:
     async def search(self, request: Request) -> Mapping[str, Any]:
         """The context of the search's page."""
         question = request.query_as(_Question).q.strip()
-        answer = await self._ask(lambda library: library.search(question))
+        async with self._searches.take(request.scope):
+            answer = await self._ask(lambda library: library.search(question))
         return {"question": question, **asdict(answer), "chapters": await self._chapters()}
 
     @Operation(
@@ -67,6 +75,13 @@ class ManualRoutes:
         """Answer with the file as plain text, which a browser shows and can save."""
         content = await self._ask(lambda library: library.attachment(request.params["path"]))
         return Response(200, content, [(b"content-type", b"text/plain; charset=utf-8")])
+
+    def _is_admin(self, scope: Scope) -> bool:
+        try:
+            self._authorize(scope)
+        except HttpProblem:
+            return False
+        return True
 
     async def _chapters(self) -> list[dict[str, Any]]:
         index = await self._ask(lambda library: library.document(MANUAL))
@@ -84,12 +99,12 @@ class ManualRoutes:
         return self._library
 
 
-def manual_routes(web: Path, *, is_on: bool = True) -> list[Mount | Page]:
+def manual_routes(web: Path, authorize: Callable[[Scope], None], *, is_on: bool = True) -> list[Mount | Page]:
     """The manual's routes. `web` is the folder of the site's pages, and `docs` stands beside it."""
     folder = web / "manual"
     if not is_on:
         return [Page(path, "Manual", folder, request_context=_refuse) for path in (MANUAL, f"{MANUAL}/{{page:path}}")]
-    routes = ManualRoutes(web.parent)
+    routes = ManualRoutes(web.parent, authorize)
     return [
         Page(MANUAL, "Manual", folder, request_context=routes.page),
         Page(f"{MANUAL}/{{page:path}}", "Manual", folder, request_context=routes.page),

@@ -6,8 +6,10 @@ import httpx
 import pytest
 
 from host.base.errors import HttpProblem
+from host.descriptors import RateLimit
+from host.site.manual import routes
 from host.site.manual.library import Library
-from host.testing import host_process
+from host.testing import host_process, running_host
 from tests.host.site.manual_kit import BROWSER, assert_manual_is_whole, crawl, found
 
 ROOT = Path(__file__).parents[3]
@@ -102,6 +104,20 @@ def test_too_long_a_question_is_refused(http):
     answer = http.get("/-/manual/search", params={"q": "a " * 300})
     assert answer.status_code == 422
     assert "500 characters" in answer.text
+
+
+async def test_visitor_who_used_up_the_time_for_searches_can_still_read(monkeypatch, tmp_path):
+    monkeypatch.setattr(routes, "_SEARCH_SHARE_MS", RateLimit(per_s=0.001, burst=1))
+    async with running_host({}, data_dir=tmp_path, sets=('server.trusted_proxies=["127.0.0.1"]',)) as host:
+
+        async def status(path, address):
+            answer = await host.http.get(path, headers={"x-forwarded-for": address}, timeout=60)
+            return answer.status_code
+
+        assert await status("/-/manual/search?q=port", "203.0.113.1") == 200
+        assert await status("/-/manual/search?q=port", "203.0.113.1") == 429
+        assert await status("/-/manual/raft/etcd", "203.0.113.1") == 200
+        assert await status("/-/manual/search?q=port", "203.0.113.2") == 200
 
 
 def test_manual_works_below_a_proxys_path(tmp_path):
