@@ -11,6 +11,7 @@ from pathlib import Path
 
 from host.base.errors import ConfigError, HostError, PluginError
 from host.commands import HELP, NAMES, Exit, command
+from host.commands.repeated_options import NotingParser, parse_noting
 from host.commands.terminal import Terminal
 
 _DESCRIPTION = "Quartet: a plugin host on Trio, and four systems that prove what they promise."
@@ -62,7 +63,7 @@ def carry_out(words: Sequence[str]) -> int:
 
 def build_parser(chosen: str | None) -> ArgumentParser:
     """The parser of the command line; of the commands only the `chosen` one is imported and knows its arguments."""
-    parser = ArgumentParser(
+    parser = NotingParser(
         prog="quartet",
         description=_DESCRIPTION,
         epilog=_EPILOG,
@@ -107,7 +108,10 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
         return _plugin_command(words, terminal)
     # No option of `quartet` itself takes a value, so the first word without a dash is the command.
     parser = build_parser(next((word for word in words if not word.startswith("-")), None))
-    arguments: Namespace = parser.parse_args(words)
+    parsed = parse_noting(parser, words)
+    arguments = parsed.arguments
+    if parsed.notes and not _is_child_of_run():
+        terminal.note("\n".join(parsed.notes))
     if arguments.version:
         return command("version").run(Namespace(json=False), terminal)
     if arguments.command is None:
@@ -121,6 +125,14 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
 
         pager(pages.getvalue())
     return code
+
+
+def _is_child_of_run() -> bool:
+    """Whether `quartet run` has started this process with its own command line, as a worker or for `--reload`."""
+    from host.reloader import child
+    from host.workers import link
+
+    return child.VARIABLE in os.environ or link.VARIABLE in os.environ
 
 
 def _is_taken_by_plugin(words: list[str]) -> bool:

@@ -1,8 +1,10 @@
 """`quartet dump`: write all data of the plugins to a file, while the host runs or not."""
 
 import os
+import stat
 import subprocess
 import sys
+import tempfile
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
 
@@ -28,29 +30,44 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         if sys.stdout.isatty():
             raise HostError("a dump is not text for a terminal: name a file, or send it to another program")
         return use_database(arguments, lambda database: _dump(database, sys.stdout.fileno()))
-    if file.exists() and not arguments.replace:
+    if os.path.exists(file) and not arguments.replace:
         raise HostError(f"{file} exists: name another file, or say --replace")
 
     def dump(database: Database) -> int:
-        # Whole or not at all: what is cut short has another name.
-        unfinished = file.with_name(f"{file.name}.part")
         try:
-            handle = os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-            try:
-                _dump(database, handle)
-                sync_file(handle)
-            finally:
-                os.close(handle)
-            unfinished.replace(file)
-            sync_folder(file.parent)
+            if _is_stream(file):
+                with file.open("wb") as stream:
+                    _dump(database, stream.fileno())
+                terminal.note(f"{file}: the dump is written to this pipe or device")
+            else:
+                _dump_whole(database, Path(os.path.realpath(file)))
+                terminal.note(f"{file}: {file.stat().st_size / 1e6:.1f} MB")
         except OSError as error:
             raise HostError(f"cannot write {file}: {error.strerror}") from error
-        finally:
-            unfinished.unlink(missing_ok=True)
-        terminal.note(f"{file}: {file.stat().st_size / 1e6:.1f} MB")
         return Exit.OK
 
     return use_database(arguments, dump)
+
+
+def _is_stream(file: Path) -> bool:
+    """Whether the path leads to something other than a regular file, which a new file must not replace."""
+    try:
+        return not stat.S_ISREG(file.stat().st_mode)
+    except FileNotFoundError:
+        return False
+
+
+def _dump_whole(database: Database, file: Path) -> None:
+    """Write the dump under another name, and rename it once it is complete. `file` must not be a link."""
+    handle, unfinished = tempfile.mkstemp(prefix=f"{file.name}.", suffix=".part", dir=file.parent)
+    try:
+        _dump(database, handle)
+        sync_file(handle)
+        os.replace(unfinished, file)
+        sync_folder(file.parent)
+    finally:
+        os.close(handle)
+        Path(unfinished).unlink(missing_ok=True)
 
 
 def _dump(database: Database, handle: int) -> int:

@@ -17,6 +17,7 @@ from host.base.data_dir import ensure_directory
 from host.commands import Exit
 from host.commands.options import add_config_options, settings_from
 from host.commands.plugin_help import plugin_parser
+from host.commands.repeated_options import parse_noting
 from host.commands.running_host import open_host_client
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
@@ -50,13 +51,20 @@ def run(
     if not commands:
         terminal.problems([f"plugin {plugin.name!r} has no commands"])
         return Exit.USAGE
-    arguments = _parser(plugin, commands).parse_args(words)
+    parsed = parse_noting(parser_of(plugin, commands), words)
+    arguments = parsed.arguments
+    for note in parsed.notes:
+        terminal.note(note)
     settings, problems = settings_from(arguments)
     inventory = take_valid_inventory(settings, problems, only=[plugin.name])
     configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
-    command = commands[arguments.command]
+    # Not `arguments.command`, which an option of the command may have replaced.
+    command = next(commands[word] for word in words if word in commands)
     with unwrap_single_error(), _hangup_terminates():
-        return trio.run(_run_command, settings, plugin, inventory.configured[plugin.name][1], command, arguments)
+        code = trio.run(_run_command, settings, plugin, inventory.configured[plugin.name][1], command, arguments)
+    # The system keeps only the lowest byte of an exit code, which would turn 256 into a success.
+    is_lost = isinstance(code, int) and code != 0 and code % 256 == 0
+    return Exit.FAILURE if is_lost else code
 
 
 @contextmanager
@@ -79,14 +87,22 @@ def _hangup_terminates() -> Iterator[None]:
             signal.signal(signal.SIGHUP, signal.SIG_DFL)
 
 
-def _parser(plugin: LoadedPlugin, commands: dict[str, Command]) -> ArgumentParser:
+def parser_of(plugin: LoadedPlugin, commands: Mapping[str, Command]) -> ArgumentParser:
+    """The parser of the plugin's commands.
+
+    Raises:
+        PluginError: a command cannot declare its arguments, for example because the host has one of its options.
+    """
     parser, parsers = plugin_parser(
         plugin.name, plugin.info.summary, {each.name: each.help for each in commands.values()}
     )
     for name, command in commands.items():
-        if command.arguments is not None:
-            command.arguments(parsers[name])
-        add_config_options(parsers[name])
+        try:
+            if command.arguments is not None:
+                command.arguments(parsers[name])
+            add_config_options(parsers[name])
+        except Exception as error:
+            raise plugin.error(f"the arguments of the command {name}", error) from error
     return parser
 
 

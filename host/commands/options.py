@@ -5,6 +5,8 @@ from argparse import ArgumentParser, Namespace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from host.commands.repeated_options import AppendSetting
+
 if TYPE_CHECKING:
     from host.config.settings import Settings
 
@@ -20,7 +22,7 @@ def add_config_options(parser: ArgumentParser) -> None:
     )
     group.add_argument(
         "--set",
-        action="append",
+        action=AppendSetting,
         default=[],
         metavar="KEY=VALUE",
         dest="sets",

@@ -20,7 +20,15 @@ _FORMAT_OPTION: Final = re.compile(r"-[AHXqtxz0]+|--(csv|html|expanded|no-align|
 
 
 def add_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("-c", "--command", metavar="SQL", dest="sql", help="run this SQL and exit")
+    parser.add_argument(
+        "-c",
+        "--command",
+        action="append",
+        default=[],
+        metavar="SQL",
+        dest="sql",
+        help="run this SQL and exit; if you repeat the option, the first error ends the command",
+    )
     parser.add_argument("options", nargs="*", metavar="OPTION", help="options of psql, after --")
     add_config_options(parser)
 
@@ -30,7 +38,11 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     own = {name: os.environ[name] for name in ("PGOPTIONS", "PGTZ", "PGDATESTYLE") if name in os.environ}
 
     def talk(database: Database) -> int:
-        words, environment = database.command("psql", *(["--command", arguments.sql] if arguments.sql else []))
+        commands = [word for sql in arguments.sql for word in ("--command", sql)]
+        words, environment = database.command("psql", *commands)
+        if len(arguments.sql) > 1:
+            # Otherwise psql goes on after an error, and exits with the result of the last command.
+            words.append("--set=ON_ERROR_STOP=1")
         if database.is_shared:
             # The user's start-up file may change settings.
             words.append("--no-psqlrc")
@@ -39,7 +51,8 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
 
     # Ctrl-C is for psql, which cancels a statement by it; a handler, unlike SIG_IGN, is not passed on to psql.
     signal.signal(signal.SIGINT, lambda *_: None)
-    return use_database(arguments, talk, needs_session=_needs_session(arguments.sql, arguments.options))
+    needs_session = any(_needs_session(sql, arguments.options) for sql in arguments.sql or [None])
+    return use_database(arguments, talk, needs_session=needs_session)
 
 
 def _needs_session(sql: str | None, options: list[str]) -> bool:

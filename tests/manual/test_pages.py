@@ -7,7 +7,7 @@ import pytest
 
 from host.api import API_VERSION
 from host.commands.command_line import build_parser
-from host.commands.of_plugin import _parser
+from host.commands.of_plugin import parser_of
 from host.loader.discovery import commands_of
 from tests.host.config.regenerate import BUILT_IN
 from tests.manual.left_out import LEFT_OUT
@@ -37,7 +37,7 @@ def test_every_command_that_is_left_out_is_still_in_its_page() -> None:
 
 
 def test_quartet_knows_every_command_and_option_that_a_page_names(capsys: pytest.CaptureFixture[str]) -> None:
-    parsers = {each.name: _parser(each, {own.name: own for own in commands_of(each)}) for each in BUILT_IN.loaded}
+    parsers = {each.name: parser_of(each, {own.name: own for own in commands_of(each)}) for each in BUILT_IN.loaded}
     for page in pages(*SECTIONS):
         text = read(page)
         for line in {*re.findall(r"`(quartet [^`]*)`", text), *commands(text)}:
