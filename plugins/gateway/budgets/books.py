@@ -45,6 +45,7 @@ class Claim(NamedTuple):
     room by `last`, the cost of one request. `since` is the period's start in Unix seconds. A limit of 0 is none.
     `waited_s` is how long its oldest starving request has waited, or 0. While another process has an older one, the
     book grants no room. `likely` is the most that stays of the hold if the process is killed.
+    `team` is the team whose requests a key's hold covers.
     """
 
     tenant: str
@@ -60,6 +61,7 @@ class Claim(NamedTuple):
     wanted_requests: int
     waited_s: float
     likely: int = 2**61
+    team: str = ""
 
 
 class Grant(NamedTuple):
@@ -101,6 +103,9 @@ class Book(Protocol):
         Returns the freed amounts by holder.
         """
 
+    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
+        """The `team` of each holder's last claim on a key. Hosts of earlier releases record none."""
+
 
 def grant_alone(claim: Claim, spent: int) -> Grant:
     """The answer to a claim when no other process holds anything."""
@@ -128,4 +133,7 @@ class MemoryBook:
             del self._spent[place]
 
     async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
+        return {}
+
+    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
         return {}

@@ -12,7 +12,7 @@ from plugins.gateway.budgets.periods import KINDS, period_of, start_of
 if TYPE_CHECKING:
     from host.api import Postgres
 
-_SETTLE: Final = "SELECT * FROM gateway.settle_with_likely_costs(%s, %s, %s, %s, %s::json, %s::json, %s::json)"
+_SETTLE: Final = "SELECT * FROM gateway.settle_with_teams(%s, %s, %s, %s, %s::json, %s::json, %s::json)"
 _END_EARLIER_RUNS: Final = """
 UPDATE gateway.holders SET alive_until = clock_timestamp()
  WHERE seat = %s AND id <> %s AND alive_until > clock_timestamp()
@@ -68,6 +68,10 @@ class PostgresBook:
     async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
         given = (parts is None, to_json(parts or {}).decode(), tenant, float(since), tenant)
         return {row[0]: row[1] for row in await self._postgres.fetch_all(_DROP_UNSETTLED, given)}
+
+    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
+        query = "SELECT holder, team FROM gateway.holds WHERE tenant = %s AND team IS NOT NULL AND nano_usd > 0"
+        return dict[str, str](await self._postgres.fetch_all(query, (tenant,)))
 
     async def read_spend(self) -> Spend:
         """The spend of all accounts."""

@@ -45,7 +45,7 @@ class RedisBook:
             earlier_day, total = self._totals.get(tenant, (day, 0))
             self._totals[tenant] = max(day, earlier_day), nano_usd + (0 if day > earlier_day else total)
         self._batch_number = max(batch.number, self._batch_number)
-        asked: dict[str, tuple[float, ...]] = dict.fromkeys(charges, ())
+        asked: dict[str, tuple[float | str, ...]] = dict.fromkeys(charges, ())
         asked |= {claim.tenant: (KINDS.index(claim.kind) + 2, *claim[3:]) for claim in claims}
         if asked and self._redis.is_unavailable:
             raise ServiceUnavailable("Redis does not serve")
@@ -73,6 +73,14 @@ class RedisBook:
             raise OutcomeUnknown(str(error)) from error
         return {holder.decode(): part for holder, part in zip(taken[::2], taken[1::2], strict=True)}
 
+    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
+        try:
+            teams = await self._redis.client.hgetall(_keys_of(tenant)[-1])
+        except FAILURES as error:
+            self._redis.failed(error)
+            raise ServiceUnavailable(str(error)) from error
+        return {holder.decode(): team.decode() for holder, team in teams.items()}
+
     async def run(self) -> None:
         """Send today's totals again whenever a connection to Redis was lost, until cancelled."""
         losses = self._redis.client.statistics().connections_lost_total
@@ -87,7 +95,7 @@ class RedisBook:
                 replies, _ = await self._call_all(dict.fromkeys(due, ()))
                 due -= replies.keys()
 
-    async def _call_all(self, asked: dict[str, tuple[float, ...]]) -> tuple[dict[str, list[int]], str]:
+    async def _call_all(self, asked: dict[str, tuple[float | str, ...]]) -> tuple[dict[str, list[int]], str]:
         """The replies for the accounts that Redis answered for, and why others are missing."""
         replies: dict[str, list[int]] = {}
         reason = "Redis did not answer in time"
@@ -119,4 +127,5 @@ def _keys_of(tenant: str) -> list[str]:
     # The braces keep them on one node of a cluster.
     name = f"{PREFIX}{{{tenant}}}"
     # The week is read before the day, so that midnight cannot put a Sunday into the next week.
-    return [f"{name}:holds", *reversed([f"{name}:{kind}:{period_of(kind)}" for kind in reversed(KINDS)])]
+    spend = reversed([f"{name}:{kind}:{period_of(kind)}" for kind in reversed(KINDS)])
+    return [f"{name}:holds", *spend, f"{name}:teams"]

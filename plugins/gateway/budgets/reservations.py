@@ -45,7 +45,7 @@ class Reservation:
     """Nano-dollars and parallel requests, of each share.
 
     `likely` returns what the work has cost if the process is killed now. Without it, that is all of the reservation.
-    `estimated` has the open reservations with a `likely`.
+    `estimated` has the open reservations with a `likely`. `team` is the team of `key` when the request began.
     """
 
     parts: list[tuple[Share, int, int]]
@@ -53,6 +53,8 @@ class Reservation:
     likely: Callable[[], int] | None = None
     estimated: "set[Reservation] | None" = None
     wake_soon: Callable[[], None] = lambda: None
+    key: str = ""
+    team: str = ""
 
     def try_to_take(self) -> bool:
         """Set it aside if the shares hold enough, without asking the book."""
@@ -77,6 +79,12 @@ class Reservation:
             likely = self.likely()
             for share, nano_usd, _ in self.parts:
                 share.unlikely += max(0, nano_usd - likely)
+
+    def note_team(self) -> None:
+        """Tell the key's share if the key has left the team that pays for this request."""
+        for share, _, _ in self.parts:
+            if share.account.tenant == self.key and share.account.team_name != self.team:
+                share.former_team = self.team
 
     def release(self) -> None:
         """Give it back, after the request's cost is billed. Does nothing the second time."""
@@ -178,6 +186,9 @@ class Budgets:
                 share.expect(money)
         estimated = self._estimated if likely and nano_usd else None
         reservation = Reservation(parts, self._wake, likely, estimated, self._wake_soon)
+        if accounts:
+            reservation.key = accounts[0].tenant
+            reservation.team = accounts[0].team_name
         if is_first and reservation.try_to_take():
             return reservation
         now = trio.current_time()
@@ -384,8 +395,10 @@ class Budgets:
             share.renew_at = now + RENEW_S
             share.money.planned = share.requests.planned = share.last = share.unlikely = 0
             share.waited_s = 0.0
+            share.former_team = None
         for reservation in self._estimated:
             reservation.note_unlikely()
+            reservation.note_team()
         for waiter in self._waiters:
             parts = waiter.reservation.parts
             if (blocker := _blocker(parts)) is not None:
@@ -394,6 +407,7 @@ class Budgets:
                 waiter.blocker.waited_s = max(waiter.blocker.waited_s, now - waiter.began_s)
             if blocker is None:
                 waiter.reservation.note_unlikely()
+                waiter.reservation.note_team()
                 for share, nano_usd, requests in parts:
                     share.money.planned += nano_usd
                     share.requests.planned += requests

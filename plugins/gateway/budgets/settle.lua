@@ -1,9 +1,9 @@
 -- One account in the book of hosts that share a Redis and no Postgres. books.py describes charges, claims and grants.
 -- KEYS: 1 a hash from holder to its hold and its total of a day, 2 to 4 the spend of the day, the month and all time,
---       5 a hash with the spend of each day of the week.
+--       5 a hash with the spend of each day of the week, 6 a hash from holder to the team of its hold.
 -- ARGV: 1 holder, 2 a day, 3 its total of that day in nano-dollars, 4 seconds that it stays alive. With a claim also:
 --       5 the index of its period in KEYS, 6 since, 7 budget, 8 kept, 9 wanted, 10 last, 11 requests_max,
---       12 kept_requests, 13 wanted_requests, 14 waited_s, 15 likely.
+--       12 kept_requests, 13 wanted_requests, 14 waited_s, 15 likely, 16 team.
 --       The last is always the part of 3 that must not be added again.
 -- A hold is: day, alive_until, money, requests, wait, likely, total.
 local KEPT_S = {[2] = 2 * 86400, [3] = 40 * 86400, [5] = 8 * 86400}
@@ -63,6 +63,7 @@ if ARGV[6] then
     end
     if holds[index] ~= me and money == 0 and alive_until < now - 86400 then
       redis.call('HDEL', KEYS[1], holds[index])
+      redis.call('HDEL', KEYS[6], holds[index])
     elseif holds[index] ~= me and alive_until >= tonumber(since) then
       others = others + money
       if wait > 0 and alive_until >= now + ARGV[4] - 1 and (my_wait == 0 or wait < my_wait) then
@@ -79,6 +80,11 @@ if ARGV[6] then
   local request_room = must_yield and 0 or math.max(0, requests_max - other_requests)
   held = math.max(kept, room > 0 and math.min(wanted, room + last) or 0)
   likely = math.min(held, ARGV[15])
+  if held > 0 then
+    redis.call('HSET', KEYS[6], me, ARGV[16])
+  else
+    redis.call('HDEL', KEYS[6], me)
+  end
   held_requests = math.max(kept_requests, math.min(wanted_requests, request_room))
   grant = {spent, math.min(unsettled, budget), room, held, request_room, held_requests}
 end

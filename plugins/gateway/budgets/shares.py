@@ -24,6 +24,7 @@ class Account(Protocol):
     """A key or a team."""
 
     tenant: str
+    team_name: str
     spending: Spending
     budget_period: str
     parallel_requests_max: int | None
@@ -85,6 +86,8 @@ class Share:
         self.last = 0
         self.unlikely = 0
         """The part of the open and the planned reservations that a kill would not have cost."""
+        self.former_team: str | None = None
+        """The team that its key has left, while a request from that time is still open."""
         self.waited_s = 0.0
         self.count = self.earlier_count = 0
         self.advance = self._quiet_ticks = 0
@@ -166,7 +169,8 @@ class Share:
         self._recording = money[1] - advance if advance else math.inf
         self.money.recorded = min(self.money.recorded, self._recording)
         requests_max, since = account.parallel_requests_max or 0, start_of(kind, period)
-        rest = (self.waited_s, max(0, money[1] - advance - self.unlikely))
+        team = account.team_name if self.former_team is None else self.former_team
+        rest = (self.waited_s, max(0, money[1] - advance - self.unlikely), team)
         return Claim(account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, *rest)
 
     def accept(self, grant: Grant) -> None:

@@ -265,6 +265,8 @@ class KeyManager:
     async def settle(self, tenant: str, nano_usd: int | None) -> tuple[int, int]:
         """Replace the unsettled money of a key or a team with a bill, by default of the same amount. Returns both.
 
+        A key's bill also goes to the team that the key was in when its requests began.
+
         Raises:
             HttpProblem: 404 there is no such account, 409 it has nothing unsettled, or one of the team's keys has.
             ServiceUnavailable, OutcomeUnknown: the book is away.
@@ -275,22 +277,46 @@ class KeyManager:
         account = (admission.teams if is_team else admission.by_name).get(name)
         if account is None:
             raise HttpProblem(404, f"there is no {'team' if is_team else 'key'} named {name}")
-        keys = [admission.by_name[key] for key in admission.keys_of(name)] if is_team else []
-        await self.budgets.flush(*keys)
-        # Settling a key bills its team too, which would then pay twice.
-        if first := [key.tenant for key in keys if key.spending.unsettled_nano_usd]:
-            raise HttpProblem(409, f"settle these keys of the team first: {', '.join(first)}")
+        if is_team:
+            await self._require_settled_keys(name)
+        teams = {} if is_team else await self._book.teams_of_holds(name)
         parts = await self._book.drop_unsettled(tenant, _period_start(account), None)
         if not parts:
             raise HttpProblem(409, f"{name} has no unsettled money")
+        parts_by_team: dict[str, dict[str, int]] = defaultdict(dict)
+        for holder, part in parts.items():
+            team = name if is_team else teams.get(holder, account.team_name)
+            parts_by_team[team][holder] = part
         unsettled = sum(parts.values())
-        booked, usage = unsettled if nano_usd is None else nano_usd, Usage(is_estimated=nano_usd is None)
-        self.bill("" if is_team else name, SETTLED, usage, booked, name if is_team else None)
-        if account.team is not None:
-            await self._book.drop_unsettled(account.team.tenant, _period_start(account.team), parts)
-        await self.budgets.flush(*account.accounts)
+        booked = unsettled if nano_usd is None else nano_usd
+        usage = Usage(is_estimated=nano_usd is None)
+        for team, amount in _in_proportion(booked, parts_by_team).items():
+            self.bill("" if is_team else name, SETTLED, usage, amount, team)
+        for team, own_parts in parts_by_team.items():
+            if team and not is_team:
+                await self._book.drop_unsettled(TEAM + team, 0, own_parts)
+        paying_teams = [admission.teams[team] for team in parts_by_team if team in admission.teams]
+        await self.budgets.flush(account, *paying_teams)
         await self._workers.call_others("reload_keys")
         return unsettled, booked
+
+    async def _require_settled_keys(self, team: str) -> None:
+        """Raise `HttpProblem` 409 if a present or former key of the team has unsettled money.
+
+        Settling a key bills its team too, which would then pay twice.
+        """
+        keys = list(self._admission.by_name.values())
+        # Only the book in Postgres reports the spend of all keys by itself.
+        if not isinstance(self._book, PostgresBook):
+            await self.budgets.flush(*keys)
+        first = []
+        for key in keys:
+            if key.spending.unsettled_nano_usd:
+                recorded = await self._book.teams_of_holds(key.tenant)
+                if team in (key.team_name, *recorded.values()):
+                    first.append(key.tenant)
+        if first:
+            raise HttpProblem(409, f"settle these keys of the team first: {', '.join(first)}")
 
     async def revoke(self, name: str) -> None:
         """Revoke a key at once.
@@ -453,6 +479,18 @@ def tag_of(person: Person) -> str:
 
 def _period_start(account: Key) -> float:
     return start_of(account.budget_period, period_of(account.budget_period))
+
+
+def _in_proportion(nano_usd: int, parts_by_team: dict[str, dict[str, int]]) -> dict[str, int]:
+    """Divide an amount among teams as their unsettled parts are divided. The results add up to it exactly."""
+    unsettled_left = sum(sum(parts.values()) for parts in parts_by_team.values())
+    amounts = {}
+    for team, parts in parts_by_team.items():
+        unsettled = sum(parts.values())
+        amounts[team] = nano_usd * unsettled // unsettled_left
+        nano_usd -= amounts[team]
+        unsettled_left -= unsettled
+    return amounts
 
 
 def _with_name(name: str, limits: KeyLimits) -> NewKey:

@@ -13,6 +13,21 @@ from tests.plugins.gateway.budgets.meter import question
 from tests.plugins.gateway.keys.kit import make
 
 
+def killed_process(gateway, kind, monkeypatch):
+    """The budgets of a process that counts as killed after each write."""
+    book = PostgresBook(gateway.ctx.postgres, "other") if kind == "postgres" else RedisBook(gateway.redis, lambda: 30)
+    killed = Budgets(book, Ledger(None, None))
+
+    async def settle_as_killed(batch, claims, settle=book.settle):
+        # The last word of a process that has been silent since.
+        with monkeypatch.context() as patch:
+            patch.setattr(f"plugins.gateway.budgets.{kind}_book.ALIVE_S", -2)
+            return await settle(batch, claims)
+
+    book.settle = settle_as_killed
+    return killed
+
+
 @pytest.mark.parametrize("kind", ["postgres", "redis"])
 async def test_kill_leaves_the_likely_cost_until_it_is_settled(
     tmp_path, postgres_url, redis_url, meter, monkeypatch, kind
@@ -23,18 +38,7 @@ async def test_kill_leaves_the_likely_cost_until_it_is_settled(
         await house.http.put("/api/gateway/teams/all", json={"budget_usd": 5})
         ann = await make(house, "ann", budget_usd=5, team="all")
         await make(house, "bob", team="all")
-        book = (
-            PostgresBook(gateway.ctx.postgres, "other") if kind == "postgres" else RedisBook(gateway.redis, lambda: 30)
-        )
-        killed = Budgets(book, Ledger(None, None))
-
-        async def settle_as_killed(batch, claims, settle=book.settle):
-            # The last word of a process that has been silent since.
-            with monkeypatch.context() as patch:
-                patch.setattr(f"plugins.gateway.budgets.{kind}_book.ALIVE_S", -2)
-                return await settle(batch, claims)
-
-        book.settle = settle_as_killed
+        killed = killed_process(gateway, kind, monkeypatch)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(killed.run)
             for name, usd in (("bob", 1), ("ann", 6)):
@@ -60,3 +64,33 @@ async def test_kill_leaves_the_likely_cost_until_it_is_settled(
         assert await figures() == pytest.approx([0.3, 0, 0.8, 0])
         lines = (await house.http.get("/api/gateway/spend")).json()["lines"]
         assert sum(line["nano_usd"] for line in lines) == 0.8 * NANO
+
+
+@pytest.mark.parametrize("kind", ["postgres", "redis"])
+async def test_settling_a_moved_key_bills_the_teams_whose_requests_were_interrupted(
+    tmp_path, postgres_url, redis_url, meter, monkeypatch, kind
+):
+    stores = {"use_postgres": kind == "postgres", "use_redis": kind == "redis"}
+    async with metered(tmp_path, meter, postgres_url=postgres_url, redis_url=redis_url, **stores) as house:
+        keys = house.gateway.admission.by_name
+        for team in ("first", "second", "third"):
+            await house.http.put(f"/api/gateway/teams/{team}", json={"budget_usd": 50})
+        await make(house, "mover", budget_usd=50, team="first")
+        for next_team, likely in (("second", NANO // 4), ("third", 3 * NANO // 4)):
+            killed = killed_process(house.gateway, kind, monkeypatch)
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(killed.run)
+                await killed.reserve(keys["mover"].accounts, NANO, likely=lambda likely=likely: likely)
+                await house.http.patch("/api/gateway/keys/mover", json={"team": next_team})
+                # The process learns of the move while the request is still running.
+                await killed.flush(keys["mover"])
+                nursery.cancel_scope.cancel()
+
+        assert "first: mover" in (await house.http.post("/api/gateway/teams/first/settle", json={})).text
+        settled = await house.http.post("/api/gateway/keys/mover/settle", json={"usd": 2})
+        assert settled.json() == {"was_unsettled_usd": 1, "booked_usd": 2}
+        teams = (await house.http.get("/api/gateway/teams")).json()["teams"]
+        assert {team["name"]: team["spent_usd"] for team in teams} == {"first": 0.5, "second": 1.5, "third": 0}
+        assert (await house.http.post("/api/gateway/teams/first/settle", json={})).status_code == 409
+        lines = (await house.http.get("/api/gateway/spend?by=team")).json()["lines"]
+        assert {line["team"]: line["cost_usd"] for line in lines} == {"first": 0.5, "second": 1.5}
