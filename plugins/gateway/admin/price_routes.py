@@ -16,6 +16,7 @@ PRICES: Final = "/api/gateway/prices"
 RECENT: Final = timedelta(days=1)
 """A model without a price is reported for so long after its last use."""
 NAMES_SHOWN: Final = 5
+NOTICES_SHOWN: Final = 20
 _STATE: Final = {200: "The prices in use"}
 _CHANGED: Final = _STATE | {422: "The list cannot be fetched or read; nothing has changed"}
 
@@ -52,7 +53,10 @@ class PriceRoutes:
                 lists.insert(place, {"kind": kind, "source": loaded.source, "at": at, "models": models})
         unpriced = sorted(self._targets().unpriced().union(self._unpriced()))
         document: dict[str, object] = {"lists": lists, "models_without_price": unpriced}
-        if warning := self._warning(unpriced):
+        notices = await updates.notices()
+        if len(notices) > NOTICES_SHOWN:
+            notices[NOTICES_SHOWN:] = [f"The price lists have {len(notices) - NOTICES_SHOWN} more such faults."]
+        if warning := " ".join([self._warning(unpriced), *notices]).strip():
             document["warning"] = warning
         return json_response(document, headers={"Cache-Control": "no-store"})
 

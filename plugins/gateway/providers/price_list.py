@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from decimal import Decimal
 from functools import lru_cache
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, NamedTuple
 
 from pydantic import ConfigDict, Field, TypeAdapter, ValidationError
 from pydantic_core import from_json
@@ -28,12 +28,20 @@ SIMULATED_MODELS: Final = ("echo", "story", "embed", "rank")
 REMEDY: Final = "Run `quartet gateway prices update`, or set the price in plugins.gateway.prices."
 
 
+class _Entry(NamedTuple):
+    """A model in one list. An operator's entry `is_partial`: the next list has the prices that it leaves out."""
+
+    model: "ModelInfo"
+    is_partial: bool
+
+
 class PriceList:
     """The `loaded` lists in order, then the installed package, then an `outdated` list. It never changes."""
 
     def __init__(self, *loaded: list["Provider"], outdated: Sequence["Provider"] = ()) -> None:
         self._loaded = loaded
         self._outdated = list(outdated)
+        self._entries = lru_cache(MODELS_KEPT_MAX)(self._find_entries)
         self.find = lru_cache(MODELS_KEPT_MAX)(self._find)
 
     def seller(self, known_as: str, name: str, base_url: str, model: str) -> str:
@@ -54,13 +62,12 @@ class PriceList:
 
     def tariff(self, provider: str, model: str) -> ListedTariff | None:
         """A model's tariff, by its provider's known name. None if the lists lack its price."""
-        found = self.find(provider, model)
-        if found is None:
-            return None
-        periods = [each.prices for each in found.prices] if isinstance(found.prices, list) else [found.prices]
-        names = {name for name, price in vars(periods[-1]).items() if price is not None} if periods else {""}
-        # No endpoint counts the pages by which OCR is sold. A model without any price is listed as free.
-        return ListedTariff(model=found) if not names or names & {"input_mtok", "output_mtok", *UNITS} else None
+        tariff = None
+        for entry in reversed(self._entries(provider, model)):
+            below = tariff if entry.is_partial else None
+            is_priced = below is not None or _has_prices(entry.model)
+            tariff = ListedTariff(model=entry.model, is_partial=entry.is_partial, below=below) if is_priced else None
+        return tariff
 
     def window(self, provider: str, model: str) -> int | None:
         """A model's context window in tokens (prompt plus response), or None if unknown."""
@@ -74,17 +81,35 @@ class PriceList:
         return *self._loaded, providers, self._outdated
 
     def _find(self, provider: str, model: str) -> "ModelInfo | None":
+        entries = self._entries(provider, model)
+        return entries[0].model if entries else None
+
+    def _find_entries(self, provider: str, model: str) -> tuple[_Entry, ...]:
+        """The model's entries in the order of the lists, up to the first published one."""
         if not provider or not (lists := self._lists()):
-            return None
+            return ()
         from genai_prices.data_snapshot import find_provider_by_id
 
+        entries = []
         for listed in lists:
             seller = find_provider_by_id(listed, _NAMES.get(provider, provider))
             found = None if seller is None else seller.find_model(model.lower(), all_providers=listed)
-            if seller is not None and found is not None:
+            if seller is None or found is None:
+                continue
+            if not any(found is own for own in seller.models):
                 # A reseller has the maker's prices, but not the maker's tiers.
-                return found if any(found is own for own in seller.models) else replace(found, price_variants=None)
-        return None
+                found = replace(found, price_variants=None)
+            entries.append(_Entry(found, is_partial=not seller.api_pattern))
+            if seller.api_pattern:
+                break
+        return tuple(entries)
+
+
+def _has_prices(model: "ModelInfo") -> bool:
+    periods = [each.prices for each in model.prices] if isinstance(model.prices, list) else [model.prices]
+    names = {name for name, price in vars(periods[-1]).items() if price is not None} if periods else {""}
+    # No endpoint counts the pages by which OCR is sold. A model without any price is listed as free.
+    return not names or bool(names & {"input_mtok", "output_mtok", *UNITS})
 
 
 class NoPrices(PriceList):
@@ -125,11 +150,7 @@ def read_price_list(content: bytes) -> list["Provider"]:
         return {key: prepared(each, key) for key, each in given.items() if key != "extractors"}
 
     try:
-        document = from_json(content.removeprefix(b"\xef\xbb\xbf"))
-        listed = document.get("providers") if isinstance(document, dict) else document
-        if not isinstance(listed, list):
-            raise ValueError("it has no list of providers")
-        named = [{"name": "", "api_pattern": ""} | each for each in listed]
+        named = [{"name": "", "api_pattern": ""} | each for each in entries_in(content)]
         schema = TypeAdapter(list[Provider], config=ConfigDict(arbitrary_types_allowed=True))
         return [_checked(each) for each in schema.validate_python(prepared(named))]
     except ValidationError as error:
@@ -138,6 +159,15 @@ def read_price_list(content: bytes) -> list["Provider"]:
         raise ValueError(f"{place}: {first['msg']}") from None
     except (TypeError, re.error) as error:
         raise ValueError(f"a provider or a model's `match` is malformed: {error}") from None
+
+
+def entries_in(content: bytes) -> list[Any]:
+    """The providers of a list, as JSON values. Raises `ValueError` if it has none."""
+    document = from_json(content.removeprefix(b"\xef\xbb\xbf"))
+    listed = document.get("providers") if isinstance(document, dict) else document
+    if not isinstance(listed, list):
+        raise ValueError("it has no list of providers")
+    return listed
 
 
 def _checked(seller: "Provider") -> "Provider":

@@ -21,6 +21,7 @@ from pydantic import TypeAdapter
 
 from host.api import HostError, PluginContext, SideJob, next_tick, open_client
 from plugins.gateway.config.prices import PriceUpdateSettings
+from plugins.gateway.providers.list_checks import Notice, check_list
 from plugins.gateway.providers.price_list import PriceList, read_price_list
 from plugins.gateway.workers import Workers
 
@@ -80,6 +81,8 @@ class PriceUpdates:
         self._lock = trio.Lock()
         self._retry_at = 0.0
         self._faults: dict[str, str] = {}
+        self._parsed: dict[str, bytes] = {}
+        """The content that each list of `providers` was read from."""
         self.package = version("genai-prices")
         self.loaded = {"own": Loaded(), "fetched": Loaded()}
         self.providers: dict[str, list[Provider]] = {"own": [], "fetched": []}
@@ -141,7 +144,22 @@ class PriceUpdates:
         providers = await self._read(source, content)
         if not any(provider.models for provider in providers):
             raise PriceListError(f"{source} lists no model.")
+        for notice in await self._check(kind, content, providers):
+            if notice.refuses:
+                raise PriceListError(f"{source} was not loaded. {notice.text}")
         await self._publish(kind, Loaded(source, time.time(), content, self.package), providers)
+
+    async def notices(self) -> list[str]:
+        """What the lists in use say without effect. A list that an earlier release has stored may have any fault."""
+        notices: list[Notice] = []
+        for kind, providers in self.providers.items():
+            if providers:
+                notices += await self._check(kind, self._parsed[kind], providers)
+        return [notice.text for notice in notices]
+
+    async def _check(self, kind: str, content: bytes, providers: list["Provider"]) -> list[Notice]:
+        others = PriceList(self.providers["fetched"]) if kind == "own" else PriceList()
+        return await trio.to_thread.run_sync(check_list, content, providers, others, limiter=self._ctx.threads)
 
     async def reset(self) -> None:
         """Go back to the prices of the installed package."""
@@ -194,6 +212,7 @@ class PriceUpdates:
 
     def _apply(self, kind: str, loaded: Loaded, providers: list["Provider"]) -> None:
         self.loaded[kind], self.providers[kind], self._faults[kind] = loaded, providers, ""
+        self._parsed[kind] = loaded.content
         own, fetched = self.providers["own"], self.providers["fetched"]
         self._use(PriceList(own, outdated=fetched) if self.is_outdated else PriceList(own, fetched))
 

@@ -4,7 +4,7 @@ Bills and reservations both ask a target's `Tariff`. Times are Unix seconds.
 """
 
 from bisect import bisect_left
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
 from functools import cached_property
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from plugins.gateway.config.prices import PriceRule, PriceSettings, TokenPrices
 from plugins.gateway.core.usage import CHARACTERS, FEES, MILLISECONDS, NANO, WRITTEN_1H, Price, Tier, Usage
+from plugins.gateway.providers.partial_prices import applies_at, completed, given_in, times
 
 if TYPE_CHECKING:
     from genai_prices.types import ModelInfo, ModelPrice
@@ -104,10 +105,15 @@ class Tariff:
 
 @dataclass(frozen=True, kw_only=True)
 class ListedTariff(Tariff):
-    """A model of a price list. `factor` multiplies the prices of its tokens, for a region that costs more."""
+    """A model of a price list. `factor` multiplies the prices of its tokens, for a region that costs more.
+
+    An entry that `is_partial` is an operator's. What it leaves out comes from `below`, the next list with the model.
+    """
 
     model: "ModelInfo" = field(hash=False)
     factor: Decimal = Decimal(1)
+    is_partial: bool = False
+    below: "ListedTariff | None" = None
     _minutes: dict[object, "_Listed"] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     @property
@@ -131,6 +137,8 @@ class ListedTariff(Tariff):
     def is_exact(self, usage: Usage, at: float) -> bool:
         if any(vars(self.prices((), at)).get(f"{kind}_kcount") is None for kind, _ in _fees(usage)):
             return False
+        if self.below is not None and not applies_at(self.model, datetime.fromtimestamp(at, UTC)):
+            return self.below.is_exact(usage, at)
         variants = self.model.price_variants or ()
         return all(any(each.when.get(name) == value for each in variants) for name, value in _special(usage.tier))
 
@@ -143,12 +151,22 @@ class ListedTariff(Tariff):
         if shape not in self._minutes:
             if len(self._minutes) >= CEILINGS_KEPT_MAX:
                 self._minutes.clear()
-            prices = self.model.get_prices(datetime.fromtimestamp(at, UTC), dict(tier))
+            prices = self._unscaled(tier, at)
             if self.factor != 1:
                 prices = _scaled(prices, self.factor)
             starts = sorted({step.start for price in vars(prices).values() for step in getattr(price, "tiers", ())})
             self._minutes[shape] = prices, starts, [_rates(prices, start + 1) for start in (-1, *starts)]
         return self._minutes[shape]
+
+    def _unscaled(self, tier: Tier, at: float) -> "ModelPrice":
+        moment = datetime.fromtimestamp(at, UTC)
+        if self.below is not None and not applies_at(self.model, moment):
+            return self.below.prices(tier, at)
+        prices = self.model.get_prices(moment, dict(tier))
+        if not self.is_partial:
+            return prices
+        listed = {} if self.below is None else given_in(self.below.prices(tier, at))
+        return completed(given_in(prices), listed)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -263,17 +281,12 @@ def cost_by_library(prices: "ModelPrice", usage: Usage) -> int | None:
 
 
 def _scaled(prices: "ModelPrice", factor: Decimal) -> "ModelPrice":
-    from genai_prices.types import ModelPrice, TieredPrices
+    from genai_prices.types import ModelPrice
 
     made: dict[str, Any] = dict(vars(prices))
     for name, price in vars(prices).items():
-        if price is None or not name.endswith("_mtok"):
-            continue
-        if isinstance(price, TieredPrices):
-            steps = [replace(step, price=step.price * factor) for step in price.tiers]
-            made[name] = replace(price, base=price.base * factor, tiers=steps)
-        else:
-            made[name] = price * factor
+        if price is not None and name.endswith("_mtok"):
+            made[name] = times(price, factor)
     return ModelPrice(**made)
 
 

@@ -73,7 +73,9 @@ def _covers(wide: PriceRule, narrow: PriceRule) -> bool:
 
 def _unpriced(settings: Settings, models: KnownModels) -> Iterator[Remark]:
     targets = models.targets
-    unpriced = [offer.name for offer in targets.offers({}) if not targets.is_priced(offer)]
+    # A group cannot have a price. Its targets are named instead.
+    models_offered = [offer for offer in targets.offers({}) if offer.name not in targets.groups]
+    unpriced = [offer.name for offer in models_offered if not targets.is_priced(offer)]
     unpriced += sorted(targets.unpriced().difference(unpriced))
     if not unpriced:
         return
