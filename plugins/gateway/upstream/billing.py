@@ -15,6 +15,7 @@ from host.api import clock_of
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.estimate import output_limit
+from plugins.gateway.core.generated import generated_bytes
 from plugins.gateway.core.reading import Malformed, UpstreamError
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import CHARACTERS, MILLISECONDS, Usage, estimate_tokens, nested
@@ -102,7 +103,8 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
     if reported is not None and reported.output_tokens and call.endpoint in _ONLY_READ:
         reported = reported._replace(output_tokens=0, reasoning_tokens=0)
     if reported is not None and (reader is None or reader.is_done):
-        return reported
+        is_complete = reported.input_tokens and reported.output_tokens
+        return reported if is_complete or call.endpoint not in _TEXTS else _completed(reported, opened, call)
     if reported is None and call.endpoint not in _TEXTS:
         # Pictures, speech and transcripts count as half of the most.
         return Usage(call.prompt_tokens, output_max(call, target, call.body) // 2, is_estimated=True)
@@ -110,6 +112,25 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
         return _estimate(call, Unused(target, None, output_bytes=len(whole.body)))
     assert reader is not None
     return _estimate(call, Unused(target, reported, True, reader.output_bytes, opened.first_token_us / 1e6))
+
+
+def _completed(reported: Usage, opened: UpstreamResponse, call: Call) -> Usage:
+    """Estimate the input or the output for which a provider has reported no tokens, although there was some."""
+    if reported.cost_nano_usd is not None or reported.parts or opened.target.price.unit:
+        return reported
+    if not reported.input_tokens:
+        reported = reported._replace(input_tokens=call.prompt_tokens, is_estimated=True)
+    # With `echo`, the answer repeats the prompt.
+    if reported.output_tokens or (call.endpoint == "completions" and call.body.get("echo")):
+        return reported
+    size_bytes = 0
+    if opened.whole is not None:
+        size_bytes = generated_bytes(opened.whole.body)
+    elif opened.reader is not None:
+        size_bytes = opened.reader.output_bytes
+    if not size_bytes:
+        return reported
+    return reported._replace(output_tokens=estimate_tokens(size_bytes), is_estimated=True)
 
 
 def _is_blank(usage: Usage) -> bool:
