@@ -242,4 +242,7 @@ def quartet_card(ctx: PluginContext, state: Gateway) -> Card:
 @hookimpl
 def quartet_reconfigure(ctx: PluginContext, state: Gateway, config: Settings) -> bool:
     """Go on with the new configuration, and without dropping a token: see `Gateway.reconfigure`."""
-    return state.reconfigure(config)
+    is_taken_over = state.reconfigure(config)
+    if not is_taken_over:
+        state.keys.warn_of_restart()
+    return is_taken_over

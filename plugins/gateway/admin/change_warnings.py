@@ -1,6 +1,7 @@
 """Tells the sender of a change to a key or a team about effects that the request does not show."""
 
 import json
+from datetime import UTC, datetime
 from typing import Any
 
 from pydantic import BaseModel
@@ -32,14 +33,22 @@ def replacement_warnings(before: TeamSettings, given: TeamSettings) -> list[str]
     return []
 
 
-def comma_warnings(given: BaseModel) -> list[str]:
-    """One sentence for each list with a name that may be meant as several."""
+def value_warnings(given: BaseModel) -> list[str]:
+    """One sentence for each list with a name that is probably a mistake, and one for a last day in the past."""
     warnings = []
     for field, names in given.model_dump(include={"models", "tools", *GROUPS}, exclude_none=True).items():
         # The commas of an LDAP name, such as cn=staff,dc=example, are no mistake.
         doubtful = [name for name in names if "," in name and "=" not in name]
         if doubtful:
             warnings.append(f'In {field}, "{doubtful[0]}" counts as one name. If you meant several, list each alone.')
+        if "" in names:
+            warnings.append(f"In {field}, the empty name matches nothing. To allow all, leave {field} out.")
+        padded = [name for name in names if name != name.strip()]
+        if padded:
+            warnings.append(f'In {field}, the spaces around "{padded[0]}" are part of the name.')
+    last_day = getattr(given, "expires", None)
+    if last_day and last_day < datetime.now(UTC).date().isoformat():
+        warnings.append(f"The key's last day was {last_day}, so its requests get 401.")
     return warnings
 
 

@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Any, Final, TypeVar
 
-from pydantic import BaseModel, ConfigDict, Field, create_model
+from pydantic import BaseModel, ConfigDict, Field, create_model, field_validator
 
-from host.api import merge_edit
-from plugins.gateway.config.settings import LimitedSettings, TeamSettings
+from host.api import EditConflict, FieldConflict, merge_edit
+from plugins.gateway.config.settings import NUMBER_LIMITS, LimitedSettings, TeamSettings, refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.manager import KeyLimits
 
@@ -18,7 +18,9 @@ def _change_model(kind: str, limits: type[LimitedSettings]) -> type[BaseModel]:
     members: dict[str, Any] = {
         name: (field.rebuild_annotation() | None, None) for name, field in limits.model_fields.items()
     }
-    values = create_model(f"{kind}Values", __config__=ConfigDict(extra="forbid", frozen=True), **members)
+    config = ConfigDict(extra="forbid", frozen=True)
+    validators: dict[str, Any] = {"numbers": field_validator(*NUMBER_LIMITS, mode="before")(refuse_truth_value)}
+    values = create_model(f"{kind}Values", __config__=config, __validators__=validators, **members)
     return create_model(
         f"{kind}Change",
         __base__=values,
@@ -36,12 +38,30 @@ def changed(limits: _Limits, change: BaseModel) -> _Limits:
     model = type(limits)
     mine = change.model_dump(exclude_unset=True)
     shown = mine.pop("shown", None) or {}
-    merged = merge_edit(
-        shown=_comparable(model, shown),
-        mine=_comparable(model, mine),
-        stored=_comparable(model, limits.model_dump()),
-    )
+    shown = _comparable(model, shown)
+    mine = _comparable(model, mine)
+    stored = _comparable(model, limits.model_dump())
+    conflicts = _budget_conflicts(shown, mine, stored)
+    try:
+        merged = merge_edit(shown=shown, mine=mine, stored=stored)
+    except EditConflict as error:
+        raise EditConflict([*error.conflicts, *conflicts]) from None
+    if conflicts:
+        raise EditConflict(conflicts)
     return model.model_validate(merged)
+
+
+def _budget_conflicts(shown: dict[str, Any], mine: dict[str, Any], stored: dict[str, Any]) -> list[FieldConflict]:
+    """An amount and its period are one limit. A change of one conflicts with somebody else's change of the other."""
+    wanted = shown | mine
+    is_removed = "budget_usd" in mine and mine["budget_usd"] is None and shown.get("budget_usd") is not None
+    conflicts = []
+    for edited, other in (("budget_usd", "budget_period"), ("budget_period", "budget_usd")):
+        is_edited = edited in mine and (edited not in shown or mine[edited] != shown[edited])
+        is_stale = other in shown and wanted[other] == shown[other] != stored[other]
+        if is_edited and is_stale and not is_removed:
+            conflicts.append(FieldConflict(other, shown=shown[other], mine=wanted[other], stored=stored[other]))
+    return conflicts
 
 
 def _comparable(model: type[LimitedSettings], members: Mapping[str, Any]) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from host.api import (
     Router,
     json_response,
 )
-from plugins.gateway.admin.change_warnings import comma_warnings, removed_limits, replacement_warnings
+from plugins.gateway.admin.change_warnings import removed_limits, replacement_warnings, value_warnings
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, TeamChange, changed
 from plugins.gateway.admin.proof import Proof, ProofRequest
@@ -200,7 +200,7 @@ class AdminRoutes:
                 name, text = await make_own_key(self._keys, viewer.person, wanted)
             else:
                 raise HttpProblem(403, f"team: name one of your teams ({', '.join(viewer.own_teams) or 'none'})")
-        document = {"name": name, "key": text} | _warning(*comma_warnings(wanted), *self._storage_warnings("key"))
+        document = {"name": name, "key": text} | _warning(*value_warnings(wanted), *self._storage_warnings("key"))
         return json_response(document, 201, {"Cache-Control": "no-store"})
 
     @Operation(
@@ -232,7 +232,7 @@ class AdminRoutes:
             viewer.key(name)
             await self._keys.edit(name, revise)
             listed = viewer.key(name)
-        return json_response(listed | _warning(*comma_warnings(change)), headers={"Cache-Control": "no-store"})
+        return json_response(listed | _warning(*value_warnings(change)), headers={"Cache-Control": "no-store"})
 
     @Operation(
         "DELETE", f"{BASE}/keys/{{name}}", "Revoke a key", responses={204: "Revoked", 404: "Unknown"}, admin_or=MEMBERS
@@ -276,7 +276,7 @@ class AdminRoutes:
             else:
                 before = await self._keys.teams.put(name, limits) or before
         document = {"teams": self._keys.teams.listed(), "removed": removed_limits(before, limits)}
-        warnings = [*replacement_warnings(before, limits), *comma_warnings(limits), *self._storage_warnings("team")]
+        warnings = [*replacement_warnings(before, limits), *value_warnings(limits), *self._storage_warnings("team")]
         return json_response(document | _warning(*warnings), headers={"Cache-Control": "no-store"})
 
     @Operation(
@@ -297,7 +297,7 @@ class AdminRoutes:
         async with self._keys.changing():
             await self._keys.teams.edit(name, lambda before: changed(before, change))
             listed = next(team for team in self._keys.teams.listed() if team["name"] == name)
-        return json_response(listed | _warning(*comma_warnings(change)), headers={"Cache-Control": "no-store"})
+        return json_response(listed | _warning(*value_warnings(change)), headers={"Cache-Control": "no-store"})
 
     def _storage_warnings(self, kind: str) -> list[str]:
         return [] if self._keys.is_stored else [NOT_STORED.format(kind)]

@@ -2,9 +2,10 @@
 
 from typing import Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from host.api import Operation, PluginContext, Request, Response, json_response
+from plugins.gateway.config.settings import refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
 from plugins.gateway.keys.manager import KeyManager
@@ -18,6 +19,8 @@ class Settlement(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     usd: float | None = Field(default=None, ge=0, le=1_000_000, description="By default the gateway's estimate.")
+
+    _number = field_validator("usd", mode="before")(refuse_truth_value)
 
 
 class SettleRoutes:

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from datetime import UTC, date, datetime, timedelta
 from typing import Annotated, Any, Final, Literal
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator
 
 from host.api import HttpProblem
 from plugins.gateway.budgets.ledger import DayLine
@@ -49,6 +49,12 @@ class SpendQuery(BaseModel):
     team: str = Field(default="", description="Only this team")
     person: str = Field(default="", description="Only the keys of the person with this id")
     model: str = Field(default="", description="Only models whose name contains this text")
+
+    @field_validator("key", "team", "model")
+    @classmethod
+    def _without_spaces(cls, given: str) -> str:
+        """A pasted name often has a space at its end."""
+        return given.strip()
 
     def period(self) -> tuple[date, date]:
         """The first and the last day. Raises `HttpProblem` 422 if the period is empty or too long."""

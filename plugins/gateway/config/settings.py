@@ -4,7 +4,7 @@ import os
 from fnmatch import fnmatchcase
 from typing import Annotated, Any, Final, Literal, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, field_validator, model_validator
 
 from host.api import Duration, Secret, Size
 from plugins.gateway.config.filters import FilterSettings
@@ -27,6 +27,14 @@ RequireKeys = Literal["auto"] | bool
 LIMIT_MAX: Final = 10**18
 """The highest limit of a key or a team, in requests, tokens or US dollars. Sums with it fit into floats."""
 THINKING_S: Final = 300.0
+NUMBER_LIMITS: Final = ("requests_per_minute", "tokens_per_minute", "parallel_requests_max", "budget_usd")
+
+
+def refuse_truth_value(given: object) -> object:
+    """A validator for numbers, because pydantic would read true as 1 and false as 0."""
+    if isinstance(given, bool):
+        raise ValueError("expected a number, not true or false")
+    return given
 
 
 class ClockSettings(Part):
@@ -157,6 +165,8 @@ class LimitedSettings(Part):
     budget_period: Literal["day", "week", "month", "total"] = Field(
         default="month", description="The budget applies per day, week (from Monday) or month in UTC, or in total."
     )
+
+    _numbers = field_validator(*NUMBER_LIMITS, mode="before")(refuse_truth_value)
 
 
 _Group = Annotated[str, Field(min_length=1, max_length=255, pattern=r"^[^\x00]*$")]

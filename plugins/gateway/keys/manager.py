@@ -100,6 +100,14 @@ class KeyManager:
         """Whether keys, teams and spend survive a restart."""
         return self._postgres is not None
 
+    def warn_of_restart(self) -> None:
+        """Log the keys and teams that a restart of the plugin is about to delete."""
+        keys = sorted(self._admission.by_name.keys() - self._admission.configured)
+        teams = sorted(self._admission.teams.keys() - self._admission.configured_teams)
+        if not self.is_stored and (keys or teams):
+            text = "the reload restarts the gateway, which deletes the keys and teams in memory"
+            log.warning(text, keys=keys, teams=teams, remedy="set plugins.gateway.use_postgres = true")
+
     def require_loaded(self) -> None:
         """Raise `ServiceUnavailable` unless the stored keys were loaded in this run."""
         if self._admission.awaits_stored_keys:

@@ -128,6 +128,12 @@ class Search(BaseModel):
     before: int | None = None
     limit: Annotated[int, Field(ge=1, le=LIMIT_MAX)] = 50
 
+    @field_validator("key", "team", "model")
+    @classmethod
+    def _without_spaces(cls, given: str) -> str:
+        """A pasted name often has a space at its end."""
+        return given.strip()
+
     def finds(self, logged: Logged) -> bool:
         """Whether a request fits. Postgres does the same in SQL."""
         text = self.text.lower()
