@@ -273,7 +273,7 @@ class Admission:
 
     def shows_key(self, headers: Mapping[bytes, bytes]) -> bool:
         """Whether a request shows a key, good or bad, which then counts instead of its person."""
-        shown = _shown(headers)
+        shown = shown_key(headers)
         return bool(shown) and (not is_jwt(shown) or _digest(shown) in self._by_digest)
 
     def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None, scope: Scope | None = None) -> Key:
@@ -293,7 +293,7 @@ class Admission:
                     raise _owner_has_left(named)
                 raise ApiError(401, "invalid_api_key", f"The key {tenant} was revoked, or it has expired")
             return named
-        shown = _shown(headers)
+        shown = shown_key(headers)
         key = self._by_digest.get(_digest(shown)) if shown and self._by_digest else None
         if self.awaits_stored_keys and (key is None or key.needs_reservations or (key.team_name and key.team is None)):
             raise ApiError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
@@ -414,7 +414,7 @@ def _is_among(patterns: tuple[str, ...], *names: str) -> bool:
     return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns for name in names)
 
 
-def _shown(headers: Mapping[bytes, bytes]) -> bytes:
+def shown_key(headers: Mapping[bytes, bytes]) -> bytes:
     """The key that a request shows, as the clients of LiteLLM, OpenAI, Anthropic or Azure do."""
     if own := headers.get(b"x-litellm-api-key"):
         return own.rpartition(b" ")[2]

@@ -127,17 +127,23 @@ class Provider:
         """Call this before `auth_headers`. A failure means that the provider cannot be asked."""
         return None if self.lease is None else await self.lease.renew()
 
+    def own_header_names(self) -> set[bytes]:
+        """The headers that the gateway sends even if `headers` has them too."""
+        names = {b"content-type", b"accept-encoding"}
+        if self.key is not None:
+            names.add(_KEY_HEADERS.get(self.dialect, b"authorization"))
+        return names
+
     def auth_headers(self, account: int = 0) -> list[tuple[bytes, bytes]]:
         """The headers for a request to this provider, including the key of the account with this index."""
         made = [
             (b"content-type", b"application/json"),
             # What comes compressed would have to be unpacked before it can be relayed as it arrives.
             (b"accept-encoding", b"identity"),
-            (b"user-agent", USER_AGENT),
             *((name, value.reveal().encode()) for name, value in self.headers),
         ]
-        if self.dialect == "anthropic":
-            made.append(VERSION)
+        defaults = [(b"user-agent", USER_AGENT), *([VERSION] if self.dialect == "anthropic" else [])]
+        made += [pair for pair in defaults if pair[0] not in dict(self.headers)]
         key = self.accounts[account].key
         if self.lease is not None:
             made += [pair for pair in self.lease.headers.items() if pair[0] not in dict(self.headers)]

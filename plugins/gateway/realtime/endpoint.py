@@ -92,11 +92,12 @@ class Realtime:
         if key.has_limits:
             await self._limits.charge(key, now_ms())
         query = dict(parse_qsl(scope["query_string"].decode("latin-1"), keep_blank_values=True))
-        exchange.model = query.pop("model", "")
+        asked_model = query.pop("model", "")
+        exchange.model = headers.get(b"x-quartet-route", b"").decode("latin-1") or asked_model
         if not exchange.model:
             raise ApiError(400, "missing_required_parameter", "Missing required parameter: 'model'.", param="model")
         for name in _REFUSED_PARAMETERS:
-            if query.pop(name, exchange.model) != exchange.model:
+            if query.pop(name, exchange.model) not in (exchange.model, asked_model):
                 raise ApiError(400, "unsupported_parameter", f"Unsupported parameter: '{name}'.", param=name)
         route = self._admission.check(key, exchange.model, self._targets().resolve(exchange.model), scope, headers)
         target = None

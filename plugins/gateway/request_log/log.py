@@ -137,11 +137,19 @@ class RequestLog:
         if capture is not None and settings.bodies:
             prompt = _text_of(raw[: settings.body_bytes_max]) if _is_text(headers) else None
             answer = _text_of(capture.body[: settings.body_bytes_max])
+        self._keep(record, prompt, answer, to_json(failures).decode() if failures else None)
+
+    def append_of_shadow(self, record: Record) -> None:
+        """A shadow copy has ended. It is no client's request, so observers learn only of its charge."""
+        if self.settings.enabled:
+            self._keep(record, None, None, None)
+
+    def _keep(self, record: Record, prompt: str | None, answer: str | None, failures: str | None) -> None:
         self._number += 1
-        noted = Noted(self._number, record, prompt, answer, to_json(failures).decode() if failures else None)
+        noted = Noted(self._number, record, prompt, answer, failures)
         self._noted.append(noted)
-        self._bodies_bytes += noted.size_bytes if capture is not None or failures else 0
-        most = settings.entries_max if self._postgres is None else UNWRITTEN_MAX
+        self._bodies_bytes += noted.size_bytes if prompt or answer or failures else 0
+        most = self.settings.entries_max if self._postgres is None else UNWRITTEN_MAX
         while len(self._noted) > most or self._bodies_bytes > BODIES_BYTES_MAX:
             self._bodies_bytes -= self._noted.popleft().size_bytes
             self._dropped += 1

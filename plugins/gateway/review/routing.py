@@ -77,6 +77,12 @@ def _provider(name: str, given: ProviderSettings, models: KnownModels, around: S
     for further_key in given.api_keys:
         yield from review_header_value(further_key, (*below, "api_keys"))
     yield from review_headers(given.headers, (*below, "headers"))
+    for header in given.headers:
+        if header.lower().encode() in provider.own_header_names():
+            is_about_key = header.lower() not in ("content-type", "accept-encoding")
+            remedy = "remove either the header or the provider's API keys" if is_about_key else "remove it"
+            text = f"the gateway sends this header itself, so the provider gets two and may read either — {remedy}"
+            yield Remark((*below, "headers", header), text)
 
 
 def _provider_overrides(name: str, provider: ProviderSettings, models: KnownModels) -> Iterator[Remark]:

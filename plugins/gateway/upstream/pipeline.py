@@ -2,6 +2,7 @@
 
 import math
 import random
+import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -16,8 +17,9 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.needs import needs_of
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.retry import Backoff, Budget
+from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, plan
-from plugins.gateway.telemetry.counters import Telemetry
+from plugins.gateway.telemetry.counters import Record, Telemetry
 from plugins.gateway.upstream.asking import Asker
 from plugins.gateway.upstream.attempt import Upstreams, relay
 from plugins.gateway.upstream.billing import bill, charge_for, note_answer, settle
@@ -125,14 +127,54 @@ class Pipeline:
                 self.standbys.sample(call, target)
 
 
-async def send_shadow(pipeline: Pipeline, call: Call, route: Route) -> None:
-    """Carry out a copy of a call on another route and throw its answer away: shadow traffic."""
+async def send_shadow(
+    pipeline: Pipeline, call: Call, route: Route, report: Callable[[Record], None] | None = None
+) -> None:
+    """Carry out a copy of a call on another route and throw its answer away: shadow traffic.
+
+    `report` gets the copy's record if a provider was asked.
+    """
     state = call.state and replace(call.state, native={})
     copy = replace(call, route=route, state=state, attempts=0, failures=[], unused=[], reservation=None, is_shadow=True)
     copy.client_timeout_s = math.inf
-    # A provider's error is counted as the target's failure; nobody waits for it.
-    with SideJob(structlog.get_logger("plugin.gateway"), "a shadow call failed"), suppress(ApiError, StreamInterrupted):
-        await pipeline.execute(copy, DiscardingSink())
+    copy.usage = None
+    copy.cost_nano_usd = 0
+    began_s = time.perf_counter()
+    status = 502
+    with SideJob(structlog.get_logger("plugin.gateway"), "a shadow call failed"):
+        try:
+            # A provider's error is counted as the target's failure; nobody waits for it.
+            with suppress(ApiError, StreamInterrupted):
+                await pipeline.execute(copy, DiscardingSink())
+                status = 200
+        finally:
+            if report is not None and copy.attempts:
+                report(_record_of_shadow(copy, status, time.perf_counter() - began_s))
+
+
+def _record_of_shadow(copy: Call, status: int, duration_s: float) -> Record:
+    target = copy.route.members[0].target
+    usage = copy.usage or Usage()
+    return Record(
+        request_id=copy.request_id,
+        endpoint=copy.endpoint,
+        model=copy.route.name,
+        provider=target.provider.name,
+        status=status,
+        cache="bypass",
+        stream=copy.stream,
+        attempts=copy.attempts,
+        duration_us=duration_s * 1e6,
+        first_token_us=0.0,
+        input_tokens=usage.input_tokens,
+        output_tokens=usage.output_tokens,
+        key=copy.tenant,
+        error="",
+        at=time.time(),
+        team=copy.team or "",
+        target=target.name,
+        cost_nano_usd=copy.cost_nano_usd,
+    )
 
 
 class DiscardingSink:

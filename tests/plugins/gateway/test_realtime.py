@@ -229,3 +229,14 @@ async def test_a_session_that_listens_keeps_its_next_response_reserved(tmp_path:
         with trio.fail_after(30):
             while (await chat()).status_code != 200:
                 pass
+
+
+async def test_the_route_header_chooses_the_model_of_a_session(tmp_path: Path) -> None:
+    simulated = SimulatedRealtime()
+    async with (
+        provider(simulated) as url,
+        open_house(tmp_path, **section(tmp_path, url)) as house,
+        open_websocket_url(address(house, "model=p0/other"), extra_headers=[(b"x-quartet-route", b"voice")]) as socket,
+    ):
+        await socket.get_message()
+        assert simulated.requests[0][0] == "/v1/realtime?model=m"

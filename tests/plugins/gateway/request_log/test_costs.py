@@ -4,7 +4,7 @@ import pytest
 import trio
 
 from tests.plugins.gateway.extension.kit import BOB, open_extended
-from tests.plugins.gateway.scripted import HELLO
+from tests.plugins.gateway.scripted import HELLO, open_scripted
 from tests.waiting import eventually
 
 CHAT = "/v1/chat/completions"
@@ -95,3 +95,15 @@ async def test_a_background_response_counts(opened, stream):
     house, _, probe = opened
     await house.http.post("/v1/responses", json={"model": "a/m", "input": "hi", "background": True, "stream": stream})
     await agreed_cost(house, probe)
+
+
+async def test_a_shadow_copy_has_its_own_entry(tmp_path):
+    models = {"watched": {"targets": ["a/m"], "shadow": "b/m"}}
+    async with open_scripted(tmp_path, models=models, prices={"m": {"input": 1, "output": 1}}) as (house, providers):
+        await house.http.post(CHAT, json={"model": "watched", "messages": HELLO})
+        await eventually(lambda: len(providers.asked) == 2)
+        await house.settled()
+        logged = (await house.http.get("/api/gateway/requests")).json()["requests"]
+        assert {each["model"]: each["target"] for each in logged} == {"watched": "a/m", "watched:shadow": "b/m"}
+        spent = (await house.http.get("/api/gateway/spend")).json()["total"]["cost_usd"]
+        assert sum(each["cost_usd"] for each in logged) == pytest.approx(spent)

@@ -129,3 +129,22 @@ async def test_a_feature_whose_package_is_missing_is_refused(tmp_path, monkeypat
     verdict = await check(write(tmp_path, site_with(tmp_path, **plugins)))
     assert verdict.is_refused
     assert "pip install" in verdict.text
+
+
+def test_only_the_targets_of_a_group_are_said_to_lack_a_price(tmp_path, capsys):
+    main(["check-config", f"--config={gateway(tmp_path, models={'pair': ['open/one', 'open/two']})}"])
+    assert "without a price: open/one, open/two." in "".join(capsys.readouterr())
+
+
+def test_a_header_that_the_gateway_sends_itself_is_reported_and_a_default_is_replaced(tmp_path, capsys):
+    (tmp_path / "key").write_text("one")
+    headers = {"Authorization": "Bearer two", "User-Agent": "ours"}
+    path = gateway(
+        tmp_path, providers={"open": AT | {"api_keys": [{"file": str(tmp_path / "key")}], "headers": headers}}
+    )
+    main(["check-config", f"--config={path}"])
+    said = "".join(capsys.readouterr())
+    assert ("headers.Authorization" in said, "User-Agent" in said) == (True, False)
+    _, settings = plugin_config(load_settings(path, {}), "gateway", Settings)
+    sent = Targets(settings, ()).providers["open"].auth_headers()
+    assert [value for name, value in sent if name == b"user-agent"] == [b"ours"]
