@@ -201,7 +201,10 @@ def started_host(config: Path, *, sets: tuple[str, ...] = (), python: str = sys.
     """
     # As `quartet` itself, without the working directory on the module path.
     command = [python, "-P", "-m", "quartet", "run", "--config", str(config)]
-    command += [word for item in (_NO_PROOFS, *engine_sets(), *sets) for word in ("--set", item)]
+    # The host would note each of the kit's own values that the caller overrides.
+    overridden = {item.partition("=")[0] for item in sets}
+    own = [item for item in (_NO_PROOFS, *engine_sets()) if item.partition("=")[0] not in overridden]
+    command += [word for item in (*own, *sets) for word in ("--set", item)]
     environment = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment
@@ -260,6 +263,7 @@ def _write_config(data_dir: Path, plugins: Sections | None, postgres_url: str, r
         others = [name for name in find_candidates()[0] if name not in plugins]
         sections |= {f"plugins.{name}": {"enabled": False} for name in others}
         sections |= {f"plugins.{name}": {"enabled": True, **keys} for name, keys in plugins.items()}
+    Path(data_dir).mkdir(parents=True, exist_ok=True)
     path = Path(tempfile.mkdtemp(prefix="quartet-config-", dir=data_dir)) / "config.toml"
     lines = []
     for name, keys in sections.items():

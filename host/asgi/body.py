@@ -1,6 +1,7 @@
 """Request bodies: size-limited reading and validation, with errors reported as HTTP problems."""
 
-from typing import Any, TypeVar, overload
+import json
+from typing import Any, Final, TypeVar, overload
 
 import trio
 from pydantic import BaseModel, ValidationError
@@ -91,12 +92,30 @@ def parse_json(body: bytes, model: type[BaseModel] | None = None) -> Any:
         if model is None:
             return document
     try:
-        return model.model_validate_json(body)
+        validated = model.model_validate_json(body)
     except ValidationError as error:
         # Malformed JSON is always the only fault. Listing thousands of faults would block the other threads.
         if error.error_count() == 1 and (first := error.errors(include_input=False)[0])["type"] == "json_invalid":
             raise _malformed(first["ctx"]["error"]) from None
         raise invalid(error, "body") from None
+    # Pydantic keeps the last of two members with one name, and cannot tell that there were two.
+    _REPEAT_FINDER.decode(body.decode())
+    return validated
+
+
+def _refuse_repeats(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+    """The members of a JSON object. Raises `HttpProblem` 422 if one name has two different values."""
+    members = dict(pairs)
+    if len(members) < len(pairs):
+        for name, value in pairs:
+            if members[name] != value:
+                detail = f"the member {name[:_NAME_CHARS_MAX]!r} has two different values; send one"
+                raise HttpProblem(422, detail, title="Invalid body")
+    return members
+
+
+_NAME_CHARS_MAX: Final = 100
+_REPEAT_FINDER: Final = json.JSONDecoder(object_pairs_hook=_refuse_repeats)
 
 
 def _malformed(reason: str) -> HttpProblem:

@@ -74,7 +74,7 @@ class Secret:
             return value
         if not isinstance(value, Mapping):
             raise unusable(_EXPECTED_SECRET, f"{_kind(value)}, not shown")
-        return cls(*_resolved(value, (info.context or {}).get("env", os.environ)), reference=value)
+        return cls(*_resolved(value, info.context or {}), reference=value)
 
     @classmethod
     def __get_pydantic_core_schema__(cls, source: Any, handler: GetCoreSchemaHandler) -> core_schema.CoreSchema:
@@ -117,7 +117,7 @@ class ServiceUrl(Secret):
             return value
         reference = value if isinstance(value, Mapping) else None
         if reference is not None:
-            value = _resolved(reference, (info.context or {}).get("env", os.environ))[0]
+            value = _resolved(reference, info.context or {})[0]
         if not isinstance(value, str) or (value != "embedded" and not re.match(r"[a-z][a-z0-9+]*://.", value)):
             raise unusable(_EXPECTED_URL, f"{_kind(value)}, not shown")
         return cls(value, reference=reference)
@@ -133,26 +133,34 @@ def _dump(secret: Secret, info: core_schema.SerializationInfo) -> Any:
     return secret.reveal() if (info.context or {}).get("reveal") else secret.shown()
 
 
-def _resolved(reference: Mapping[Any, Any], env: Mapping[str, str]) -> tuple[str]:
-    """Resolve a reference to its text.
+def _resolved(reference: Mapping[Any, Any], context: Mapping[str, Any]) -> tuple[str]:
+    """Resolve a reference to its text. `context` may have the `env`, and the `files` of `secret_file_content`.
 
     Raises:
         PydanticCustomError: the reference is malformed, or there is nothing behind it.
     """
+    env = context.get("env", os.environ)
     match dict(reference):
         case {"env": str(name), **rest} if name and not rest:
             if not env.get(name):
                 raise unusable(f"the environment variable {name} to be set", "it unset or empty")
             return (env[name],)
         case {"file": str(name), **rest} if name and not rest:
-            return (_read_secret_file(Path(name)),)
+            return (_read_secret_file(Path(name), context.get("files", {})),)
     raise unusable(_EXPECTED_SECRET, "another table, not shown")
 
 
-def _read_secret_file(path: Path) -> str:
-    try:
+def secret_file_content(path: Path, files: dict[str, bytes]) -> bytes:
+    """The start of a file, read only once: `files` keeps it under its path. Raises OSError or RuntimeError."""
+    if str(path) not in files:
         with path.expanduser().open("rb") as file:
-            data = file.read(SECRET_FILE_BYTES_MAX + 1)
+            files[str(path)] = file.read(SECRET_FILE_BYTES_MAX + 1)
+    return files[str(path)]
+
+
+def _read_secret_file(path: Path, files: dict[str, bytes]) -> str:
+    try:
+        data = secret_file_content(path, files)
         whole = decode_text(data, str(path))
     except (OSError, RuntimeError) as error:
         reason = getattr(error, "strerror", None) or str(error)

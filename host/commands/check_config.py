@@ -1,6 +1,7 @@
 """`quartet check-config`: lists the mistakes in the configuration, or prints its effective values."""
 
 from argparse import ArgumentParser, Namespace
+from typing import Any
 
 import trio
 
@@ -10,7 +11,7 @@ from host.commands.options import add_config_options, add_json_option, settings_
 from host.commands.terminal import Terminal
 from host.config.errors import value_at
 from host.config.loading import effective
-from host.config.settings import ServerSettings, Settings
+from host.config.settings import RESERVED_KEYS, YIELDING_KEYS, ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
 from host.http.server.engine import resolve
 from host.loader.inventory import Inventory, take_inventory
@@ -81,8 +82,22 @@ def _report(arguments: Namespace, terminal: Terminal, problems: list[str], broke
     return Exit.CONFIG if problems else Exit.PLUGIN
 
 
+def _host_keys(settings: Settings, inventory: Inventory, name: str) -> dict[str, Any]:
+    """The host's keys in the section of a plugin that is not loaded. Only the plugin knows which others are secret."""
+    shown = RESERVED_KEYS - YIELDING_KEYS
+    candidate = inventory.candidates.get(name)
+    if candidate is None or candidate.file is not None:
+        shown |= {"file"}
+    return {key: value for key, value in settings.plugins[name].items() if key in shown}
+
+
 def _show(arguments: Namespace, terminal: Terminal, settings: Settings, inventory: Inventory) -> None:
     document = effective(settings, inventory.usable_models)
+    for name in sorted(settings.plugins.keys() - document["plugins"].keys()):
+        document["plugins"][name] = _host_keys(settings, inventory, name)
+        if unshown := settings.plugins[name].keys() - document["plugins"][name].keys():
+            listed = ", ".join(sorted(unshown))
+            terminal.note(f"note: plugins.{name}: the plugin is not loaded, so these keys are not shown: {listed}")
     if arguments.json:
         terminal.json(document)
         return

@@ -66,7 +66,8 @@ def problem_with_name(name: str) -> str:
     """Why a plugin cannot have this name, in one line; empty when it can."""
     if not _NAME.fullmatch(name) or len(name) > NAME_CHARS_MAX:
         return f"{name!r}: expected lower snake case of at most {NAME_CHARS_MAX} characters, as in weather_feed"
-    if name in _reserved_names():
+    # The name becomes that of a schema, and Postgres keeps these schemas for itself.
+    if name in _reserved_names() or name in ("public", "information_schema") or name.startswith("pg_"):
         return f"{name!r} has a meaning of its own here; expected another name, as in my_{name}"
     candidates, _ = find_candidates()
     if name in candidates:

@@ -2,6 +2,7 @@
 
 import os
 from argparse import ArgumentParser, Namespace
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -36,7 +37,9 @@ def add_json_option(parser: ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help="print JSON")
 
 
-def settings_from(arguments: Namespace, sets: list[str] | None = None) -> tuple["Settings", list[str]]:
+def settings_from(
+    arguments: Namespace, sets: list[str] | None = None, secret_files: Mapping[str, bytes] | None = None
+) -> tuple["Settings", list[str]]:
     """The settings that the options name, and the problems with them. `sets` come before the `--set` options.
 
     Raises:
@@ -45,4 +48,5 @@ def settings_from(arguments: Namespace, sets: list[str] | None = None) -> tuple[
     # Imported here, so that `doctor` can start and report it when pydantic cannot be imported.
     from host.config.loading import find_config, read_settings
 
-    return read_settings(find_config(arguments.config, os.environ), os.environ, [*(sets or []), *arguments.sets])
+    path = find_config(arguments.config, os.environ)
+    return read_settings(path, os.environ, [*(sets or []), *arguments.sets], secret_files)

@@ -15,6 +15,7 @@ from typing import Any
 from host.base.errors import HostError, PluginError
 from host.commands import Exit
 from host.commands.dry_run import Offer, offer_of
+from host.commands.of_plugin import parser_of
 from host.commands.options import add_config_options, add_json_option, settings_from
 from host.commands.rehearsal import migration_problems, not_callable, route_problems
 from host.commands.terminal import Style, Terminal
@@ -23,6 +24,7 @@ from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, sugg
 from host.loader.inventory import Inventory, take_inventory
 from host.runtime.external_servers import users_of
 from host.runtime.served_folders import refuse_private_folders
+from host.services.migrations import ignored_files
 
 EXAMPLE = "quartet plugins list\nquartet plugins check frontrow\nquartet plugins install ./weather"
 
@@ -31,11 +33,12 @@ _STYLES: dict[str, Style] = {"enabled": "green", "disabled": "dim", "broken": "r
 
 @dataclass(slots=True)
 class Step:
-    """One thing that was checked: `problem` is empty when it is well."""
+    """One thing that was checked: `problem` is empty when it is well. With `is_note`, `found` is a warning."""
 
     name: str
     found: str = ""
     problem: str = ""
+    is_note: bool = False
 
 
 def add_arguments(parser: ArgumentParser) -> None:
@@ -86,19 +89,37 @@ def _install(arguments: Namespace, terminal: Terminal) -> int:
     source, path = arguments.source, Path(arguments.source)
     if path.exists():
         source = str(path.resolve())
-    before, _ = find_candidates()
-    if subprocess.run([*installer, *(["--editable"] if path.is_dir() else []), source], check=False).returncode:
-        terminal.problems([f"{arguments.source} was not installed"])
-        return Exit.FAILURE
-    importlib.invalidate_caches()
-    after, _ = find_candidates()
+    before = _origins()
+    after = _run_installer([*installer, *(["--editable"] if path.is_dir() else []), source], arguments.source)
+    is_archive = path.is_file() or "://" in source
+    if is_archive and after == before:
+        # An installer skips a wheel whose version is installed, even if it was built again with other code.
+        after = _run_installer([*installer, "--force-reinstall", "--no-deps", source], arguments.source)
     new = sorted(after.keys() - before.keys())
     if not new:
         terminal.line(f"{arguments.source} is installed, and brings no new plugin: see quartet plugins list")
+        if is_archive or path.is_dir() or after != before:
+            terminal.line("A running host keeps the old code until you restart it.")
+        else:
+            terminal.line("No plugin has changed. To upgrade a plugin, name its version, as in NAME==1.2.")
     for name in new:
         terminal.line(f"Plugin {name} is installed. Enable it in config.toml, and start the host again:\n")
         terminal.line(f"  [plugins.{name}]\n  enabled = true")
     return Exit.OK
+
+
+def _run_installer(words: list[str], source: str) -> dict[str, str]:
+    """Run pip or uv, and return the `_origins` afterwards. Raises `HostError` if it fails."""
+    if subprocess.run(words, check=False).returncode:
+        raise HostError(f"{source} was not installed")
+    importlib.invalidate_caches()
+    return _origins()
+
+
+def _origins() -> dict[str, str]:
+    """The distribution and version of each installed plugin, by the plugin's name."""
+    candidates, _ = find_candidates()
+    return {name: candidate.origin for name, candidate in candidates.items()}
 
 
 def _list(arguments: Namespace, terminal: Terminal) -> int:
@@ -174,6 +195,8 @@ def _check(arguments: Namespace, terminal: Terminal) -> int:
     else:
         for step in steps:
             mark = terminal.style("✗", "red") if step.problem else terminal.style("✓", "green")
+            if step.is_note:
+                mark = terminal.style("!", "yellow")
             terminal.line(f"{mark} {step.name:<14} {step.problem or step.found}".rstrip())
     return Exit.PLUGIN if failed else Exit.OK
 
@@ -191,21 +214,27 @@ def check_plugin(settings: Settings, name: str) -> list[Step]:
             *steps,
             Step("loads", problem=f"in {error.phase}: {error.reason}{f' — {error.hint}' if error.hint else ''}"),
         ]
+    with warnings.catch_warnings(action="ignore"):
+        enabled = take_inventory(settings)
+        # Some mistakes show only beside the plugins that this one extends.
+        together = take_inventory(settings, only=[name, *(other.name for other in enabled.loaded)])
     section = f"plugins.{name}"
-    problems = [line for line in inventory.problems if line.startswith((section + ".", section + " ", section + ":"))]
+    found = dict.fromkeys([*inventory.problems, *together.problems])
+    problems = [line for line in found if line.startswith((section + ".", section + " ", section + ":"))]
     if problems:
         return [*steps, Step("loads"), *(Step("configuration", problem=line) for line in problems)]
     plugin = next(plugin for plugin in inventory.loaded if plugin.name == name)
-    with warnings.catch_warnings(action="ignore"):
-        enabled = take_inventory(settings)
     steps += [
         Step("loads", f"version {plugin.version}, plugin API {plugin.info.requires_api}"),
         Step("configuration", "fits its model" if plugin.info.config else "takes none"),
         Step("requires", ", ".join(plugin.info.requires) or "nothing", _order_problem(plugin, enabled)),
     ]
     steps += [Step("migrations", problem=line) for line in migration_problems(plugin)]
+    if plugin.info.migrations is not None:
+        steps += [Step("migrations", line, is_note=True) for line in ignored_files(plugin.info.migrations)]
     try:
         offer = offer_of(plugin, inventory.configured[name][1])
+        parser_of(plugin, {command.name: command for command in offer.commands})
     except PluginError as raised:
         return [*steps, Step("hooks", problem=f"{raised.phase}: {raised.reason}")]
     if any(task.singleton for task in offer.tasks) and "postgres" not in plugin.services(inventory.configured[name][1]):

@@ -22,6 +22,8 @@ _OPTIONAL: Final[dict[bytes, tuple[bytes, ...]]] = {
     b"EXTENSION": (b"CREATE EXTENSION ",),
     b"COMMENT": (b"COMMENT ON EXTENSION ",),
 }
+# A schema or an extension may hold objects that the dump does not have, so `pg_restore --clean` must leave it.
+_DROP_OF_CONTAINER: Final = (b"DROP SCHEMA IF EXISTS ", b"DROP EXTENSION IF EXISTS ")
 _SET_TABLESPACE: Final = b"SET default_tablespace = "
 _TRY: Final = b"""DO $quartet$ BEGIN
 %sEXCEPTION WHEN undefined_object OR undefined_table OR undefined_function OR undefined_file OR insufficient_privilege
@@ -30,8 +32,11 @@ END $quartet$;
 """
 
 
-def portable(script: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the script's lines. A statement that only the first server can run is removed, or fails with a warning."""
+def portable(script: Iterable[bytes], *, cleans: bool = False) -> Iterator[bytes]:
+    """Yield the script's lines. A statement that only the first server can run is removed, or fails with a warning.
+
+    `cleans` says that the script was made with `--clean --if-exists`.
+    """
     lines = iter(script)
     object_type = b""
     for line in lines:
@@ -43,8 +48,10 @@ def portable(script: Iterable[bytes]) -> Iterator[bytes]:
                 yield row
                 if row == _END_OF_ROWS:
                     break
-        elif object_type == b"" and line == _UNKNOWN_BEFORE_17:
+        elif object_type == b"" and line.startswith((_UNKNOWN_BEFORE_17, *_DROP_OF_CONTAINER)):
             continue
+        elif cleans and object_type == b"SCHEMA" and line.startswith(b"CREATE SCHEMA "):
+            yield b"CREATE SCHEMA IF NOT EXISTS " + line.removeprefix(b"CREATE SCHEMA ")
         elif options := _COLUMN_OPTIONS.fullmatch(line):
             kept = [option for option in options[2].split(b", ") if not option.startswith(b"pg_attver=")]
             if kept:

@@ -17,7 +17,7 @@ from host.http.pages.rendering import Pages
 from host.http.server.limits import Limits
 from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory
-from host.services.migrations import read_migrations
+from host.services.migrations import read_migrations, refuse_transaction_end
 
 
 def route_problems(name: str, offer: Offer, enabled: Inventory) -> Iterator[str]:
@@ -59,7 +59,8 @@ def migration_problems(plugin: LoadedPlugin) -> Iterator[str]:
     if "postgres" not in info.services and info.services_of is None:
         yield 'it has migrations, but no database — add "postgres" to PluginInfo.services'
     try:
-        read_migrations(info.migrations)
+        for file in read_migrations(info.migrations):
+            refuse_transaction_end(plugin.name, file)
     except HostError as error:
         yield str(error)
 

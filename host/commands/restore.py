@@ -28,6 +28,11 @@ _NO_TIMEOUTS: Final = b"""
     SET statement_timeout = 0; SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0;
     SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout';
 """
+# The tables of users. A table that is dropped and made again gets another oid.
+_TABLES: Final = """
+    SELECT c.oid, format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+     WHERE c.relkind IN ('r', 'p', 'm') AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'
+       AND NOT EXISTS (SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e')"""
 _OTHER_SESSIONS: Final = """
     SELECT count(*) FROM pg_stat_activity
      WHERE datname = current_database() AND usename IS NOT NULL AND pid <> pg_backend_pid()"""
@@ -35,12 +40,17 @@ _OTHER_SESSIONS: Final = """
 
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="a file that quartet dump or pg_dump -Fc wrote")
-    parser.add_argument("--replace", action="store_true", help="delete the existing data")
+    parser.add_argument(
+        "--replace", action="store_true", help="delete the plugins' data, and the tables that the dump has"
+    )
     add_config_options(parser)
 
 
 def run(arguments: Namespace, terminal: Terminal) -> int:
     file: Path = arguments.file
+    is_stream = not (os.path.isfile(file) or os.path.isdir(file)) and (str(file) == "-" or os.path.exists(file))
+    if is_stream:
+        raise HostError(f"{file} is no regular file, and a restore reads the dump twice: save the dump to a file first")
     try:
         file.open("rb").close()
     except OSError as error:
@@ -56,8 +66,11 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
 
     def restore(database: Database) -> int:
         schemas = _deletable(database, replace=arguments.replace)
+        before = _tables(database)
         _restore(database, file, schemas)
         terminal.note(f"{file} is restored")
+        if kept := sorted(name for oid, name in _tables(database).items() if oid in before):
+            terminal.note(f"These tables stay, because neither the dump nor a plugin has them: {', '.join(kept)}")
         return Exit.OK
 
     return use_database(arguments, restore, make=True, beside_host=False)
@@ -85,12 +98,23 @@ def _deletable(database: Database, *, replace: bool) -> list[str]:
     return schemas
 
 
+def _tables(database: Database) -> dict[int, str]:
+    """The names of all tables, by oid."""
+    try:
+        with psycopg.connect(database.url, client_encoding="UTF8") as connection:
+            return dict(connection.execute(_TABLES).fetchall())
+    except psycopg.Error as error:
+        raise HostError(f"the database does not answer: {error}") from error
+
+
 def _restore(database: Database, file: Path, schemas: list[str]) -> None:
     """Delete the schemas and restore the file in one transaction, committed only once pg_restore has read it whole."""
     psql, environment = database.command(
         "psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", "--output=/dev/null"
     )
-    pg_restore = [str(database.programs / "pg_restore"), "--no-owner", "--file=-", str(file)]
+    # The dump may have tables outside the plugins' schemas. They replace others only in a database of Quartet's.
+    cleaning = ["--clean", "--if-exists"] if schemas else []
+    pg_restore = [str(database.programs / "pg_restore"), "--no-owner", *cleaning, "--file=-", str(file)]
     with (
         subprocess.Popen(pg_restore, stdout=subprocess.PIPE) as reading,
         subprocess.Popen(psql, env=os.environ | environment, stdin=subprocess.PIPE) as writing,
@@ -113,7 +137,10 @@ def _feed(reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes]
     psql.write(_NO_TIMEOUTS + b"SET client_min_messages = error;\nBEGIN;\n")
     for schema in schemas:
         psql.write(f"DROP SCHEMA IF EXISTS {sql.Identifier(schema).as_string(None)} CASCADE;\n".encode())
-    psql.writelines(portable(script))
+    if "public" in schemas:
+        # A plugin has this name. A dump expects the schema to exist.
+        psql.write(b"CREATE SCHEMA public;\n")
+    psql.writelines(portable(script, cleans=bool(schemas)))
     if reading.wait() == 0:
         # The script has set the level again, and ANALYZE warns of the tables that only a superuser may analyse.
         psql.write(b"COMMIT;\nSET client_min_messages = error;\nANALYZE;\n")

@@ -3,6 +3,7 @@
 import os
 import signal
 from argparse import ArgumentParser, Namespace
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -56,7 +57,8 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if assignment is not None and assignment.config:
         # What the manager has read: the file may be in the middle of a change.
         arguments.config = Path(assignment.config)
-    settings = _settings(arguments)
+    secret_files = assignment.secret_contents if assignment is not None else dict
+    settings = _settings(arguments, secret_files())
     worker = assignment.number if assignment is not None else None
     crash_file = settings.data.dir / ("crashes.log" if worker is None else f"crashes-worker-{worker}.log")
     configure_logging(settings.log.format, settings.log.level, crash_file=crash_file, worker=worker)
@@ -64,7 +66,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     options = Options(
         safe_mode=arguments.safe_mode,
         strict_plugins=arguments.strict_plugins,
-        reload=lambda: _settings(arguments),
+        reload=lambda: _settings(arguments, secret_files()),
         announce=say,
         link=WorkerLink(assignment) if assignment is not None else None,
         servers=parent,
@@ -104,19 +106,19 @@ def _run_reloader(arguments: Namespace, terminal: Terminal) -> int:
     return trio.run(Reloader(config, read, say).run)
 
 
-def _read(arguments: Namespace) -> tuple[Settings, list[str]]:
+def _read(arguments: Namespace, secret_files: Mapping[str, bytes] | None = None) -> tuple[Settings, list[str]]:
     sets = [f"log.format={arguments.log_format}"] if arguments.log_format else []
     sets += ["log.level=debug"] if arguments.verbose else ["log.level=warning"] if arguments.quiet else []
-    return settings_from(arguments, sets)
+    return settings_from(arguments, sets, secret_files)
 
 
-def _settings(arguments: Namespace) -> Settings:
+def _settings(arguments: Namespace, secret_files: Mapping[str, bytes]) -> Settings:
     """The settings, once nothing is wrong with them.
 
     Raises:
         ConfigError: with all problems, those of the plugins' sections included.
     """
-    settings, problems = _read(arguments)
+    settings, problems = _read(arguments, secret_files)
     if problems:
         # The plugins' problems belong to the same list, so that one look mends them all.
         problems += take_inventory(settings, safe_mode=arguments.safe_mode).problems

@@ -37,7 +37,8 @@ def _to_path(value: object) -> Path:
         return value
     if isinstance(value, str) and value and "\0" not in value:
         _encoded(value)
-        return Path(value)
+        # Releases up to 0.2.0 took "~" as the name of a folder, and data may lie there.
+        return Path(value if os.path.lexists(value) else os.path.expanduser(value))
     raise unusable("a path")
 
 

@@ -19,7 +19,7 @@ from pydantic.json_schema import models_json_schema
 from host.base.crashes import crash_in
 from host.base.errors import ConfigError
 from host.base.redaction import redact_document
-from host.base.secret import SECRET_FILE_BYTES_MAX, Secret
+from host.base.secret import Secret, secret_file_content
 from host.config.errors import hint, place, problems_of, show, types_at, value_at
 from host.config.settings import (
     PLUGIN_NAME,
@@ -31,7 +31,7 @@ from host.config.settings import (
     Settings,
     reserved_in,
 )
-from host.config.sources import ENV_SOURCE, RawConfig, read_sources
+from host.config.sources import ENV_SOURCE, REFERENCE_KEYS, SET_SOURCE, RawConfig, read_sources, variable_parts
 from host.config.sources import find_config as find_config
 from host.config.toml_text import dotted
 
@@ -51,15 +51,19 @@ def load_settings(path: Path | None, env: Mapping[str, str], sets: Sequence[str]
     return settings
 
 
-def read_settings(path: Path | None, env: Mapping[str, str], sets: Sequence[str] = ()) -> tuple[Settings, list[str]]:
+def read_settings(
+    path: Path | None, env: Mapping[str, str], sets: Sequence[str] = (), secret_files: Mapping[str, bytes] | None = None
+) -> tuple[Settings, list[str]]:
     """Like `load_settings`, but the problems are returned, so that those of plugins can be added to them.
 
     A section that cannot be used has its defaults in the result: go on checking with it, never run with it.
+    `secret_files` has contents by path, which count instead of the files on the disk.
 
     Raises:
         ConfigError: the file cannot be read, or is not TOML.
     """
     raw = read_sources(path, env, sets)
+    raw.secret_files.update(secret_files or {})
     problems = list(raw.problems)
     sections: dict[str, Section] = {}
     for name, model in SECTIONS.items():
@@ -79,7 +83,7 @@ def read_settings(path: Path | None, env: Mapping[str, str], sets: Sequence[str]
     settings = Settings.model_validate({**sections, "plugins": plugins, "path": path})
     settings._raw = raw
     settings._env = env
-    settings._fingerprints = {name: _fingerprint(section) for name, section in plugins.items()}
+    settings._fingerprints = {name: _fingerprint(section, raw.secret_files) for name, section in plugins.items()}
     return settings, problems
 
 
@@ -214,8 +218,9 @@ def _section(
         return None, [f"{place(keys, raw)}: expected a table, found {_kind_only(data)}"]
     extra: Literal["forbid"] | None = None if model.model_config.get("extra") == "allow" else "forbid"
     given = _secrets_by_reference(data, model, raw, keys)
+    _keep_overriding_references(given, model, raw, keys)
     try:
-        return model.model_validate(given, extra=extra, context={"env": env}), []
+        return model.model_validate(given, extra=extra, context={"env": env, "files": raw.secret_files}), []
     except ValidationError as error:
         return None, problems_of(error, model, raw, keys, also_known=also_known)
     except BaseException as error:
@@ -240,6 +245,9 @@ def _secrets_by_reference(
         inside = path[len(keys) :]
         if path[: len(keys)] != keys or not inside or not source.startswith(ENV_SOURCE):
             continue
+        if len(variable_parts(source.removeprefix(ENV_SOURCE))) != len(path):
+            # The variable holds a table around this value.
+            continue
         table: Any = value_at(given, inside[:-1])
         is_literal = isinstance(table, dict) and inside[-1] in table and not isinstance(table[inside[-1]], dict)
         if is_literal and Secret in types_at(model, inside):
@@ -247,18 +255,34 @@ def _secrets_by_reference(
     return given
 
 
+def _keep_overriding_references(
+    given: dict[str, Any], model: type[BaseModel], raw: RawConfig, keys: tuple[str, ...]
+) -> None:
+    """Let `--set admin.token.env=NAME`, or such a variable, replace a reference to a file, and the other way round."""
+    for path, source in reversed(raw.sources.items()):
+        is_override = source == SET_SOURCE or source.startswith(ENV_SOURCE)
+        if path[: len(keys)] != keys or path[-1] not in REFERENCE_KEYS or not is_override:
+            continue
+        inside = path[len(keys) : -1]
+        reference = value_at(given, inside)
+        is_secret = any(isinstance(kind, type) and issubclass(kind, Secret) for kind in types_at(model, inside))
+        if is_secret and isinstance(reference, dict) and reference.keys() == REFERENCE_KEYS:
+            (overridden,) = REFERENCE_KEYS - {path[-1]}
+            del reference[overridden]
+
+
 def _kind_only(value: object) -> str:
     """Name only the type of a value given instead of a table, since the value may contain secrets."""
     return "text" if isinstance(value, str) else show(value)
 
 
-def _fingerprint(value: object) -> str:
+def _fingerprint(value: object, files: dict[str, bytes]) -> str:
     """A digest of a raw section and of the files that it refers to."""
 
     def expand(node: object) -> object:
         if isinstance(node, Mapping):
             if set(node) == {"file"} and isinstance(node["file"], str):
-                return ["file", node["file"], _digest_of(Path(node["file"]))]
+                return ["file", node["file"], _digest_of(Path(node["file"]), files)]
             # The order of named tables can have a meaning, as that of the gateway's filters has.
             is_ordered = node is not value and all(isinstance(inner, Mapping) for inner in node.values())
             return [{key: expand(inner) for key, inner in node.items()}, is_ordered and list(node)]
@@ -268,9 +292,8 @@ def _fingerprint(value: object) -> str:
     return hashlib.sha256(text.encode()).hexdigest()
 
 
-def _digest_of(path: Path) -> str:
+def _digest_of(path: Path, files: dict[str, bytes]) -> str:
     try:
-        with path.expanduser().open("rb") as file:
-            return hashlib.sha256(file.read(SECRET_FILE_BYTES_MAX)).hexdigest()
+        return hashlib.sha256(secret_file_content(path, files)).hexdigest()
     except (OSError, RuntimeError, ValueError):
         return "unreadable"

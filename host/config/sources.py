@@ -1,9 +1,11 @@
 """Reads the file, the environment and the command line, and records the origin of each value.
 
 All three give plain data. Later ones win: a table merges into a table, and anything else replaces what was there.
+An empty table and a reference to a secret count as single values.
 """
 
 import datetime
+import os
 import re
 import tomllib
 from collections.abc import Iterator, Mapping, Sequence
@@ -19,6 +21,8 @@ ENV_PREFIX: Final = "QUARTET__"
 # How the place of a value is told when it came from the environment; the name of the variable follows.
 ENV_SOURCE: Final = "environment "
 ENV_CONFIG: Final = "QUARTET_CONFIG"
+SET_SOURCE: Final = "--set"
+REFERENCE_KEYS: Final = frozenset({"env", "file"})
 CONFIG_NAME: Final = "config.toml"
 # Far more than a configuration, far less than a file that was named by mistake.
 CONFIG_BYTES_MAX: Final = 4 * 1024 * 1024
@@ -31,12 +35,17 @@ _KEY: Final = re.compile(rf"\s*({_KEY_PART}(?:\s*\.\s*{_KEY_PART})*)\s*")
 
 @dataclass(slots=True)
 class RawConfig:
-    """The merged data, and for each value the place where it was last given. `problems` are those of reading it."""
+    """The merged data, and for each value the place where it was last given.
+
+    `problems` and `notes` are those of reading it. `secret_files` has the content of each secret file, once it is read.
+    """
 
     path: Path | None
     data: dict[str, Any] = field(default_factory=dict)
     sources: dict[Keys, str] = field(default_factory=dict)
     problems: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+    secret_files: dict[str, bytes] = field(default_factory=dict, repr=False)
 
     def source(self, keys: Sequence[str | int]) -> str:
         """Where the value at `keys`, or else the nearest table around it or value in it, was given; else empty."""
@@ -47,7 +56,7 @@ class RawConfig:
         return next((source for known, source in self.sources.items() if known[: len(path)] == path), "")
 
     def put(self, keys: Keys, value: Any, source: str) -> None:
-        """Set or overwrite one value, creating its parent tables as needed."""
+        """Set or overwrite one value, or merge a table into a table. Parent tables are created as needed."""
         table = self.data
         for depth, key in enumerate(keys[:-1]):
             inner = table.setdefault(key, {})
@@ -59,10 +68,27 @@ class RawConfig:
                 )
                 return
             table = inner
+        old = table.get(keys[-1])
+        if isinstance(old, dict) and isinstance(value, dict):
+            if value and not _replaces_reference(keys, old, value):
+                for key, member in value.items():
+                    self.put((*keys, key), member, source)
+                return
+            if old and not value:
+                removed = ", ".join(dotted([key]) for key in old)
+                self.notes.append(f"{dotted(keys)} ({source}): this empty table removes {removed}")
         table[keys[-1]] = value
         for inside in [known for known in self.sources if known[: len(keys)] == keys]:
             del self.sources[inside]
         self.sources[keys] = source
+
+
+def _replaces_reference(keys: Keys, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """Whether both tables are references to secrets. A plugin's section can look like one, because it has `file`."""
+    if keys[:-1] == ("plugins",):
+        return False
+    are_texts = all(isinstance(value, str) for value in (*old.values(), *new.values()))
+    return are_texts and old.keys() | new.keys() <= REFERENCE_KEYS
 
 
 def find_config(explicit: Path | None, env: Mapping[str, str]) -> Path:
@@ -72,7 +98,8 @@ def find_config(explicit: Path | None, env: Mapping[str, str]) -> Path:
     if env.get(ENV_CONFIG):
         return Path(env[ENV_CONFIG])
     here = Path(CONFIG_NAME)
-    return here if here.is_file() else shipped_config()
+    # A broken link or a folder was meant to be the file, so reading it must fail.
+    return here if os.path.lexists(here) else shipped_config()
 
 
 def shipped_config() -> Path:
@@ -96,19 +123,48 @@ def read_sources(path: Path | None, env: Mapping[str, str], sets: Sequence[str])
     # Sorted, so that a table given whole comes before what is given inside it.
     for name in sorted(env):
         if name.startswith(ENV_PREFIX):
-            keys = tuple(part.lower() for part in name.removeprefix(ENV_PREFIX).split("__"))
-            if all(keys):
-                raw.put(keys, parse_value(env[name]), f"{ENV_SOURCE}{name}")
-            else:
-                raw.problems.append(f"{ENV_SOURCE}{name}: expected {ENV_PREFIX}SECTION__KEY, found an empty part")
+            _put_variable(raw, name, env[name])
     for item in sets:
         key, equals, text = item.partition("=")
         parsed = parse_key(key)
         if equals and parsed:
-            raw.put(parsed, parse_value(text), "--set")
+            raw.put(parsed, parse_value(text), SET_SOURCE)
         else:
             raw.problems.append(f"--set {key!r}: expected SECTION.KEY=VALUE, found no such key")
     return raw
+
+
+def variable_parts(name: str) -> list[str]:
+    """The parts of an environment variable's name, in lower case: one for each key."""
+    return name.removeprefix(ENV_PREFIX).lower().split("__")
+
+
+def _put_variable(raw: RawConfig, name: str, text: str) -> None:
+    """Set the key that a variable names. Its part `MY_TEAM` also names an existing key such as `My-Team`."""
+    source = f"{ENV_SOURCE}{name}"
+    parts = variable_parts(name)
+    if not all(parts):
+        raw.problems.append(f"{source}: expected {ENV_PREFIX}SECTION__KEY, found an empty part")
+        return
+    keys: list[str] = []
+    table: Any = raw.data
+    for part in parts:
+        existing = table if isinstance(table, dict) else {}
+        alike = [key for key in existing if _as_variable(key) == _as_variable(part)]
+        if part in existing or not alike:
+            keys.append(part)
+        elif len(alike) == 1:
+            keys.append(alike[0])
+        else:
+            named = " and ".join(dotted([*keys, key]) for key in alike)
+            raw.problems.append(f"{source}: expected one key, found {named} — use --set instead")
+            return
+        table = existing.get(keys[-1])
+    raw.put(tuple(keys), parse_value(text), source)
+
+
+def _as_variable(key: str) -> str:
+    return re.sub(r"\W", "_", key.lower())
 
 
 def parse_value(text: str) -> Any:

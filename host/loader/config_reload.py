@@ -7,7 +7,7 @@ import structlog
 from host.base.crashes import leaves
 from host.base.errors import ConfigError, HostError
 from host.config.loading import changed_plugins
-from host.config.settings import Settings
+from host.config.settings import SECTIONS, Settings
 from host.loader.inventory import Inventory, take_valid_inventory
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
@@ -38,5 +38,20 @@ def changed_by(old: Settings, new: Settings) -> set[str]:
     """The plugins whose part differs. Raises `HostError` when only a restart of the host can apply the rest."""
     changed = changed_plugins(old, new)
     if changed == "host":
-        raise HostError("it changes the host's own part, which needs a restart")
+        raise needs_restart(changed_host_keys(old, new))
     return changed
+
+
+def changed_host_keys(old: Settings, new: Settings) -> list[str]:
+    """The dotted keys outside `[plugins]` whose values differ. The value of a secret is its content."""
+    changed = []
+    for name, model in SECTIONS.items():
+        before = getattr(old, name)
+        after = getattr(new, name)
+        changed += [f"{name}.{key}" for key in model.model_fields if getattr(before, key) != getattr(after, key)]
+    return changed
+
+
+def needs_restart(keys: list[str]) -> HostError:
+    """The error for a change of these keys of the host."""
+    return HostError(f"it changes the host's own part, which needs a restart: {', '.join(keys)}")

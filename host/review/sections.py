@@ -27,6 +27,9 @@ def review_sections(settings: Settings, inventory: Inventory) -> Iterator[Remark
     yield from _limits(settings.server)
     yield from review_sign_in(settings.sign_in, has_plugin=_has_sign_in_plugin(inventory))
     yield from _data_folder(settings.data.dir)
+    if settings.data.dir.parts[:1] == ("~",):
+        text = f"the data are in {settings.data.dir.absolute()}, not in the home folder — write this path, or move them"
+        yield Remark(("data", "dir"), text)
     yield from _postgres(settings, inventory)
     yield from _redis(settings, inventory)
     yield from _enabled_plugins(inventory)

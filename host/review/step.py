@@ -18,6 +18,8 @@ from host.path_prefix.app import FORWARDED
 from host.review.private_paths import review_paths
 from host.review.sections import knows_groups, review_sections
 from host.review.site_map import RoutesByPlugin
+from host.review.variables import misspelt_variables
+from host.services.migrations import ignored_files
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
@@ -39,11 +41,13 @@ class Review:
 
 async def review(settings: Settings, inventory: Inventory, running: RoutesByPlugin | None = None) -> Review:
     """Review a configuration whose values are valid. `running` has the plugins that run in this process."""
-    found = Review(notes=list(invisible_in_values(settings.raw)))
+    found = Review(notes=[*settings.raw.notes, *invisible_in_values(settings.raw), *misspelt_variables(settings)])
     found.add(review_sections(settings, inventory), settings.raw)
     found.add(await review_paths(settings, inventory, running or {}), settings.raw, ("sign_in",))
     for plugin in inventory.ordered:
         _, config = inventory.configured[plugin.name]
+        if plugin.info.migrations is not None:
+            found.notes += [f"plugins.{plugin.name}: {line}" for line in ignored_files(plugin.info.migrations)]
         if plugin.info.review is not None:
             with _noting_crash(found, plugin, "review"):
                 remarks = plugin.info.review(config, _surroundings(plugin.name, settings, inventory))

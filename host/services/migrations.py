@@ -34,6 +34,7 @@ from host.services.postgres import Postgres, TrioConnection
 from host.services.postgres.client import renamed
 from host.services.postgres.queries import Statement
 from host.services.postgres.session_needs import session_need
+from host.services.postgres.transaction_ends import transaction_use
 from host.services.postgres.unavailable import means_unavailable
 
 MIGRATION_TIMEOUT_S = 600.0
@@ -47,6 +48,12 @@ _GIVE_WAY = "SET LOCAL lock_timeout = '200ms'"
 _LOCK_PAUSE_S = 1.0
 _FILE_NAME = re.compile(r"(?P<number>\d{4})_(?P<name>[a-z0-9][a-z0-9_]*)\.sql")
 _PLUGIN_NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
+_ENDS_TRANSACTION = "ends the transaction that it runs in: take COMMIT and ROLLBACK out of it"
+# The tables that this transaction has made in the host's schema, which is the default for a role named "quartet".
+_STRAY_TABLES = """
+    SELECT relname::text FROM pg_class
+     WHERE relnamespace = 'quartet'::regnamespace AND relkind IN ('r', 'p') AND age(xmin) = 0 ORDER BY 1
+"""
 _OWN_TABLE = """
     CREATE TABLE IF NOT EXISTS quartet.migrations (
         plugin text NOT NULL,
@@ -163,6 +170,23 @@ def read_migrations(folder: Path) -> list[MigrationFile]:
     return list(files.values())
 
 
+def ignored_files(folder: Path) -> list[str]:
+    """A line for each file that looks like a migration, but does not end in `.sql`. Copies of migrations have none."""
+    paths = sorted(folder.glob("[0-9]*"))
+    numbers = {path.name[:4] for path in paths if path.suffix == ".sql"}
+    return [
+        f"{path} is ignored, because the name of a migration ends in .sql"
+        for path in paths
+        if "sql" in path.name.lower().partition(".")[2] and path.name[:4] not in numbers
+    ]
+
+
+def refuse_transaction_end(plugin: str, file: MigrationFile) -> None:
+    """Raise `HostError` if the file would be committed without its record, and so run again at each start."""
+    if not transaction_use(file.sql).leaves_one_open:
+        raise HostError(f"migration {file.name} of plugin {plugin!r} {_ENDS_TRANSACTION}")
+
+
 def next_migration(
     plugin: str, files: Sequence[MigrationFile], applied: Sequence[AppliedMigration]
 ) -> MigrationFile | None:
@@ -254,6 +278,7 @@ async def _create_schema(connection: TrioConnection[Any], name: str) -> None:
 
 async def _run_file(connection: TrioConnection[Any], plugin: str, file: MigrationFile) -> None:
     what = f"migration {file.name} of plugin {plugin!r}"
+    refuse_transaction_end(plugin, file)
     # An applied file cannot be changed, so a pooler is no reason to refuse one. What it leaves ends with the session.
     connection.has_changed_session = connection.is_shared and session_need(Statement(file.sql)) is not None
     try:
@@ -262,13 +287,21 @@ async def _run_file(connection: TrioConnection[Any], plugin: str, file: Migratio
         if connection.pgconn.transaction_status == pq.TransactionStatus.INTRANS:
             await connection.execute("SET CONSTRAINTS ALL IMMEDIATE")
     except psycopg.Error as error:
-        if isinstance(error, psycopg.errors.LockNotAvailable | psycopg.errors.DeadlockDetected):
+        # Earlier releases ran a file with "COMMIT; BEGIN;". Another attempt would repeat its first part.
+        has_parts = transaction_use(file.sql).ends_it
+        if not has_parts and isinstance(error, psycopg.errors.LockNotAvailable | psycopg.errors.DeadlockDetected):
             raise _GaveWay(f"{what} needs a lock that another session holds, such as a backup") from error
         if connection.closed or means_unavailable(error):
             raise
-        raise HostError(f"{what} failed{_line_of(error, file.sql)}: {error.diag.message_primary or error}") from error
+        reason = f"{what} failed{_line_of(error, file.sql)}: {error.diag.message_primary or error}"
+        if has_parts:
+            reason += ". The statements before its COMMIT may be committed already, so check the database"
+        raise HostError(reason) from error
     if connection.pgconn.transaction_status != pq.TransactionStatus.INTRANS:
-        raise HostError(f"{what} ends the transaction that it runs in: take COMMIT and ROLLBACK out of it")
+        raise HostError(f"{what} {_ENDS_TRANSACTION}")
+    for (table,) in await (await connection.execute(_STRAY_TABLES)).fetchall():
+        remedy = f"name it {plugin}.{table}"
+        log.warning("a migration has put a table into the host's schema", migration=what, table=table, remedy=remedy)
 
 
 async def _lock(connection: TrioConnection[Any], key: int) -> None:

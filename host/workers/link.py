@@ -20,8 +20,11 @@ from host.http.server.accept_balance import AcceptBalance
 from host.services.embedded import Endpoint
 from host.workers.frames import ChannelClosed, Frames
 from host.workers.relay import ask
+from host.workers.secret_files import read_secret_files
 
 VARIABLE: Final = "QUARTET_WORKER"
+# Not part of VARIABLE, because a worker of an earlier release refuses a member that it does not know.
+SECRET_FILES_VARIABLE: Final = "QUARTET_WORKER_SECRET_FILES"
 BEAT_S: Final = 2.0
 ASK_TIMEOUT_S: Final = 2.0
 """How long another worker may take for its part of a document about the whole host."""
@@ -32,7 +35,10 @@ Start = Literal["first", "late", "trial"]
 
 @dataclass(frozen=True, slots=True)
 class Assignment:
-    """Startup data from the manager for a new worker. `channel` and `sockets` are file descriptors."""
+    """Startup data from the manager for a new worker. `channel` and `sockets` are file descriptors.
+
+    `secret_files` is the descriptor of the manager's `SecretFilesCopy`. A manager of an earlier release has none.
+    """
 
     number: int
     worker_count: int
@@ -42,6 +48,7 @@ class Assignment:
     start: Start
     channel: int = -1
     sockets: tuple[int, ...] = ()
+    secret_files: int | None = None
 
     def balance(self) -> AcceptBalance:
         """The worker's share in accepting connections. One more worker runs during a replacement."""
@@ -49,7 +56,11 @@ class Assignment:
 
     def to_text(self) -> str:
         """For the environment of the new process."""
-        return json.dumps({name: getattr(self, name) for name in self.__slots__})
+        return json.dumps({name: getattr(self, name) for name in self.__slots__ if name != "secret_files"})
+
+    def secret_contents(self) -> dict[str, bytes]:
+        """The content of the secret files by path, as the manager has read it."""
+        return {} if self.secret_files is None else read_secret_files(self.secret_files)
 
     @classmethod
     def taken_from(cls, env: MutableMapping[str, str]) -> "Assignment | None":
@@ -58,6 +69,9 @@ class Assignment:
         if not text:
             return None
         given = json.loads(text)
+        if descriptor := env.pop(SECRET_FILES_VARIABLE, ""):
+            given["secret_files"] = int(descriptor)
+            os.set_inheritable(int(descriptor), False)
         return cls(**{**given, "sockets": tuple(given["sockets"])})
 
 

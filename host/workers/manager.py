@@ -8,7 +8,7 @@ import os
 import signal
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -16,11 +16,10 @@ from typing import Any
 import trio
 
 from host.base.crashes import join_host_errors
-from host.base.errors import HostError
 from host.base.single_file import forget_edited
 from host.config.settings import Settings
 from host.http.server.engine import SocketFile, socket_files, urls
-from host.loader.config_reload import Prepare, changed_by, read_again
+from host.loader.config_reload import Prepare, changed_by, changed_host_keys, needs_restart, read_again
 from host.loader.inventory import Inventory, take_valid_inventory
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
@@ -32,6 +31,7 @@ from host.system.systemd import Systemd
 from host.workers.link import Assignment, Start
 from host.workers.options import Options
 from host.workers.pool import WorkerPool
+from host.workers.secret_files import SecretFilesCopy
 
 
 class Manager:
@@ -39,6 +39,8 @@ class Manager:
 
     `review` sees each configuration before the workers do, and raises `HostError` to refuse it.
     """
+
+    _secret_files: SecretFilesCopy
 
     def __init__(self, settings: Settings, options: Options, review: Prepare | None = None) -> None:
         self.settings = settings
@@ -76,7 +78,11 @@ class Manager:
                         reopen=partial(self._pool.signal_all, signal.SIGUSR1),
                     )
                     await signals.start(heard)
-                    with self._abort, _runtime_folder() as self._folder:
+                    with (
+                        self._abort,
+                        _runtime_folder() as self._folder,
+                        closing(SecretFilesCopy()) as self._secret_files,
+                    ):
                         await self._run()
                     signals.cancel_scope.cancel("the host has stopped")
         finally:
@@ -126,7 +132,10 @@ class Manager:
 
     def _assignment(self, number: int, start: Start) -> Assignment:
         config = f"{self._folder}/config.toml" if self.settings.path is not None else ""
-        return Assignment(number, self._worker_count, self._folder, config, reloads=0, start=start)
+        secret_files = self._secret_files.fileno()
+        return Assignment(
+            number, self._worker_count, self._folder, config, reloads=0, start=start, secret_files=secret_files
+        )
 
     def _shared_state(self) -> dict[str, Any]:
         return {
@@ -160,8 +169,8 @@ class Manager:
         assert self._options.reload is not None
 
         async def prepare(new: Settings, inventory: Inventory) -> None:
-            if _own_part(self.settings) != _own_part(new):
-                raise HostError("it changes the host's own part, which needs a restart")
+            if own_keys := [key for key in changed_host_keys(self.settings, new) if _is_own(key)]:
+                raise needs_restart(own_keys)
             if not replaces:
                 changed_by(self.settings, new)
             if self._review is not None:
@@ -176,8 +185,9 @@ class Manager:
         return True
 
     def _keep_config(self, settings: Settings, text: bytes | None = None) -> None:
-        """Copy the validated file for the workers, so a restarted worker reads the same configuration."""
+        """Copy the validated file and its secrets, so that a restarted worker reads the same configuration."""
         self.settings = settings
+        self._secret_files.keep(settings.raw.secret_files)
         if settings.path is not None:
             self._config_text = Path(settings.path).read_bytes() if text is None else text
             draft = Path(self._folder) / "config.draft"
@@ -222,8 +232,7 @@ def _runtime_folder() -> Iterator[str]:
             os.close(descriptor)
 
 
-def _own_part(settings: Settings) -> Any:
-    """The settings that the manager itself uses."""
-    server = settings.server
-    own = (server.host, server.port, server.socket_mode, server.workers)
-    return own, settings.data, settings.postgres, settings.redis
+def _is_own(key: str) -> bool:
+    """Whether the manager itself uses the setting with this dotted key."""
+    of_server = ("server.host", "server.port", "server.socket_mode", "server.workers")
+    return key in of_server or key.startswith(("data.", "postgres.", "redis."))

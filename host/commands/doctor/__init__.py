@@ -31,7 +31,6 @@ _MARKS: Final[dict[str, tuple[str, Style]]] = {
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--url",
-        default="",
         help="also check the running site at its public address, such as https://quartet.example",
     )
     add_json_option(parser)

@@ -62,7 +62,7 @@ class Examination:
             for one in (replace(tls, others=()), *tls.others):
                 yield Check("certificate", partial(access.check_certificate, one))
         yield Check("admin", partial(access.check_admin, settings))
-        if self._arguments.url:
+        if self._arguments.url is not None:
             yield Check("front door", partial(access.check_public_url, settings, self._arguments.url))
         yield Check("names", partial(access.check_names, settings))
 

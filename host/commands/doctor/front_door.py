@@ -13,10 +13,12 @@ PATH: Final = "/-/admin"
 TIMEOUT_S: Final = 5.0
 # What a host answers at PATH. 421: it does not know the name that it was asked by. 429: too many wrong tokens.
 _STATUSES: Final = frozenset({200, 401, 403, 421, 429})
+# Stands for a 200 with another content than a host's.
+_FOREIGN: Final = 0
 
 
 class Answers(NamedTuple):
-    """The statuses that came without a token, with a wrong one, and with the configured one."""
+    """The statuses that came without a token, with a wrong one, and with the configured one. See also `_FOREIGN`."""
 
     without: int
     wrong: int
@@ -75,4 +77,7 @@ async def _ask(settings: Settings, url: str) -> Answers | None:
 async def _status(client: httpx.AsyncClient, headers: dict[bytes, bytes]) -> int:
     # One deadline for the whole answer: httpx's own applies to each read, and another program may send without end.
     with trio.fail_after(TIMEOUT_S):
-        return (await client.get(PATH, headers=headers)).status_code
+        answer = await client.get(PATH, headers=headers)
+    if answer.status_code == 200 and b"".join(answer.content.split()) != b'{"administrator":true}':
+        return _FOREIGN
+    return answer.status_code

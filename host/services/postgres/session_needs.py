@@ -167,7 +167,7 @@ def _last_argument(words: list[bytes], start: int) -> bytes:
 def _statements(text: bytes, separators: frozenset[bytes]) -> Iterator[list[bytes]]:
     """The words of each statement, and of each statement in the body of an outermost DO."""
     words: list[bytes] = []
-    for token in _tokens(text):
+    for token in tokens(text):
         if token in separators:
             yield words
             # The declarations of PL/pgSQL go on until BEGIN, and each begins with the name of a variable.
@@ -180,7 +180,7 @@ def _statements(text: bytes, separators: frozenset[bytes]) -> Iterator[list[byte
     yield words
 
 
-def _tokens(text: bytes) -> Iterator[bytes]:
+def tokens(text: bytes) -> Iterator[bytes]:
     """Words, signs and strings, without comments. Every string has single quotes, and every quoted name is `_`."""
     position = 0
     while (found := _TOKEN.search(text, position)) is not None:

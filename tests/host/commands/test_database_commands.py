@@ -1,5 +1,6 @@
 """`quartet dump`, `restore` and `psql`, run as an operator runs them, on the embedded database and one with a URL."""
 
+import os
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -198,3 +199,43 @@ def test_dump_of_a_newer_format_is_named_as_such(directory: Path) -> None:
     newer = directory / "newer.dump"
     newer.write_bytes(b"PGDMP\x01\x63" + RELEASED.read_bytes()[7:])
     assert "written by a newer PostgreSQL" in quartet("restore", newer, data_dir=directory).stderr
+
+
+def test_dump_goes_through_a_link_and_into_a_pipe(tmp_path: Path, postgres_url: str) -> None:
+    options = {"data_dir": tmp_path, "postgres_url": postgres_url}
+    link, target, pipe = tmp_path / "link", tmp_path / "target", tmp_path / "pipe"
+    link.symlink_to(target)
+    assert quartet("dump", link, **options).returncode == 0
+    assert (link.is_symlink(), target.read_bytes()[:5]) == (True, b"PGDMP")
+
+    os.mkfifo(pipe)
+    # The dump of an empty database fits into the pipe's buffer.
+    with open(os.open(pipe, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        assert quartet("dump", pipe, "--replace", **options).returncode == 0
+        assert (pipe.is_fifo(), reader.read(5)) == (True, b"PGDMP")
+    for stream in (pipe, "-"):
+        assert "save the dump to a file first" in quartet("restore", stream, **options).stderr
+
+
+def test_psql_runs_each_command_up_to_the_first_error(tmp_path: Path, postgres_url: str) -> None:
+    commands = ["-c", "SELECT 1", "-c", "SELECT 2", "-c", "SELECT 1 / 0", "-c", "SELECT 4"]
+    done = quartet("psql", *commands, "--", "-tA", data_dir=tmp_path, postgres_url=postgres_url)
+    assert (done.returncode, done.stdout) == (1, "1\n2\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("plugin", ["tide", "public"])
+def test_restore_replaces_the_dumps_tables_everywhere_and_names_the_others(directory: Path, plugin: str) -> None:
+    data_dir, dump = directory / "data", directory / "quartet.dump"
+    own = f"""
+        CREATE EXTENSION citext; CREATE TABLE public.notes AS SELECT 'old'::citext AS note;
+        CREATE SCHEMA reports CREATE TABLE sums (); INSERT INTO quartet.migrations VALUES ('{plugin}', 1, '', '')"""
+    later = "UPDATE public.notes SET note = 'new'; CREATE TABLE reports.later ()"
+    assert quartet("restore", RELEASED, data_dir=data_dir).returncode == 0
+    assert quartet("psql", "-c", own, data_dir=data_dir).returncode == 0
+    assert quartet("dump", dump, data_dir=data_dir).returncode == 0
+    assert quartet("psql", "-c", later, data_dir=data_dir).returncode == 0
+    restored = quartet("restore", dump, "--replace", data_dir=data_dir)
+    assert restored.returncode == 0, restored.stderr
+    assert restored.stderr.endswith("has them: reports.later\n")
+    assert quartet("psql", "-c", "TABLE public.notes", "--", "-tA", data_dir=data_dir).stdout == "old\n"

@@ -4,6 +4,7 @@ import subprocess
 import sys
 import tomllib
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 
@@ -135,3 +136,30 @@ def test_new_plugin_says_what_to_do_next(tmp_path: Path, capsys: pytest.CaptureF
     output = capsys.readouterr().out
     assert f"pip install -e {tmp_path / 'weather'}" in output
     assert "[plugins.weather]\n  enabled = true" in output
+
+
+@pytest.mark.parametrize("name", ["public", "pg_tide", "information_schema"])
+def test_name_of_a_schema_of_postgres_is_refused(tmp_path: Path, name: str) -> None:
+    assert main(["new-plugin", name, "--into", str(tmp_path)]) == 2
+
+
+@pytest.mark.slow
+def test_wheel_that_was_built_again_replaces_the_old_code(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    scratch = make_scratch(tmp_path)
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    wheel = tmp_path / "tide-1-py3-none-any.whl"
+    for summary in ("First build.", "Second build."):
+        files = {
+            "tide.py": f"from host.api import *\n@hookimpl\ndef quartet_info(): return PluginInfo({summary!r})",
+            "tide-1.dist-info/METADATA": "Metadata-Version: 2.1\nName: tide\nVersion: 1",
+            "tide-1.dist-info/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any",
+            "tide-1.dist-info/entry_points.txt": "[quartet.plugins]\ntide = tide",
+            "tide-1.dist-info/RECORD": "",
+        }
+        with ZipFile(wheel, "w") as archive:
+            for name, text in files.items():
+                archive.writestr(name, text)
+        done = scratch.quartet("plugins", "install", str(wheel))
+        assert done.returncode == 0, done.stdout + done.stderr
+    assert "until you restart it" in done.stdout
+    assert "Second build." in scratch.quartet("plugins", "list", "--set", "plugins.tide.enabled=true").stdout

@@ -47,6 +47,7 @@ def quartet(tmp_path: Path) -> Iterator[Any]:
 
     def arguments(parser: ArgumentParser) -> None:
         parser.add_argument("who")
+        parser.add_argument("--command")
         parser.add_argument("--code", type=int, default=0)
 
     def quartet_info() -> PluginInfo:
@@ -145,3 +146,8 @@ def test_a_built_in_plugins_help_needs_no_import_and_is_that_of_its_hooks(name, 
     with patch("host.commands.plugin_help.built_in_parser", return_value=None), pytest.raises(SystemExit):
         main([name, "--help"])
     assert quick.stdout == capsys.readouterr().out, f"bring plugins/{name}/help.toml up to date"
+
+
+def test_last_value_of_an_option_counts_and_code_256_is_no_success(quartet: Any, capsys: Capture) -> None:
+    assert quartet("tide", "greet", "moon", "--command", "fail", "--code", "7", "--code", "256") == 1
+    assert capsys.readouterr().err.startswith("note: --code is given more than once")

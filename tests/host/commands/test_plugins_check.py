@@ -3,10 +3,13 @@
 import sys
 
 import pytest
+import trio
 
 from host.commands.doctor import trial
 from host.commands.plugins import check_plugin
 from host.config.loading import load_settings
+from host.loader.inventory import take_inventory
+from host.review.step import review
 from tests.host.fake_plugins import install
 
 PLUGIN = """
@@ -32,6 +35,9 @@ FILES = {
     "index.html": '{% extends "layout.html" %}{% include "optional.html" ignore missing %}',
     "child.html": '{% extends "base.html" %}',
     "sql/1_first.sql": "",
+    "more/0001_commits.sql": "BEGIN; SELECT 1; COMMIT;",
+    "more/0001_commits.sql.orig": "",
+    "more/0002_upper.SQL": "",
 }
 DATA = "(Operation('GET', '/tide/runs/{id}/data', 'Data'),)"
 FAULTS = {
@@ -53,6 +59,8 @@ FAULTS = {
     "info = PluginInfo('T', requires=('raft',))": "raft",
     "info = PluginInfo('T', migrations=HERE)": "no database",
     "info = PluginInfo('T', migrations=HERE / 'sql', services=frozenset({'postgres'}))": "named like 0001",
+    "info = PluginInfo('T', migrations=HERE / 'more', services=frozenset({'postgres'}))": "ends the transaction",
+    "@hookimpl\ndef quartet_commands(): return [Command('ls', '', fails, lambda p: p.add_argument('--set'))]": "--set",
 }
 
 
@@ -60,6 +68,7 @@ FAULTS = {
 def settings_with(tmp_path, monkeypatch):
     def make(line, *others):
         (tmp_path / "tide/sql").mkdir(parents=True)
+        (tmp_path / "tide/more").mkdir()
         install(tmp_path / "tide", "tide", PLUGIN.format(line))
         for name, text in {**FILES, "../config.toml": "[plugins.tide]\nenabled = true"}.items():
             (tmp_path / "tide" / name).write_text(text)
@@ -82,3 +91,16 @@ def test_trial_start_fails_while_a_required_check_does(settings_with, monkeypatc
     monkeypatch.setattr(trial, "_CHECKS_TIMEOUT_S", 0)
     settings = settings_with("checks = [HealthCheck('table', fails, required=True)]")
     assert trial.failed_plugins(settings, safe_mode=False) == {"tide": "table: ValueError: no tide table"}
+
+
+def test_migration_with_another_ending_is_reported_as_ignored(settings_with):
+    settings = settings_with("info = PluginInfo('T', migrations=HERE / 'more', services=frozenset({'postgres'}))")
+    (note,) = [step.found for step in check_plugin(settings, "tide") if step.is_note]
+    assert "0002_upper.SQL is ignored" in note
+    assert f"plugins.tide: {note}" in trio.run(review, settings, take_inventory(settings)).notes
+
+
+def test_extension_that_only_one_worker_would_have_is_found(settings_with):
+    path = settings_with("info = PluginInfo('T', extends=('gateway',))").path
+    steps = check_plugin(load_settings(path, {}, ["server.workers=2"]), "tide")
+    assert "it runs in one worker, but extends 'gateway'" in steps[-1].problem

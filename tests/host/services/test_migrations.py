@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 import trio
+from structlog.testing import capture_logs
 
 from host.base.errors import HostError
 from host.services.migrations import AppliedMigration, MigrationFile, migrate, next_migration, read_migrations
@@ -153,12 +154,37 @@ async def test_a_deferred_constraint_that_fails_is_told_with_the_file(postgres_u
             await migrate(postgres, "plug", tmp_path)
 
 
-async def test_a_file_that_ends_its_transaction_is_refused(postgres_url: str, tmp_path: Path) -> None:
-    write(tmp_path, _0001_t="CREATE TABLE plug.t (); COMMIT")
+@pytest.mark.parametrize("end", ["COMMIT", "end; SELECT 1 / 0", "COMMIT AND NO CHAIN"])
+async def test_a_file_that_ends_its_transaction_is_refused(postgres_url: str, tmp_path: Path, end: str) -> None:
+    write(tmp_path, _0001_t=f"BEGIN; CREATE TABLE plug.t (); {end}")
     async with Postgres(postgres_url, name="test") as postgres:
         with pytest.raises(HostError, match="ends the transaction"):
             await migrate(postgres, "plug", tmp_path)
         assert await postgres.fetch_all("SELECT * FROM quartet.migrations") == []
+        assert await postgres.fetch_value("SELECT to_regclass('plug.t') IS NULL")
+
+
+async def test_words_that_leave_a_transaction_open_pass(postgres_url: str, tmp_path: Path) -> None:
+    write(
+        tmp_path,
+        _0001_texts="SELECT '; commit', CASE WHEN true THEN 1 END; DO $$ BEGIN NULL; END $$; -- ; commit",
+        _0002_savepoint="SAVEPOINT a; ROLLBACK TO a",
+        _0003_body="CREATE FUNCTION plug.f() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; END;",
+        _0004_again="COMMIT; BEGIN; SELECT 1",
+    )
+    async with Postgres(postgres_url, name="test") as postgres:
+        assert len(await migrate(postgres, "plug", tmp_path)) == 4
+        write(tmp_path, _0005_half="COMMIT; BEGIN; SELECT 1 / 0")
+        with pytest.raises(HostError, match="may be committed already"):
+            await migrate(postgres, "plug", tmp_path)
+
+
+async def test_a_table_in_the_hosts_schema_gets_a_warning(postgres_url: str, tmp_path: Path) -> None:
+    write(tmp_path, _0001_t="CREATE TABLE plug.t (); CREATE TABLE quartet.stray ()", _0002_u="CREATE TABLE plug.u ()")
+    async with Postgres(postgres_url, name="test") as postgres:
+        with capture_logs() as logged:
+            await migrate(postgres, "plug", tmp_path)
+    assert [line["table"] for line in logged if "table" in line] == ["stray"]
 
 
 async def test_a_changed_file_stops_before_anything_runs(postgres_url: str, tmp_path: Path) -> None:

@@ -1,0 +1,47 @@
+"""The last value of a repeated option counts, and the command says that it has ignored the others."""
+
+import pytest
+
+from host.cli import main
+from host.commands.options import add_config_options
+from host.commands.plugin_help import plugin_parser
+from host.commands.repeated_options import parse_noting
+
+
+def parse(line):
+    parser, commands = plugin_parser("tide", "", {"keys": ""})
+    add_config_options(commands["keys"])
+    inner = commands["keys"].add_subparsers().add_parser("list")
+    for each in (commands["keys"], inner):
+        each.add_argument("-t", "--token")
+    inner.add_argument("--model", action="append")
+    inner.add_argument("--fast", action="store_const", const="fast", dest="mode")
+    inner.add_argument("--slow", action="store_const", const="slow", dest="mode")
+    return parse_noting(parser, line.split())
+
+
+@pytest.mark.parametrize("line", ["keys list -t secret --token last", "keys --token secret list --token=last"])
+def test_earlier_value_is_reported_but_not_shown(line):
+    parsed = parse(line)
+    assert parsed.arguments.token == "last"
+    assert parsed.notes == ["note: --token is given more than once. Its last value counts, and the rest is ignored."]
+
+
+def test_option_that_another_replaces_is_reported():
+    parsed = parse("keys list --fast --slow")
+    assert parsed.arguments.mode == "slow"
+    assert parsed.notes == ["note: --fast is ignored, because the later option --slow replaces it."]
+
+
+def test_repetition_that_loses_nothing_gets_no_note():
+    parsed = parse("keys --set a=1 --set b=2 --set c={d=1} --set c={e=1} list -t x -t x --model a --model b")
+    assert (parsed.notes, parsed.arguments.model, len(parsed.arguments.sets)) == ([], ["a", "b"], 4)
+
+
+def test_command_of_the_host_reports_an_earlier_file_and_an_earlier_setting(tmp_path, capsys):
+    (tmp_path / "last.toml").touch()
+    files = [f"--config={tmp_path / name}" for name in ("first.toml", "last.toml")]
+    assert main(["check-config", *files, "--set=server.port=1", "--set=server.port=2"]) == 0
+    notes = capsys.readouterr().err
+    assert "--config is given more than once" in notes
+    assert "--set server.port is given more than once" in notes
