@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.text_files import text_of_file
 from plugins.gateway.responses.store import is_id
 
 ReadFile = Callable[[str, str], Awaitable[tuple[str, bytes] | None]]
@@ -19,7 +20,8 @@ async def inline_files(body: dict[str, Any], tenant: str, read_file: ReadFile, b
     """Put the tenant's files into `body`, and return whether it changed. Other ids stay: a provider may know them.
 
     Raises:
-        ApiError: 413, the files have more than `bytes_max` bytes together, or there are too many.
+        ApiError: 413, the files have more than `bytes_max` bytes together, or there are too many. 400, a text
+            file cannot be decoded.
     """
     references = list(_references(body))
     if len(references) > REFERENCES_MAX:
@@ -58,7 +60,7 @@ def _inlined(kind: str, filename: str, content: bytes) -> dict[str, str]:
     """The members that replace `file_id` in a content part of this type."""
     media_type = _MEDIA_TYPES.get(f".{filename.rpartition('.')[2].lower()}", "application/octet-stream")
     if kind == "document" and media_type.startswith("text/"):
-        return {"type": "text", "media_type": "text/plain", "data": content.decode("utf-8", "replace")}
+        return {"type": "text", "media_type": "text/plain", "data": text_of_file(content, filename)}
     data = b64encode(content).decode()
     if kind in ("image", "document"):
         return {"type": "base64", "media_type": media_type, "data": data}

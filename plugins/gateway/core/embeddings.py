@@ -7,11 +7,15 @@ read nonsense in the other.
 import math
 import struct
 from base64 import b64decode, b64encode
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.reading import Malformed
 
+TRANSLATED: Final = ("model", "input", "dimensions", "encoding_format")
+"""The parameters that every translation of a request for embeddings reads."""
 _ENCODINGS: Final = ("float", "base64")
 
 
@@ -30,6 +34,16 @@ def encode_embeddings(data: list[Any], encoding: str) -> bool:
     for item in others:
         item["embedding"] = _packed(item["embedding"]) if wanted is str else _unpacked(item["embedding"])
     return bool(others)
+
+
+def check_result_count(results: list[Any], request: Mapping[str, Any] | None) -> None:
+    """Raise `Malformed` if there are fewer results than texts. A client would match them with the wrong texts."""
+    given = None if request is None else request.get("input")
+    if not isinstance(given, list) or len(results) >= len(given):
+        return
+    # A list of numbers is one text as its tokens, and a list of objects may be the parts of one input.
+    if isinstance(given[0], str | list):
+        raise Malformed(f"it has {len(results)} results for {len(given)} inputs")
 
 
 def _packed(numbers: list[float]) -> str:

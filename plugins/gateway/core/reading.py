@@ -6,7 +6,7 @@ server-sent event in the format of the endpoint that the client called.
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Final, Protocol
@@ -255,6 +255,11 @@ def has_content(value: Any) -> bool:
     if isinstance(value, list):
         return any(map(has_content, value))
     return bool(value)
+
+
+def members_besides(holder: Mapping[str, Any], known: Collection[str], prefix: str = "") -> tuple[str, ...]:
+    """The names of the members of a request that a translation does not read, for `Outgoing.left_out`."""
+    return tuple(prefix + name for name, value in holder.items() if name not in known and value is not None)
 
 
 def is_json(text: str) -> bool:

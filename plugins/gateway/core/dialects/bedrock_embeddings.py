@@ -4,9 +4,9 @@ from typing import Any
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.embeddings import encode_embeddings, texts_to_embed
+from plugins.gateway.core.embeddings import TRANSLATED, check_result_count, encode_embeddings, texts_to_embed
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.reading import Malformed, Outgoing, Seed, Whole, WholeCodec, parse_object
+from plugins.gateway.core.reading import Malformed, Outgoing, Seed, Whole, WholeCodec, members_besides, parse_object
 from plugins.gateway.core.translation.converse_requests import path_of
 from plugins.gateway.core.usage import Usage
 
@@ -29,7 +29,8 @@ class EmbeddingsOverInvokeCodec(WholeCodec):
         else:
             message = f"Bedrock embeddings support Titan and Cohere models, not {model[:200]}"
             raise ApiError(400, "unsupported_endpoint", message, param="model")
-        return Outgoing(path_of(model, "invoke"), to_json(request))
+        left_out = members_besides(body, (*TRANSLATED, *request.keys() & {"input_type"}))
+        return Outgoing(path_of(model, "invoke"), to_json(request), left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)
@@ -41,6 +42,7 @@ class EmbeddingsOverInvokeCodec(WholeCodec):
         if not isinstance(embeddings, list):
             raise Malformed("there are no embeddings in it")
         data = [{"object": "embedding", "index": index, "embedding": each} for index, each in enumerate(embeddings)]
+        check_result_count(data, seed.body)
         encode_embeddings(data, seed.encoding)
         tokens = document.get("inputTextTokenCount")
         usage = Usage(tokens) if isinstance(tokens, int) else None

@@ -5,12 +5,13 @@ from urllib.parse import quote
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.embeddings import encode_embeddings, texts_to_embed
+from plugins.gateway.core.embeddings import TRANSLATED, check_result_count, encode_embeddings, texts_to_embed
 from plugins.gateway.core.reading import (
     Outgoing,
     Seed,
     Whole,
     WholeCodec,
+    members_besides,
     parse_with_list,
 )
 from plugins.gateway.core.usage import usage_of_gemini
@@ -24,7 +25,8 @@ class EmbeddingsOverGeminiCodec(WholeCodec):
         if body.get("dimensions"):
             one["outputDimensionality"] = body["dimensions"]
         requests = [one | {"content": {"parts": [{"text": text}]}} for text in texts_to_embed(body, "Gemini")]
-        return Outgoing(f"/models/{quote(model, safe='')}:batchEmbedContents", to_json({"requests": requests}))
+        path = f"/models/{quote(model, safe='')}:batchEmbedContents"
+        return Outgoing(path, to_json({"requests": requests}), left_out=members_besides(body, TRANSLATED))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_with_list(content, "embeddings", "there are no embeddings in it")
@@ -32,6 +34,7 @@ class EmbeddingsOverGeminiCodec(WholeCodec):
             {"object": "embedding", "index": index, "embedding": item.get("values")}
             for index, item in enumerate(document["embeddings"])
         ]
+        check_result_count(data, seed.body)
         encode_embeddings(data, seed.encoding)
         usage = usage_of_gemini(document.get("usageMetadata"))
         told = dict.fromkeys(("prompt_tokens", "total_tokens"), usage.input_tokens if usage else 0)

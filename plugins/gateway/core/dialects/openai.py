@@ -13,7 +13,7 @@ from plugins.gateway.core.chat_forms import regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.foreign_history import for_chat, for_responses
-from plugins.gateway.core.embeddings import encode_embeddings
+from plugins.gateway.core.embeddings import check_result_count, encode_embeddings
 from plugins.gateway.core.finish_reasons import CACHED_REASONS, MODEL_ERROR, broken_off, finish_reason_of, overrules
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import (
@@ -161,6 +161,7 @@ class EmbeddingsCodec(WholeCodec):
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_with_list(content, self.member, f"there is no {self.member} in it")
+        check_result_count(document[self.member], seed.body)
         if self.member == "data" and encode_embeddings(document["data"], seed.encoding):
             content = to_json(document)
         return Whole(content, reported_by_openai(document))

@@ -16,6 +16,7 @@ from plugins.gateway.core.reading import (
     Seed,
     Whole,
     WholeCodec,
+    members_besides,
     parse_with_list,
 )
 from plugins.gateway.core.translation.converse_requests import path_of
@@ -24,13 +25,14 @@ from plugins.gateway.core.usage import Usage, estimate_tokens, nested, usage_of_
 PATH: Final = "/rerank"
 _FORWARDED: Final = ("query", "documents", "top_n", "max_tokens_per_doc", "truncate", "truncation", "priority")
 """Parameters of the two APIs but `return_documents`, which Cohere's has no more and the gateway does itself."""
+_READ: Final = (*_FORWARDED, "model", "return_documents", "rank_fields")
 
 
 class RerankCodec(WholeCodec):
     """Reranking for providers with `/rerank`: Cohere, Jina, Together, vLLM and others."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        return Outgoing(PATH, to_json({"model": model} | _asked(body)))
+        return Outgoing(PATH, to_json({"model": model} | _asked(body)), left_out=members_besides(body, _READ))
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_with_list(content, "results", "there are no results in it")
@@ -57,7 +59,7 @@ class RerankOverInvokeCodec(RerankCodec):
         request = _asked(body)
         if "cohere." in model:
             request["api_version"] = 2
-        return Outgoing(path_of(model, "invoke"), to_json(request))
+        return Outgoing(path_of(model, "invoke"), to_json(request), left_out=members_besides(body, _READ))
 
 
 def text_of(document: Any) -> str:
@@ -72,6 +74,9 @@ def _asked(body: dict[str, Any]) -> dict[str, Any]:
     documents = body.get("documents")
     if not isinstance(documents, list) or not documents:
         raise ApiError(400, None, "documents must be a list of at least one document", param="documents")
+    if body.get("rank_fields") not in (None, [], ["text"]):
+        message = "The gateway cannot rank by rank_fields. Put those fields into each document's text."
+        raise ApiError(400, "unsupported_parameter", message, param="rank_fields")
     # Cohere takes texts alone, Jina also objects; of these some are images, which only their model understands.
     texts = [text_of(each) or each for each in documents]
     return {name: body[name] for name in _FORWARDED if body.get(name) is not None} | {"documents": texts}

@@ -5,15 +5,23 @@ from urllib.parse import quote
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.embeddings import BatchLimit, encode_embeddings, texts_to_embed
+from plugins.gateway.core.embeddings import TRANSLATED, BatchLimit, encode_embeddings, texts_to_embed
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.reading import Malformed, Outgoing, Seed, Whole, WholeCodec, parse_object, raise_if_error
+from plugins.gateway.core.reading import (
+    Malformed,
+    Outgoing,
+    Seed,
+    Whole,
+    WholeCodec,
+    members_besides,
+    parse_object,
+    raise_if_error,
+)
 from plugins.gateway.core.usage import Usage, nested, usage_of_gemini
 
 # Google, "Get text embeddings". The second limit is 20,000 tokens, and a token has at least one byte.
 _GEMINI_LIMIT: Final = BatchLimit(texts_max=1)
 _PREDICT_LIMIT: Final = BatchLimit(texts_max=250, bytes_max=20_000)
-_TRANSLATED: Final = ("model", "input", "dimensions", "encoding_format")
 
 
 def batch_limit_of(model: str) -> BatchLimit:
@@ -40,7 +48,7 @@ class EmbeddingsOverVertexCodec(WholeCodec):
             request = {"instances": [{"content": text} for text in texts]}
         if body.get("dimensions"):
             request[options] = {"outputDimensionality": body["dimensions"]}
-        left_out = tuple(name for name in body if name not in _TRANSLATED and body[name] is not None)
+        left_out = members_besides(body, TRANSLATED)
         return Outgoing(f"/models/{quote(model, safe='')}:{method}", to_json(request), left_out=left_out)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:

@@ -118,6 +118,11 @@ def _lost_hints(api: Api, conversation: Conversation, model: str) -> Iterator[st
             yield conversation.name_of("reasoning_effort")
     if api not in ("messages", "converse") and any(part.is_cited for part in media):
         yield "document.citations"
+    if api != "responses" and any(
+        tool.kind == "custom" and "definition" in tool.options for tool in conversation.tools
+    ):
+        # The model reads the grammar in a description, but nothing enforces it.
+        yield "tools.format"
     if api in ("messages", "gemini") and conversation.format and conversation.format.description:
         yield f"{conversation.name_of('response_format')}.description"
 

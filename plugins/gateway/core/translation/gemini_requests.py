@@ -41,6 +41,8 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
     if conversation.reasoning is not None:
         if thinking := _thinking(conversation.reasoning, model):
             config["thinkingConfig"] = thinking
+            if thinking.get("thinkingBudget") and (conversation.reasoning.budget or 0) > THINKING_BUDGET_MAX:
+                conversation.left_out.append(conversation.name_of("reasoning_effort"))
         else:
             conversation.leave_out_reasoning()
     if config:

@@ -9,6 +9,8 @@ from pydantic_core import to_json
 from plugins.gateway.core.dialects.foreign_history import tool_id as tool_id
 from plugins.gateway.core.dialects.plain_messages import plain_messages
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.reading import members_besides
+from plugins.gateway.core.text_files import text_of_file
 from plugins.gateway.core.translation.claude_models import MAX_TOKENS as MAX_TOKENS
 from plugins.gateway.core.translation.claude_models import MAX_TOKENS_OF_CLAUDE_3 as MAX_TOKENS_OF_CLAUDE_3
 from plugins.gateway.core.translation.claude_rules import settle_conversation
@@ -71,6 +73,8 @@ def read_messages(body: dict[str, Any]) -> Conversation:
         made.choose(ToolChoice(_MODES.get(choice.get("type"), "auto"), names))  # type: ignore[arg-type]
         made.is_parallel = False if choice.get("disable_parallel_tool_use") else None
     output = body.get("output_config") or {}
+    if output:
+        made.left_out += members_besides(output, ("format", "effort"), "output_config.")
     if (form := made.settings.pop("output_format", None) or output.get("format")) is not None:
         # An override may give a format the members that it has in Responses.
         schema = None if form.get("type") == "json_object" else form["schema"]
@@ -93,9 +97,9 @@ def _part(block: dict[str, Any]) -> list[Part]:
         inner = [part for part in _parts(block["source"]["content"]) if isinstance(part, Text | Media)]
         if inner and cache is not None:
             inner[-1].cache = cache
-        return [*inner]
+        return [*_about(block, "title", "context"), *inner]
     if kind in ("image", "document"):
-        return [_media(block, cache)]
+        return [*_about(block, "context"), _media(block, cache)]
     if kind == "thinking":
         return [unpack_signature(block.get("signature") or "", block.get("thinking") or "", "anthropic")]
     if kind == "redacted_thinking":
@@ -111,6 +115,12 @@ def _part(block: dict[str, Any]) -> list[Part]:
         text = "".join(part.text for part in _parts(block["content"]) if isinstance(part, Text))
         return [Text(f"{block.get('title') or ''}\n{block.get('source') or ''}\n{text}", cache)]
     raise ApiError(400, "unsupported_content", f"a block of type {kind!r} cannot be translated", param="messages")
+
+
+def _about(document: dict[str, Any], *members: str) -> list[Part]:
+    """What these members tell the model about a document, as a text that goes before it."""
+    lines = [document[name] for name in members if document.get(name)]
+    return [Text("\n".join(lines) + "\n")] if lines else []
 
 
 def cache_in(holder: dict[str, Any]) -> dict[str, Any] | None:
@@ -211,7 +221,7 @@ def _source(media: Media) -> dict[str, Any]:
         return {"type": "url", "url": media.url}
     if media.media_type.startswith("text/"):
         # Only PDF documents may be base64.
-        return {"type": "text", "media_type": "text/plain", "data": b64decode(media.data).decode("utf-8", "replace")}
+        return {"type": "text", "media_type": "text/plain", "data": text_of_file(b64decode(media.data), media.name)}
     media_type = media.media_type.replace("image/jpg", "image/jpeg")
     if media_type not in _MEDIA_TYPES:
         raise unsupported_part(f"content of type {media_type[:100]!r}", "messages")

@@ -22,6 +22,8 @@ _STOPS: Final[dict[Stop, str]] = {
     "filter": "refusal",
     "pause": "pause_turn",
 }
+_COMPLETE: Final = ("end", "tool_calls")
+"""After these stops, a client runs the calls."""
 
 
 def message_of(answer: Collector, seed: Seed) -> dict[str, Any]:
@@ -35,7 +37,7 @@ def message_of(answer: Collector, seed: Seed) -> dict[str, Any]:
         elif isinstance(part, Thought):
             blocks.append(_thinking(part))
         else:
-            arguments = _input_of(part.arguments, is_cut=answer.stop not in ("end", "tool_calls"))
+            arguments = _input_of(part.arguments, is_cut=answer.stop not in _COMPLETE)
             blocks.append({"type": "tool_use", "id": part.id, "name": part.name, "input": arguments})
     return _message(seed, answer.model) | {
         "content": blocks,
@@ -112,7 +114,7 @@ class MessagesWriter:
         self._open = ""
         self._blocks = -1
         self._calls: list[int] = []
-        self._arguments: list[str] = []
+        self._arguments: list[list[str]] = []
         # Clients run a call at its block's end. If another block interrupts a call, all frames from here on wait.
         self._held_from: int | None = None
 
@@ -169,16 +171,20 @@ class MessagesWriter:
     def call(self, call_id: str, name: str) -> int:
         self._begin("tool_use", {"type": "tool_use", "id": call_id, "name": name, "input": {}})
         self._calls.append(self._blocks)
-        self._arguments.clear()
+        self._arguments.append([])
         self.has_started = True
         return len(self._calls) - 1
 
     def arguments(self, number: int, text: str) -> None:
         self._count(text)
-        self._arguments.append(text)
+        self._arguments[number].append(text)
         self._delta(self._calls[number], {"type": "input_json_delta", "partial_json": text})
 
     def finish(self, stop: Stop, sequence: str | None, usage: Usage | None) -> None:
+        """Raises `UpstreamError` for broken arguments, which Anthropic's SDKs would complete without a word."""
+        if stop in _COMPLETE:
+            for pieces in self._arguments:
+                _input_of("".join(pieces), is_cut=False)
         self.is_filtered = stop == "filter"
         self._end()
         if self._held_from is not None:
@@ -189,7 +195,7 @@ class MessagesWriter:
         self._event({"type": "message_stop"})
 
     def _begin(self, kind: str, block: dict[str, Any]) -> None:
-        if self._open == "tool_use" and self._held_from is None and not is_json("".join(self._arguments)):
+        if self._open == "tool_use" and self._held_from is None and not is_json("".join(self._arguments[-1])):
             self._held_from = len(self._frames)
         self._end()
         self._blocks += 1

@@ -6,6 +6,7 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.reading import members_besides
 from plugins.gateway.core.translation.chat_requests import CACHE_MARKS, ROLES, cache_of
 from plugins.gateway.core.translation.conversation import (
     Call,
@@ -82,6 +83,10 @@ def read_responses(body: dict[str, Any]) -> Conversation:
     elif form.get("type") == "json_schema":
         made.format = Format(form["schema"], form.get("name") or "", form.get("description") or "", form.get("strict"))
     reasoning = body.get("reasoning") or {}
+    if text:
+        made.left_out += members_besides(text, ("format", "verbosity"), "text.")
+    if reasoning:
+        made.left_out += members_besides(reasoning, ("effort", "summary"), "reasoning.")
     if reasoning.get("effort") or reasoning.get("summary"):
         made.reasoning = Reasoning(reasoning.get("effort") or "", is_shown=bool(reasoning.get("summary")) or None)
     return made

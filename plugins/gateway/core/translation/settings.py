@@ -97,10 +97,12 @@ def put_settings(conversation: Conversation, request: dict[str, Any], api: Api) 
             continue
         if name == "stop" and isinstance(value, str):
             value = [value]
-        elif name in _UP_TO_1 and api in ("messages", "converse"):
-            value = min(1.0, value)
-        elif name == "max_tokens" and api == "responses":
-            value = max(RESPONSES_TOKENS_MIN, value)
+        elif name in _UP_TO_1 and api in ("messages", "converse") and value > 1:
+            value = 1.0
+            conversation.left_out.append(conversation.name_of(name))
+        elif name == "max_tokens" and api == "responses" and value < RESPONSES_TOKENS_MIN:
+            value = RESPONSES_TOKENS_MIN
+            conversation.left_out.append(conversation.name_of(name))
         holder, _, member = place.rpartition(".")
         (request.setdefault(holder, {}) if holder else request)[member] = value
 
