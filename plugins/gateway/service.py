@@ -128,7 +128,7 @@ class Gateway:
             limits=PoolLimits(connections_max=most, connections_per_origin_max=most, idle_max=min(most, IDLE_MAX)),
             connect=self.proxy.connect if self.proxy is not None else None,
         )
-        self.store = Store(settings.cache, redis, frozenset(self.simulated))
+        self.store = Store(settings.cache, redis, frozenset(self.simulated), workers)
         responses = ResponseStore(postgres, ctx.shared_dir / "owners.sqlite")
         responses.configure(settings.stored_responses)
         self._responses = Responses(responses, settings.clocks.total, workers)

@@ -124,6 +124,21 @@ def test_any_worker_cancels_a_background_response(workers: Workers) -> None:
     wait_until(lambda: open_requests() == 0)
 
 
+def test_no_worker_serves_an_answer_that_no_cache_has_replaced(workers: Workers) -> None:
+    one, other = workers
+    key = new_key(one, "renewing")
+
+    def answer_id(worker: httpx.Client, control: str = "") -> Any:
+        headers = key | {"cache-control": control}
+        return worker.post("/v1/chat/completions", json=CHAT | {"temperature": 0}, headers=headers).json().get("id")
+
+    old = answer_id(one)
+    wait_until(lambda: answer_id(other, "only-if-cached") == old)
+    new = answer_id(one, "no-cache")
+    assert new != old
+    assert answer_id(other, "only-if-cached") in (new, None)
+
+
 def test_the_dashboard_and_the_cache_cover_all_workers(workers: Workers) -> None:
     one, other = workers
     key = new_key(one, "watched")

@@ -11,6 +11,7 @@ from plugins.gateway.cache.flights import Flight, Subscriber
 from plugins.gateway.cache.store import Store
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Reader, Whole
+from plugins.gateway.responses.copies import ResponseCopy, copy_for
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Meta, Outcome, StreamInterrupted
 from plugins.gateway.upstream.pipeline import Pipeline
@@ -47,7 +48,14 @@ class Delivery:
         self._pipeline.nursery = nursery
 
     async def hit(
-        self, exchange: Exchange, parsed: ParsedRequest, entry: Entry, age_ms: int, *, cosine: float | None = None
+        self,
+        exchange: Exchange,
+        parsed: ParsedRequest,
+        entry: Entry,
+        age_ms: int,
+        *,
+        cosine: float | None = None,
+        copy: ResponseCopy | None = None,
     ) -> None:
         """Serve an answer that was kept. `cosine`: to another question, which is as near as that."""
         exchange.cache = "hit"
@@ -61,9 +69,11 @@ class Delivery:
             target_headers.append((b"x-quartet-similarity", b"%.4f" % cosine))
         exchange.status = 200
         if parsed.stream:
-            await send_stream(exchange.send, entry.as_stream(include_usage=parsed.include_usage), target_headers)
+            data = entry.as_stream(include_usage=parsed.include_usage)
+            await send_stream(exchange.send, data if copy is None else await copy.of_events(data), target_headers)
         else:
-            await send_whole(exchange.send, entry.as_body(), target_headers)
+            body = entry.as_body()
+            await send_whole(exchange.send, body if copy is None else await copy.of_body(body), target_headers)
 
     async def solo(self, exchange: Exchange, call: Call, parsed: ParsedRequest) -> None:
         """Run a call that cannot be shared with other requests."""
@@ -90,6 +100,7 @@ class Delivery:
     ) -> None:
         """Join the flight that is under way for equal requests, or begin one."""
         flight = self.flights.get(key) if single_flight else None
+        copy = None
         if flight is None or not flight.can_be_joined or not flight.can_be(stream=parsed.stream):
             exchange.cache = "miss"
             flight = Flight(key, call, self._entry_bytes_max, on_answer=self._store.keep, on_over=self._land)
@@ -99,13 +110,16 @@ class Delivery:
         else:
             exchange.cache = "coalesced"
             flight.call.client_timeout_s = max(flight.call.client_timeout_s, call.client_timeout_s)
-        await self.follow(exchange, flight.join(), parsed)
+            copy = copy_for(call.state, call.body)
+        await self.follow(exchange, flight.join(), parsed, copy)
 
     def _land(self, flight: Flight) -> None:
         if self.flights.get(flight.key) is flight:
             del self.flights[flight.key]
 
-    async def follow(self, exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
+    async def follow(
+        self, exchange: Exchange, reader: Subscriber, parsed: ParsedRequest, copy: ResponseCopy | None = None
+    ) -> None:
         """Read a flight's response, regardless of which request started it."""
         flight = reader.flight
         exchange.call, exchange.keepalive_s = flight.call, self._keepalive_s
@@ -113,10 +127,10 @@ class Delivery:
         async def read() -> None:
             await reader.wait_begun()
             if flight.call.stream and parsed.stream:
-                await _follow_stream(exchange, reader, parsed)
+                await _follow_stream(exchange, reader, parsed, copy)
             else:
                 await reader.wait_over()
-                await _send_finished(exchange, reader, parsed)
+                await _send_finished(exchange, reader, parsed, copy)
 
         try:
             await self._disconnects.during(exchange, read)
@@ -181,7 +195,9 @@ class ClientSink:
         return self._exchange.has_early_head or self._exchange.comment is not None
 
 
-async def _follow_stream(exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
+async def _follow_stream(
+    exchange: Exchange, reader: Subscriber, parsed: ParsedRequest, copy: ResponseCopy | None
+) -> None:
     flight = reader.flight
     frames = await reader.next_frames()
     if not frames and flight.failure is not None:
@@ -190,9 +206,9 @@ async def _follow_stream(exchange: Exchange, reader: Subscriber, parsed: ParsedR
     await exchange.begin(headers_of(flight.meta, exchange.cache, exchange.bypass_reason))
     while frames:
         data = joined(frames, null_usage=exchange.has_null_usage)
-        await exchange.send_part(data)
+        await exchange.send_part(data if copy is None else await copy.of_events(data))
         reader.sent(len(data))
-        frames = await reader.next_frames(exchange.frames_now)
+        frames = await reader.next_frames(exchange.frames_now if copy is None else None)
     if flight.entry is not None and not reader.is_cut:
         tail = (flight.entry.usage_frame if parsed.include_usage else b"") + flight.entry.trailer
         exchange.status = 200
@@ -209,7 +225,9 @@ async def _follow_stream(exchange: Exchange, reader: Subscriber, parsed: ParsedR
         raise flight.failure
 
 
-async def _send_finished(exchange: Exchange, reader: Subscriber, parsed: ParsedRequest) -> None:
+async def _send_finished(
+    exchange: Exchange, reader: Subscriber, parsed: ParsedRequest, copy: ResponseCopy | None
+) -> None:
     flight = reader.flight
     if flight.failure is not None:
         raise flight.failure
@@ -220,7 +238,9 @@ async def _send_finished(exchange: Exchange, reader: Subscriber, parsed: ParsedR
     headers = headers_of(flight.meta, exchange.cache, exchange.bypass_reason)
     exchange.status = 200
     if parsed.stream:
+        # Only a streamed Responses call serves a stream, so no copy is needed here.
         await exchange.begin(headers)
         await exchange.send_part(entry.as_stream(include_usage=parsed.include_usage), is_last=True)
     else:
-        await send_whole(exchange.send, entry.as_body(), headers)
+        body = entry.as_body()
+        await send_whole(exchange.send, body if copy is None else await copy.of_body(body), headers)

@@ -14,6 +14,7 @@ from cachetools import LRUCache
 from pydantic_core import to_json
 
 from host.api import HttpProblem, Receive, Scope, Send, person_of, read_body
+from plugins.gateway.api.canary import place_of_caller
 from plugins.gateway.api.delivery import Delivery
 from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.api.file_references import inline_files
@@ -43,7 +44,7 @@ from plugins.gateway.budgets.refusals import check_budgets
 from plugins.gateway.cache.semantic import Probe, SemanticCache, question_of
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.core.cache_key import cache_key, digest_of_body
+from plugins.gateway.core.cache_key import digest_of_body
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import advisors_in, estimate_prompt, media_parts
@@ -56,6 +57,7 @@ from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.request_log.entries import FailedAttempt
 from plugins.gateway.request_log.failures import failures_of
 from plugins.gateway.request_log.log import Capture
+from plugins.gateway.responses.copies import copy_for
 from plugins.gateway.upstream.attempt import RELAYED
 from plugins.gateway.upstream.billing import patience_s
 from plugins.gateway.upstream.calls import Call
@@ -305,7 +307,7 @@ class Api:
             wants_repeats=controls.wants_repeats,
         )
         if parsed.key is not None and exchange.endpoint != "responses" and not route.is_of_client:
-            # A cached response may have to be stored again, which needs the request's body.
+            # A cached response is stored under a new id, which needs the request's body.
             self._remember(digest or _digest(exchange, controls), len(exchange.raw), parsed)
         exchange.set_request(parsed)
         call = self._call(exchange, key, body, raw, parsed)
@@ -317,6 +319,9 @@ class Api:
     async def _deliver(
         self, exchange: Exchange, key: Key, call: Call, parsed: ParsedRequest, controls: Controls
     ) -> None:
+        if controls.only_if_cached:
+            await self._only_from_cache(exchange, call, parsed, controls)
+            return
         if len(call.route.members) > 1 and key.is_spent:
             call.route = free_part(call)
         if call.route.shadow is not None:
@@ -332,6 +337,13 @@ class Api:
             await self.delivery.solo(exchange, call, parsed)
         else:
             await self._through_cache(exchange, parsed.key, call, parsed, controls)
+
+    async def _only_from_cache(self, exchange: Exchange, call: Call, parsed: ParsedRequest, controls: Controls) -> None:
+        """Serve a request that must not reach a provider, not even as a shadow copy."""
+        if parsed.key is None:
+            message = f"This request does not use the cache. The reason is {parsed.bypass_reason!r}."
+            raise ApiError(504, "not_cached", message, should_retry=False)
+        await self._through_cache(exchange, parsed.key, call, parsed, controls)
 
     def _is_visitor(self, key: Key, exchange: Exchange) -> bool:
         """Whether the caller has no key and is not the administrator."""
@@ -385,9 +397,7 @@ class Api:
         if not controls.no_cache:
             hit = await self._store.find(key, now_ms(), controls.age_ms_max)
             if hit is not None and hit[0].can_be(stream=parsed.stream):
-                if call.state is not None:
-                    await call.state.keep_again(hit[0].as_body(), call.body)
-                await self.delivery.hit(exchange, parsed, *hit)
+                await self.delivery.hit(exchange, parsed, *hit, copy=copy_for(call.state, call.body))
                 return
             if self._semantic is not None:
                 question = question_of(call.endpoint, call.tenant, call.route.meaning, call.body)
@@ -396,6 +406,8 @@ class Api:
                     return
         if controls.only_if_cached:
             raise ApiError(504, "not_cached", "the answer is not in the cache", should_retry=False)
+        if controls.no_cache:
+            await self._store.forget_elsewhere(key)
         await self.delivery.shared(exchange, key, call, parsed, single_flight=self._settings.cache.single_flight)
         if self._semantic is not None and probe is not None and self._store.get(key, now_ms(), None) is not None:
             self._semantic.remember(probe, key)
@@ -447,10 +459,7 @@ class Api:
         if call.reserve is not None:
             call.wait_s = min(self._settings.limits.wait, exchange.scope.get(WAIT_S) or patience_s(call))
         if route.strategy == "canary":
-            # A person's token changes every few minutes.
-            shown = exchange.key if person_of(exchange.scope) else headers.get(b"authorization")
-            who = str(body.get("user") or shown or exchange.scope.get("client"))
-            call.sticky = int.from_bytes(cache_key(tenant="", endpoint="", route=who, body={})[:4]) / 2**32
+            call.sticky = place_of_caller(exchange, body)
         return call
 
     def _start_shadow(self, call: Call) -> None:
@@ -464,7 +473,7 @@ class Api:
 
     async def _shadow(self, call: Call, route: Route) -> None:
         try:
-            await send_shadow(self._pipeline, call, route)
+            await send_shadow(self._pipeline, call, route, self._request_log.append_of_shadow)
         finally:
             self._shadows -= 1
 

@@ -9,13 +9,14 @@ from pydantic_core import from_json, to_json
 
 from plugins.gateway.api.background_responses import UNDER_WAY, Background, failed
 from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.api.paging import page_of
 from plugins.gateway.api.sending import list_document, send_whole
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt, media_parts
 from plugins.gateway.core.provider_state import MADE, api_of
 from plugins.gateway.responses.guard import admit
 from plugins.gateway.responses.state import recall
-from plugins.gateway.responses.store import ResponseStore
+from plugins.gateway.responses.store import ResponseStore, StoredResponse
 from plugins.gateway.upstream.calls import Call
 from plugins.gateway.workers import Workers
 
@@ -44,6 +45,8 @@ class Responses:
         tenant = VISITORS if is_visitor else call.tenant
         if api_of(call.endpoint) == "responses":
             call.state = await recall(self.store, tenant, call.body)
+            if call.state.earlier:
+                self._check_answered(call.state.earlier[-1])
             if call.state.size:
                 history = {"input": call.state.history()}
                 call.stored_media = media_parts(history)
@@ -94,6 +97,17 @@ class Responses:
         exchange.status = 200
         await send_whole(exchange.send, to_json(document), ())
 
+    def _check_answered(self, previous: StoredResponse) -> None:
+        """Refuse to continue a response that lacks its answer. A client that has cancelled one knows of the gap."""
+        status = self._present(from_json(previous.document), previous.tenant).get("status")
+        if status in UNDER_WAY:
+            message = "The previous response is still running. Wait until it is completed, or cancel it."
+        elif status == "failed":
+            message = "The previous response has failed. Send its input again, and continue the response before it."
+        else:
+            return
+        raise ApiError(400, "invalid_value", message, param="previous_response_id")
+
     async def _cancel(self, tenant: str, document: dict[str, Any]) -> dict[str, Any]:
         if not document.get("background"):
             message = "only a background response can be cancelled"
@@ -124,13 +138,9 @@ def _page(items: list[dict[str, Any]], response: str, query: bytes) -> dict[str,
     if not limit.isdecimal() or len(limit) > len(str(PAGE_MAX)) or not 1 <= int(limit) <= PAGE_MAX:
         raise ApiError(400, "invalid_value", f"limit must be from 1 to {PAGE_MAX}", param="limit")
     shown = [{"type": "message", "id": f"{response}_{at}", **_spelled_out(item)} for at, item in enumerate(items)]
-    if asked.get("order") != "asc":
-        shown.reverse()
-    places = [item["id"] for item in shown]
-    after = asked.get("after")
-    start = places.index(after) + 1 if after in places else 0
-    page = shown[start : start + int(limit)]
-    return list_document(page, has_more=start + len(page) < len(shown))
+    shown.reverse()
+    page = page_of([item["id"] for item in shown], asked, limit=int(limit), limit_max=PAGE_MAX)
+    return list_document([shown[place] for place in page.places], has_more=page.has_more)
 
 
 def _spelled_out(item: dict[str, Any]) -> dict[str, Any]:

@@ -1,5 +1,6 @@
 """Parses the input lines of a batch and formats its output lines."""
 
+from codecs import BOM_UTF8
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -23,7 +24,7 @@ def read_lines(content: bytes, endpoint: str, requests_max: int) -> tuple[list[L
     lines: list[Line] = []
     faults: list[dict[str, Any]] = []
     seen: set[str] = set()
-    for number, text in enumerate(content.splitlines()):
+    for number, text in enumerate(content.removeprefix(BOM_UTF8).splitlines()):
         if not text.strip():
             continue
         if len(lines) == requests_max:

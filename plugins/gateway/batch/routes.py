@@ -1,5 +1,6 @@
 """`/v1/files` and `/v1/batches`, in OpenAI's form (API reference, "Files" and "Batch")."""
 
+import re
 import time
 from collections.abc import Callable, Sequence
 from typing import Annotated, Any, Final
@@ -11,6 +12,7 @@ from host.api import Operation, Request, Response, json_response, operations_of,
 from plugins.gateway.api.forms import parts_of
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import ERRORS
+from plugins.gateway.api.paging import page_of
 from plugins.gateway.api.parsed_request import ENDPOINT_OF_PATH
 from plugins.gateway.api.sending import list_document
 from plugins.gateway.batch.records import Batch, Expiry, File, new_id
@@ -30,8 +32,8 @@ WINDOW_S_MAX: Final = 7 * WINDOW_S
 ENDPOINTS: Final = tuple(path for path, endpoint in ENDPOINT_OF_PATH.items() if endpoint not in RELAYED)
 FORM_BYTES_MAX: Final = 64 * 1024
 """Maximum size of a form, excluding its file."""
-LIMIT_DIGITS_MAX: Final = 9
 _NAME_LENGTH_MAX: Final = 512
+_ID: Final = re.compile(r"(file-|batch_)[0-9a-f]{24}")
 _FIELDS: Final = frozenset({"purpose", "file", "expires_after[anchor]", "expires_after[seconds]"})
 
 
@@ -82,7 +84,8 @@ class BatchRoutes:
             message = "The gateway has no room for more files: delete some, or wait until they expire"
             raise ApiError(413, "storage_limit_exceeded", message)
         now = int(time.time())
-        kept_s = min(int(fields.get("expires_after[seconds]") or settings.kept), int(settings.kept))
+        kept_s = int(fields.get("expires_after[seconds]") or settings.kept)
+        self._check_expiry(kept_s, "expires_after")
         file = File(
             id=new_id("file-"),
             tenant=key.tenant,
@@ -131,6 +134,9 @@ class BatchRoutes:
         """Take a batch in. Its input is looked at when it is begun."""
         wanted = await request.json(NewBatch)
         check_budgets(key.accounts)
+        if request.headers.get("x-quartet-route"):
+            message = "The header x-quartet-route does not apply to a batch. Remove it, and name the model in each line"
+            raise ApiError(400, None, message, param="x-quartet-route")
         if wanted.endpoint not in ENDPOINTS:
             raise ApiError(400, "invalid_endpoint", f"endpoint must be one of {', '.join(ENDPOINTS)}", param="endpoint")
         if any("\0" in text for pair in (wanted.metadata or {}).items() for text in pair):
@@ -138,6 +144,8 @@ class BatchRoutes:
         window_s = int(wanted.completion_window[:-1]) * (3600 if wanted.completion_window.endswith("h") else 86_400)
         if not WINDOW_S <= window_s <= WINDOW_S_MAX:
             raise ApiError(400, None, "completion_window must be from 24h to 7d", param="completion_window")
+        if wanted.output_expires_after is not None:
+            self._check_expiry(wanted.output_expires_after.seconds, "output_expires_after")
         file = await self._store.file(key.tenant, wanted.input_file_id)
         if file is None:
             raise _no_such("File", wanted.input_file_id, param="input_file_id")
@@ -169,6 +177,11 @@ class BatchRoutes:
         self._wake()
         return json_response((await self._batch(request, key)).document())
 
+    def _check_expiry(self, seconds: int, param: str) -> None:
+        if seconds > self._settings.kept:
+            message = f"The gateway keeps a file for at most {int(self._settings.kept)} seconds. Lower {param}."
+            raise ApiError(400, "invalid_value", message, param=param)
+
     async def _batch(self, request: Request, key: Key) -> Batch:
         batch = await self._store.batch(key.tenant, request.params["batch_id"])
         if batch is None:
@@ -198,22 +211,15 @@ def _read_upload(raw: bytes, content_type: bytes) -> tuple[dict[str, str], str, 
         raise ApiError(400, "invalid_purpose", message, param="purpose")
     if not fields.get("expires_after[seconds]", "3600").isdecimal():
         raise ApiError(400, None, "expires_after[seconds] must be a number", param="expires_after")
+    if fields.get("expires_after[anchor]", "created_at") != "created_at":
+        raise ApiError(400, "invalid_value", "expires_after[anchor] must be created_at", param="expires_after")
     return fields, filename, content
 
 
 def _page(items: Sequence[File] | Sequence[Batch], request: Request, *, limit: int, limit_max: int) -> dict[str, Any]:
     """One page of a list, by the cursor that clients send."""
-    query = request.query
-    found: list[File | Batch] = list(items)
-    if query.get("order") == "asc":
-        found.reverse()
-    after = query.get("after")
-    ids = [item.id for item in found]
-    begin = ids.index(after) + 1 if after in ids else 0
-    given = query.get("limit", "")[:LIMIT_DIGITS_MAX]
-    limit = min(int(given), limit_max) if given.isdecimal() and int(given) else limit
-    data = [item.document() for item in found[begin : begin + limit]]
-    return list_document(data, has_more=begin + limit < len(found))
+    page = page_of([item.id for item in items], request.query, limit=limit, limit_max=limit_max, deletable=_ID)
+    return list_document([items[place].document() for place in page.places], has_more=page.has_more)
 
 
 def _no_such(kind: str, name: str, param: str = "id") -> ApiError:

@@ -12,6 +12,7 @@ from plugins.gateway.core.sse import DONE
 from plugins.gateway.core.usage import Usage
 
 _CONVERTIBLE: Final = ("chat", "completions")
+LEFT_OUT: Final = b"x-quartet-left-out"
 ENTRY_OVERHEAD_BYTES: Final = 1024
 """Python's approximate memory overhead per entry."""
 
@@ -42,11 +43,13 @@ class Entry:
     _streams: dict[bool, bytes] = field(default_factory=dict)
     on_growth: Callable[[int], None] = field(default=lambda _: None, compare=False)
     """Gets the number of bytes of each form that is built and kept."""
+    left_out: str = ""
+    """The parameters that the provider did not get, as the first answer's header named them."""
 
     @property
     def size_bytes(self) -> int:
         """The entry's size in the cache, including all representations built so far."""
-        size = sum(map(len, self.frames or ())) + len(self.body or b"") + len(self.usage_frame)
+        size = sum(map(len, self.frames or ())) + len(self.body or b"") + len(self.usage_frame) + len(self.left_out)
         return size + sum(map(len, self._streams.values())) + ENTRY_OVERHEAD_BYTES
 
     def can_be(self, *, stream: bool) -> bool:
@@ -97,6 +100,7 @@ class Entry:
             "cost": self.cost_nano_usd,
             "frames": None if self.frames is None else [len(frame) for frame in self.frames],
             "sizes": [len(self.usage_frame), len(self.trailer)],
+            "left_out": self.left_out,
         }
         tail = b"".join([self.usage_frame, self.trailer, *(self.frames or ()), self.body or b""])
         return to_json(head) + b"\n" + tail
@@ -121,6 +125,7 @@ class Entry:
                 body,
                 usage_frame,
                 trailer,
+                left_out=head.get("left_out", ""),
             )
         except (KeyError, TypeError, OverflowError) as error:
             raise ValueError(f"not an entry of the cache: {error!r}") from error

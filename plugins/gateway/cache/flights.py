@@ -13,7 +13,7 @@ from typing import Final
 
 import trio
 
-from plugins.gateway.cache.entries import Entry, can_convert
+from plugins.gateway.cache.entries import LEFT_OUT, Entry, can_convert
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.upstream.calls import Call, FramesNow, Meta, Outcome, StreamInterrupted
@@ -152,6 +152,7 @@ class Flight:
             body=self.body,
             usage_frame=reader.usage_frame if reader is not None else b"",
             trailer=reader.trailer if reader is not None else b"",
+            left_out=dict(outcome.meta.headers).get(LEFT_OUT, b"").decode("ascii", "replace"),
         )
         # The end of the upstream's connection is still to come, and no reader needs to wait for it.
         self.is_over = True

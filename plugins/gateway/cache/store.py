@@ -15,13 +15,15 @@ from redis.exceptions import RedisError
 
 from host.api import OutcomeUnknown
 from plugins.gateway import clock
+from plugins.gateway.cache.broken_calls import has_broken_call
 from plugins.gateway.cache.emptiness import is_empty
-from plugins.gateway.cache.entries import Entry
+from plugins.gateway.cache.entries import LEFT_OUT, Entry
 from plugins.gateway.cache.flights import Flight
 from plugins.gateway.config.settings import CacheSettings
 from plugins.gateway.core.lru import LruCache
 from plugins.gateway.shared_redis import FAILURES, SharedRedis
 from plugins.gateway.upstream.calls import Outcome
+from plugins.gateway.workers import Workers
 
 REDIS_TIMEOUT_S: Final = 0.1
 """Timeout for a Redis lookup. After it, the request goes upstream."""
@@ -35,10 +37,18 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 class Store:
     """Finds and keeps answers. `run` writes to Redis, and must run when there is one."""
 
-    def __init__(self, settings: CacheSettings, redis: SharedRedis | None, simulated: frozenset[str]) -> None:
+    def __init__(
+        self,
+        settings: CacheSettings,
+        redis: SharedRedis | None,
+        simulated: frozenset[str],
+        workers: Workers | None = None,
+    ) -> None:
         self.memory: LruCache[Entry] = LruCache(settings.bytes_max)
         self._redis = redis
         self._simulated = simulated
+        self._workers = workers or Workers()
+        self._workers.register("forget_answer", self._forget)
         self.configure(settings)
         self._to_write, self._writes = trio.open_memory_channel[tuple[bytes, bytes]](WRITES_WAITING_MAX)
 
@@ -82,11 +92,29 @@ class Store:
         entry = flight.entry
         if entry is None or not outcome.is_final or not flight.is_whole or is_empty(entry):
             return
+        if has_broken_call(entry):
+            return
         entry.on_growth = partial(self.memory.grow, flight.key)
         self.memory.put(flight.key, entry, entry.size_bytes, clock.now_ms(), self._ttl_ms)
         if self._redis is not None and not self._redis.is_unavailable:
             with suppress(trio.WouldBlock):
                 self._to_write.send_nowait((flight.key, b"%d\n" % _unix_ms() + entry.pack()))
+
+    async def forget_elsewhere(self, key: bytes) -> None:
+        """Delete an answer that this worker is about to replace from Redis and from the other workers.
+
+        Redis comes first, because the other workers would read the old answer from there again.
+        """
+        if self._redis is not None and not self._redis.is_unavailable:
+            try:
+                with trio.move_on_after(REDIS_TIMEOUT_S):
+                    await self._redis.client.unlink(_PREFIX + key)
+            except FAILURES as error:
+                self._redis.failed(error)
+        await self._workers.call_others("forget_answer", key.hex())
+
+    async def _forget(self, key: str) -> None:
+        self.memory.remove(bytes.fromhex(key))
 
     async def clear_redis(self) -> None:
         """Delete all cached answers in Redis. Raises `ServiceUnavailable` or `OutcomeUnknown` when that fails."""
@@ -120,12 +148,14 @@ class Store:
         """The gateway's headers for a cache hit."""
         if not entry.headers:
             simulated = ((b"x-quartet-simulated", b"true"),) if entry.provider in self._simulated else ()
+            left_out = ((LEFT_OUT, entry.left_out.encode()),) if entry.left_out else ()
             entry.headers = (
                 (b"x-quartet-provider", entry.provider.encode()),
                 (b"x-quartet-model", entry.model.encode("ascii", "replace")),
                 (b"x-quartet-cache", b"hit"),
                 (b"x-quartet-attempts", b"0"),
                 *simulated,
+                *left_out,
             )
         return entry.headers
 

@@ -93,6 +93,12 @@ class Target:
         return f"{self.provider.name}/{self.model}"
 
     @property
+    def meaning(self) -> str:
+        """The target's identity in cache keys. Another configuration can give its name to another server or model."""
+        provider = self.provider
+        return " ".join((self.name, provider.dialect, provider.base_url, provider.api_version, *self.published))
+
+    @property
     def dialect(self) -> Dialect:
         """The dialect of its conversations. At Vertex AI, that depends on the model."""
         return dialect_of(self.provider.dialect, self.published[1])
@@ -219,7 +225,7 @@ class Route:
     def meaning(self) -> str:
         """The route's identity in cache keys. A name's targets can differ between hosts and configurations."""
         changes = (f"{name}:{overrides.meaning}" for name, overrides in self.overrides.items())
-        return " ".join((self.name, *(member.target.name for member in self.members), *changes))
+        return " ".join((self.name, *(member.target.meaning for member in self.members), *changes))
 
     @cached_property
     def depends_on_needs(self) -> bool:

@@ -97,9 +97,9 @@ class ResponseState:
         return StoredResponse(response_id, self.tenant, self.previous, provider, items, given, made)
 
     async def keep_again(self, answer: bytes, body: Mapping[str, Any]) -> None:
-        """Store an answer from the cache, if its response has been deleted or has expired since."""
+        """Store an answer that another request has received before. No provider knows the id that it has now."""
         stored = None if body.get("store") is False else self.stored(from_json(answer), "")
-        if stored is not None and await self.store.get(self.tenant, stored.id) is None:
+        if stored is not None:
             await self.store.keep(stored)
 
     def _before(self, provider: str | None = None) -> list[dict[str, Any]]:

@@ -64,9 +64,9 @@ class ResponseStore:
         self.owners = Owners(postgres, owners_file)
         self.settings = StoredResponsesSettings()
         self._postgres = postgres
-        # By tenant and id: a response and when it was stored; the response that an item is in.
+        # By tenant and id: a response and when it was stored; the responses that an item is in, the newest last.
         self._kept: OrderedDict[tuple[str, str], tuple[StoredResponse, float]] = OrderedDict()
-        self._by_item: dict[tuple[str, str], str] = {}
+        self._by_item: dict[tuple[str, str], dict[str, None]] = {}
         self._bytes = 0
 
     def configure(self, settings: StoredResponsesSettings) -> None:
@@ -79,7 +79,8 @@ class ResponseStore:
         if self._postgres is None:
             self._forget(tenant, response.id)
             self._kept[tenant, response.id] = response, time.time()
-            self._by_item.update({(tenant, item): response.id for item in response.items})
+            for item in response.items:
+                self._by_item.setdefault((tenant, item), {})[response.id] = None
             self._bytes += response.size
             while self._bytes > MEMORY_BYTES_MAX:
                 self._forget(*next(iter(self._kept)))
@@ -98,16 +99,31 @@ class ResponseStore:
         """The response of this id."""
         if not is_id(response_id):
             return None
-        found = await self._find(tenant, "id = %s", response_id, [response_id])
-        return found[0] if found else None
+        if self._postgres is None:
+            found = self._in_memory(tenant, [response_id])
+            return found[0] if found else None
+        query = f"SELECT {_COLUMNS} FROM gateway.responses WHERE tenant = %s AND id = %s AND {_IS_KEPT}"
+        with unavailable():
+            rows = await self._postgres.fetch_all(query, (tenant, response_id, self.settings.kept))
+        return _read(rows[0]) if rows else None
 
     async def holding(self, tenant: str, items: Sequence[str]) -> list[StoredResponse]:
-        """The responses that these items are in."""
+        """The responses that these items are in. Of copies with the same items, only the newest counts."""
         items = [item for item in items if is_id(item)]
         if not items:
             return []
-        ids = dict.fromkeys(self._by_item[tenant, item] for item in items if (tenant, item) in self._by_item)
-        return await self._find(tenant, "items && %s::text[]", items, ids)
+        if self._postgres is None:
+            holders = [self._by_item[tenant, item] for item in items if (tenant, item) in self._by_item]
+            newest = dict.fromkeys(next(reversed(ids)) for ids in holders)
+            return self._in_memory(tenant, newest)
+        query = (
+            f"SELECT {_COLUMNS} FROM (SELECT DISTINCT ON (items) {_COLUMNS}, made_at FROM gateway.responses "
+            f"WHERE tenant = %s AND items && %s::text[] AND {_IS_KEPT} ORDER BY items, made_at DESC) AS newest "
+            "ORDER BY made_at"
+        )
+        with unavailable():
+            rows = await self._postgres.fetch_all(query, (tenant, items, self.settings.kept))
+        return [_read(row) for row in rows]
 
     async def conversation(self, tenant: str, response_id: str) -> list[StoredResponse]:
         """The response of this id and all before it, from the first on; [] when it, or one of them, is not there."""
@@ -163,26 +179,23 @@ class ResponseStore:
                 await self._postgres.execute(query, (self.settings.kept,))
         await self.owners.prune()
 
-    async def _find(self, tenant: str, condition: str, value: Any, ids: Iterable[str]) -> list[StoredResponse]:
-        """The tenant's responses that meet the condition, the newest last; in memory, those of these ids."""
-        if self._postgres is None:
-            oldest = time.time() - self.settings.kept
-            found = [kept[0] for each in ids if (kept := self._kept.get((tenant, each))) and kept[1] > oldest]
-            for response in found:
-                self._kept.move_to_end((tenant, response.id))
-            return found
-        query = f"SELECT {_COLUMNS} FROM gateway.responses WHERE tenant = %s AND {condition} AND {_IS_KEPT}"
-        with unavailable():
-            rows = await self._postgres.fetch_all(f"{query} ORDER BY made_at", (tenant, value, self.settings.kept))
-        return [_read(row) for row in rows]
+    def _in_memory(self, tenant: str, ids: Iterable[str]) -> list[StoredResponse]:
+        """The tenant's responses of these ids."""
+        oldest = time.time() - self.settings.kept
+        found = [kept[0] for each in ids if (kept := self._kept.get((tenant, each))) and kept[1] > oldest]
+        for response in found:
+            self._kept.move_to_end((tenant, response.id))
+        return found
 
     def _forget(self, tenant: str, response_id: str) -> None:
         kept = self._kept.pop((tenant, response_id), None)
         if kept is not None:
             self._bytes -= kept[0].size
             for item in kept[0].items:
-                if self._by_item.get((tenant, item)) == response_id:
-                    del self._by_item[tenant, item]
+                holders = self._by_item.get((tenant, item), {})
+                holders.pop(response_id, None)
+                if not holders:
+                    self._by_item.pop((tenant, item), None)
 
 
 def is_id(text: Any) -> TypeGuard[str]:

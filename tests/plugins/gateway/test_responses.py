@@ -146,6 +146,19 @@ async def test_a_response_in_the_background_is_cancelled_with_its_call(house: Ho
     assert (await finished(house, begun["id"]))["status"] == "cancelled"
 
 
+async def test_a_response_without_its_answer_cannot_be_continued(house: House) -> None:
+    house.backup.first_token_s = 60.0
+    running = (await create(house, "never", background=True)).json()["id"]
+    wrong = (await create(house, "x", background=True, prompt={"id": "pmpt_1"})).json()["id"]
+    await finished(house, wrong)
+    for previous, reason in ((running, "still running"), (wrong, "has failed")):
+        refused = await create(house, "on", "simulated/echo", previous_response_id=previous)
+        assert refused.status_code == 400
+        assert reason in refused.json()["error"]["message"]
+    await house.http.post(f"/v1/responses/{running}/cancel", json={})
+    assert said(await create(house, "on", "simulated/echo", previous_response_id=running)) == "on"
+
+
 async def test_a_stream_in_the_background_goes_on_without_its_client(house: House) -> None:
     house.backup.token_interval_s = 60.0
     body = to_json({"model": "simulated-b/echo", "input": "one two", "stream": True, "background": True})
