@@ -340,6 +340,7 @@ MOVED_NAMES: Final = {
     "plugins.frontrow.tickets.routes:TicketRoutes.add_to": "quartet.former",
     "plugins.gateway.admin.commands:IMPORT_LITELLM IMPORT_LITELLM_KEYS": "plugins.gateway.admin.import_commands",
     "plugins.gateway.admin.routes:OPERATIONS": "quartet.former.gateway:ADMIN_OPERATIONS",
+    "plugins.gateway.batch.routes:LIMIT_DIGITS_MAX": "plugins.gateway.api.paging",
     "plugins.gateway.config.settings:BedrockAccess Target TargetSettings": "plugins.gateway.config.providers",
     "plugins.gateway.core.accepted:fitted": "quartet.former.gateway",
     "plugins.gateway.core.chat_stream:FINISH_REASONS": "quartet.former.gateway",
