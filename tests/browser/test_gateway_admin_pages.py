@@ -88,7 +88,7 @@ def test_an_edit_changes_only_the_fields_that_were_touched(open_page: Open, host
     form = page.get_by_role("region", name="Edit the key edited")
     expect(form.get_by_label("Team")).to_be_focused()
     httpx.patch(f"{keys}/edited", json={"tokens_per_minute": 700}, timeout=30)
-    form.get_by_label("Budget in USD").fill("1e30")
+    form.get_by_label("Budget in USD").fill("9" * 19)
     form.get_by_role("button", name="Save changes").click()
     expect(form.get_by_role("alert")).to_contain_text("budget_usd")
     expect(form.get_by_label("Budget in USD")).to_have_attribute("aria-invalid", "true")

@@ -88,9 +88,35 @@ def test_form_asks_again_after_a_further_change_and_takes_a_third_value(open_pag
         api.patch(f"/teams/{name}", json={"budget_usd": theirs})
         save(form)
         expect(form.get_by_role("radio", name=f"Keep theirs: {theirs}")).to_be_visible()
-        form.get_by_role("spinbutton", name="Budget in USD").fill("100")
+        form.get_by_role("textbox", name="Budget in USD").fill("100")
         expect(form.get_by_role("radio", name="Use mine: 100")).to_be_checked()
     assert stored_after_saving(form, api, "team", name)["budget_usd"] == 100
+
+
+@KINDS
+def test_amount_is_not_saved_onto_a_period_that_somebody_else_has_changed(open_page, api, kind, name):
+    form = open_form(open_page, kind, name)
+    api.patch(f"/{kind}s/{name}", json={"budget_period": "day"})
+    form.get_by_label("Budget in USD").fill("70")
+    save(form)
+    expect(form.get_by_role("radio", name="Keep theirs: day")).to_be_visible()
+    form.get_by_role("radio", name="Use mine: month").check()
+    stored = stored_after_saving(form, api, kind, name)
+    assert (stored["budget_usd"], stored["budget_period"]) == (70, "month")
+
+
+def test_typed_decimal_comma_counts_and_thousands_separators_are_refused(open_page, api, name):
+    form = open_form(open_page, "key", name)
+    for label, refused, accepted in (("Tokens per minute", "10.000", "10000"), ("Budget in USD", "1,200", "1,50")):
+        field = form.get_by_label(label)
+        field.clear()
+        field.press_sequentially(refused)
+        save(form)
+        expect(form.locator("input:invalid")).to_be_focused()
+        field.clear()
+        field.press_sequentially(accepted)
+    stored = stored_after_saving(form, api, "key", name)
+    assert (stored["budget_usd"], stored["tokens_per_minute"]) == (1.5, 10000)
 
 
 def test_key_stays_in_a_team_that_is_newer_than_the_page(open_page, api, name):

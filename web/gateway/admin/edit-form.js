@@ -30,6 +30,11 @@ export async function saveEdit(form, url) {
     body[field.name] = valueIn(field);
     body.shown[field.name] = shown[field.name];
   }
+  // An amount and its period are one limit, so the host compares both.
+  if ("budget_usd" in body || "budget_period" in body) {
+    body.shown.budget_usd = shown.budget_usd;
+    body.shown.budget_period = shown.budget_period;
+  }
   try {
     return await requestJson(url, { method: "PATCH", body });
   } catch (error) {
@@ -45,10 +50,11 @@ function fieldsOf(form) {
 }
 
 /** @param {Field} field @returns {unknown} null when it is empty */
-function valueIn({ type, value }) {
+function valueIn({ type, value, dataset }) {
   if (value.trim() === "") return null;
   if (type === "textarea") return listOf(value);
-  return type === "number" ? Number(value) : value.trim();
+  // The field's `pattern` lets a comma pass only before one or two decimals.
+  return dataset.number === undefined ? value.trim() : Number(value.replace(",", "."));
 }
 
 /** @param {Field} field */
@@ -62,7 +68,7 @@ function isTouched(field) {
 /** @param {HTMLFormElement} form @param {Conflict[]} conflicts */
 function ask(form, conflicts) {
   const place = one("[data-conflicts]", HTMLElement, form);
-  const words = "Nothing was saved, because somebody else has changed the same fields. Choose the values, then save.";
+  const words = "Nothing was saved, because somebody else has changed the same limits. Choose the values, then save.";
   place.replaceChildren(html("p", { role: "alert" }, words), ...conflicts.map((each) => questionFor(form, each)));
   place.hidden = false;
   place.focus();

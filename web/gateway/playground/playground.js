@@ -21,7 +21,16 @@ export class GatewayPlayground extends HTMLElement {
   #stream = checkbox("As a stream", true);
   #fresh = checkbox("Past the cache", false);
   #key = html("input", { id: "playground-key", type: "password", autocomplete: "off", placeholder: "if required" });
-  #temperature = html("input", { id: "playground-temperature", type: "number", min: 0, max: 2, step: "any", value: 0, placeholder: "default" });
+  // A field of the type "number" drops a typed comma, so that 0,2 becomes 2.
+  #temperature = html("input", {
+    id: "playground-temperature",
+    type: "text",
+    inputmode: "decimal",
+    pattern: "[01]|[01]?[.,]\\d+|2([.,]0+)?",
+    title: "Write a number from 0 to 2, such as 0.7.",
+    value: 0,
+    placeholder: "default",
+  });
   #send = html("button", { type: "submit", class: "button button-primary" }, "Ask");
   #stop = button("Stop", () => this.#stopping.abort(), { class: "button", hidden: true });
   #answer = html("div", { class: "answer", "data-state": "empty" }, "The answer appears here.");
@@ -89,7 +98,7 @@ export class GatewayPlayground extends HTMLElement {
       model: this.#model.value.trim(),
       messages: [{ role: "user", content: this.#question.value }],
       stream: this.#stream.input.checked,
-      temperature: this.#temperature.value === "" ? null : this.#temperature.valueAsNumber,
+      temperature: this.#temperature.value === "" ? null : Number(this.#temperature.value.replace(",", ".")),
       isFresh: this.#fresh.input.checked,
       key: this.#key.value.trim(),
     };
