@@ -9,7 +9,7 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from secrets import token_hex
-from typing import Final
+from typing import Final, cast
 
 import trio
 
@@ -75,7 +75,7 @@ class RedisBook:
 
     async def teams_of_holds(self, tenant: str) -> dict[str, str]:
         try:
-            teams = await self._redis.client.hgetall(_keys_of(tenant)[-1])
+            teams = cast("dict[bytes, bytes]", await self._redis.client.hgetall(_keys_of(tenant)[-1]))
         except FAILURES as error:
             self._redis.failed(error)
             raise ServiceUnavailable(str(error)) from error

@@ -170,8 +170,9 @@ class Share:
         self.money.recorded = min(self.money.recorded, self._recording)
         requests_max, since = account.parallel_requests_max or 0, start_of(kind, period)
         team = account.team_name if self.former_team is None else self.former_team
-        rest = (self.waited_s, max(0, money[1] - advance - self.unlikely), team)
-        return Claim(account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, *rest)
+        rest = (self.waited_s, max(0, money[1] - advance - self.unlikely))
+        claim = Claim(account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, *rest)
+        return claim._replace(team=team)
 
     def accept(self, grant: Grant) -> None:
         """Go by the book's answer."""
