@@ -74,6 +74,18 @@ def _on_its_loop(method: _Method) -> _Method:
     return cast("_Method", call)
 
 
+def _about_ignored_peers(options: NodeOptions, members: tuple[int, ...]) -> str:
+    """A sentence for the log if the peers of a restart are not the members; "" if they are."""
+    peers = set(options.peers)
+    # A node that joins needs to name only one member.
+    if peers == set(members) or (options.joins and peers.issubset(members)):
+        return ""
+    return (
+        f"the peers of node {options.id} are {sorted(peers)}, but its data folder has the members {list(members)}. "
+        "The list of peers changes no members: use `quartet raft member`, or add_member and remove_member in a program"
+    )
+
+
 class Replica(Peering):
     """A node with a state machine of your own. `run` first, or use `open_replica`."""
 
@@ -248,6 +260,8 @@ class Replica(Peering):
         """Find out whether a folder with a log can go on as it is, and count the start."""
         options, directory, members = self.options, self.directory, self._numbers_on_disk
         assert directory is not None
+        if members and (remark := _about_ignored_peers(options, members)):
+            self._log(remark)
         if directory.is_restored:
             directory = await begin(replace(options, group=directory.name or ""), self._log, self._wait, directory)
         elif members and (reason := await find_group_conflict(options, directory, members)):

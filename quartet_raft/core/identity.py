@@ -104,6 +104,8 @@ def decide_start(node: Newcomer, reports: Mapping[int, Report], has_waited: bool
     `has_waited` says that the peers that did not answer have had time to start. `random_id` is new at each call.
     """
     begun = {number: report for number, report in reports.items() if report.has_begun and _may_join(node, report)}
+    earlier = _earlier_restores(node, reports)
+    begun = {number: report for number, report in begun.items() if report.group.identity not in earlier}
     if begun:
         return _join(node, begun, len(reports) + 1 == len(node.numbers), has_waited)
     if node.joins and not node.is_restored:
@@ -179,6 +181,22 @@ def _may_join(node: Newcomer, report: Report) -> bool:
     if node.is_restored or report.name not in (None, node.name):
         return False
     return node.joins or node.number in report.members
+
+
+def _earlier_restores(node: Newcomer, reports: Mapping[int, Report]) -> set[str]:
+    """The identities of the groups from the same backup in which another folder has had this restored node's number.
+
+    Such a group would refill the node, and so undo the restore.
+    """
+    if not node.is_restored:
+        return set()
+    identities = set()
+    for report in reports.values():
+        token = dict(report.group.founders).get(node.number)
+        has_taken_part = token is not None or report.met != 0
+        if report.group.identity and _is_for(node, report) and has_taken_part and token != node.founder.token:
+            identities.add(report.group.identity)
+    return identities
 
 
 def _why_not_found(node: Newcomer, reports: Mapping[int, Report]) -> str:
@@ -259,9 +277,15 @@ def _advance(
 def _strangers(node: Newcomer, reports: Mapping[int, Report]) -> str:
     """Name the peers that answer for another group, as the end of a sentence."""
     found = []
+    earlier = _earlier_restores(node, reports)
     for number, report in sorted(reports.items()):
         if report.name not in (None, node.name):
             found.append(f"node {number} has --group {report.name!r}, and this node {node.name!r}: use one name")
+        elif report.group.identity in earlier:
+            found.append(
+                f"node {number} is in the group of an earlier restore of this backup: restore that node again, too, "
+                "or join its group with an empty folder"
+            )
         elif report.has_begun and node.is_restored:
             found.append(f"node {number} is in a group that did not begin with this backup: an empty folder joins it")
         elif report.has_begun:

@@ -52,7 +52,7 @@ class Members:
     ) -> None:
         """`is_current` says by number whether a peer runs this version; `why_not_add` checks a node at an address.
 
-        `left` is called with each member whose removal is committed.
+        `left` ends a member's connections, so that it greets again. It is called when a removal is committed.
         """
         self._left = left
         self._seen_members: set[int] = set()
@@ -71,6 +71,7 @@ class Members:
         while True:
             if self._is_removed():
                 self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
+            self._note_joiners()
             self._note_leavers()
             self._connect()
             self._directory.all_upgraded = self.all_upgraded()
@@ -88,9 +89,16 @@ class Members:
         directory.was_member = directory.was_member or is_member
         return directory.was_member and not is_member
 
+    def _note_joiners(self) -> None:
+        """Make a new member tell its address again, if another node with its number has greeted since."""
+        for member in set(self._runner.node.configuration.members) - self._seen_members:
+            known = self._directory.peers.get(number_of(member))
+            if known is not None and known.member not in (0, member):
+                self._left(member)
+            self._seen_members.add(member)
+
     def _note_leavers(self) -> None:
         node = self._runner.node
-        self._seen_members.update(node.configuration.members)
         if node.configuration_index > node.commit_index:
             return
         for member in self._seen_members.difference(node.configuration.members):

@@ -7,7 +7,7 @@ from typing import Any
 
 import trio
 
-from quartet_raft.core.configuration import number_of
+from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.identity import RECOVER_HINT, Group, Wait, is_same_group
 from quartet_raft.core.leaders import forked_term, merged
@@ -130,7 +130,24 @@ class Peering:
         here = self.transport.member_at(number) if self.transport is not None else 0
         if here in node.configuration.members and here not in (0, greeting.member):
             return {"refused": f"node {number} runs already, at {directory.peers[number].address}"}
+        if here != greeting.member and self._claims_a_members_number(greeting, node.configuration, directory):
+            text = f"node {number} is a member at {directory.peers[number].address}"
+            command = f"quartet raft member replace {number} {greeting.address}"
+            return {"refused": f"{text}. If that node is gone for good, run `{command}`. If not, use another number"}
         return {}
+
+    @staticmethod
+    def _claims_a_members_number(greeting: Greeting, configuration: Configuration, directory: Directory) -> bool:
+        """Whether a node that was never added calls with a member's number from another address.
+
+        The leader refills whichever node answers at a member's address, so only an operator may change the address
+        to such a node. A caller that is a member by its own log was added while this node was behind.
+        """
+        number = number_of(greeting.member)
+        if greeting.configuration >= 0 or greeting.member in configuration.members:
+            return False
+        known = directory.peers.get(number)
+        return number in numbers_in(configuration) and known is not None and known.address not in ("", greeting.address)
 
     async def meet(self, greeting: Greeting) -> None:
         """Write down a peer, before any of its messages counts."""

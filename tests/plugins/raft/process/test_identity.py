@@ -161,18 +161,20 @@ async def test_one_backup_restored_twice_makes_two_groups(tmp_path: Path) -> Non
         await start_restored(1, 2, 3)
         await nodes.put(1, "owner", "first")
         await nodes.settled(1, 2, 3)
-        # One member that is restored again has forgotten its votes, so it comes back as a new member.
+        # The second restore goes machine by machine. The running nodes must not refill a restored one.
+        await nodes.stop(1)
+        await start_restored(1)
+        await eventually(lambda: "earlier restore" in nodes.processes[1].waits_for)
+        await nodes.stop(2)
+        await start_restored(2)
+        assert await nodes.get(1, "owner") is None
+        await nodes.put(1, "owner", "second")
+        await eventually(lambda: "started apart" in str(nodes.processes[3].transport.refusals()))
+
         await nodes.stop(3)
         await start_restored(3)
-        assert await nodes.get(3, "owner") == "first"
+        assert await nodes.get(3, "owner") == "second"
         await nodes.settled(1, 2, 3)
-        assert directory_of(nodes, 3).member != 3
-
-        await nodes.stop(1, 2, 3)
-        await start_restored(1, 2)
-        await nodes.put(1, "owner", "second")
-        await nodes.start(3, among=(1, 2, 3))
-        assert "started apart" in await refusal_of(nodes, 3)
 
 
 @pytest.mark.slow
