@@ -25,6 +25,8 @@ from quartet_raft.blocking import open_blocking_replica as open_blocking_replica
 from quartet_raft.core.sessions import Machine as Machine
 from quartet_raft.core.settings import Settings as Settings
 from quartet_raft.machine import MachineError as MachineError
+from quartet_raft.network.folder import NodeRemoved as NodeRemoved
+from quartet_raft.network.folder import NotThisGroup as NotThisGroup
 from quartet_raft.network.members import MembershipError as MembershipError
 from quartet_raft.replica import Replica as Replica
 from quartet_raft.replica import open_replica as open_replica
@@ -36,7 +38,9 @@ __all__ = [
     "Machine",
     "MachineError",
     "MembershipError",
+    "NodeRemoved",
     "NotTaken",
+    "NotThisGroup",
     "OutcomeUnknown",
     "Replica",
     "ReplicaStopped",

@@ -1,5 +1,6 @@
 """Checks the arguments that a program gives the library, and brings their usual forms into one."""
 
+import logging
 import math
 import os
 import ssl
@@ -10,10 +11,12 @@ from typing import Any, Final, TypeAlias
 
 from quartet_raft.core.settings import Settings
 from quartet_raft.network.directory import Address, parse_address
-from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.options import SECRET_BYTES_MIN, NodeOptions
 
 AddressLike: TypeAlias = str | tuple[str, int]
 BYTES: Final = (bytes, bytearray, memoryview)
+
+_log = logging.getLogger("quartet_raft")
 
 _KINDS: Final[dict[str, tuple[Any, str]]] = {
     "joins": (int | None, "True or False"),
@@ -83,9 +86,19 @@ def options_of(
         options["listen"] = address_of("listen", options["listen"])
     if isinstance(options.get("secret"), str):
         options["secret"] = options["secret"].encode()
+    if "secret" in options:
+        _check_secret(options["secret"])
     if "settings" in options:
         options["settings"] = _whole(options["settings"])
     return NodeOptions(number, _addresses(peers), Path(data_dir), **options)
+
+
+def _check_secret(secret: bytes) -> None:
+    """A short secret only gets a warning, because a running group may depend on it."""
+    if not secret:
+        raise ValueError("secret is empty, so any node could join: give a secret, or leave the option out")
+    if len(secret) < SECRET_BYTES_MIN:
+        _log.warning("the secret is easy to guess: use at least %d random bytes", SECRET_BYTES_MIN)
 
 
 def _addresses(peers: Mapping[int, AddressLike]) -> dict[int, Address]:

@@ -55,6 +55,8 @@ def check_machine(
         raise TypeError("check_machine takes the machine's class, and lists of bytes as commands and queries")
     if any("<" in getattr(one, "__qualname__", "") for one in (factory, previous)):
         raise TypeError("other processes cannot import a lambda or a local class: define it at the top of a module")
+    if not commands:
+        warnings.warn("check_machine got no commands, so it checks only the initial state", stacklevel=2)
     runs = []
     with ExitStack() as stack:
         lives: list[_Life] = ["runs", *_LIVES]

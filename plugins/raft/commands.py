@@ -1,5 +1,6 @@
 """Raft on the command line: `quartet raft sim | soak | shrink | rules`."""
 
+import os
 import platform
 import sys
 import time
@@ -53,8 +54,46 @@ def _plan(text: str) -> Plan:
         raise ArgumentTypeError(str(error)) from None
 
 
+def _writable(text: str) -> Path:
+    """A file for a report. It is checked at once, because the report comes only after a long run."""
+    file = Path(text)
+    if text.endswith("/") or os.path.isdir(file):
+        raise ArgumentTypeError(f"{text} is a folder: name a file")
+    if not os.path.isdir(file.parent):
+        raise ArgumentTypeError(f"{text} cannot be written: there is no folder {file.parent}")
+    if not os.access(file if os.path.exists(file) else file.parent, os.W_OK):
+        raise ArgumentTypeError(f"{text} cannot be written: check its permissions")
+    return file
+
+
+async def _write_report(file: Path, text: str) -> bool:
+    """Returns False after it has printed an error."""
+    try:
+        await trio.Path(file).write_text(text)
+    except OSError as error:
+        sys.stderr.write(f"{file} was not written: {error.strerror or error}\n")
+        return False
+    return True
+
+
 def _add_rule(parser: ArgumentParser) -> None:
     parser.add_argument("--rule", type=_rule, default="", metavar="NAME", help="run nodes without this rule")
+
+
+def _add_run_options(parser: ArgumentParser, seed: int, about_seed: str) -> None:
+    """Add the options that choose one run."""
+    choice = parser.add_mutually_exclusive_group()
+    # argparse converts a default that is a string. It would not notice an option whose value is the default itself.
+    choice.add_argument("--seed", type=_count, default=str(seed), help=f"{about_seed}; default {seed}")
+    choice.add_argument("--link", type=_plan, default=None, metavar="LINK", help="the run of a link instead")
+
+
+def _refuses_rule(arguments: Namespace) -> bool:
+    """Whether `--rule` contradicts `--link`, which decides the whole run. Prints the error."""
+    if arguments.link is None or arguments.rule in ("", arguments.link.rule):
+        return False
+    sys.stderr.write("--rule cannot change the run of --link: give --seed with --rule, or --link alone\n")
+    return True
 
 
 def _chosen_plan(arguments: Namespace) -> Plan:
@@ -80,8 +119,7 @@ async def _each(steps: Iterator[T]) -> T:
 
 
 def _sim_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--seed", type=_count, default=1, help="which run; default 1")
-    parser.add_argument("--link", type=_plan, default=None, metavar="LINK", help="the run of a link instead")
+    _add_run_options(parser, 1, "which run")
     parser.add_argument("--steps", type=_count, default=None, help="stop after so many events")
     parser.add_argument("--trace", action="store_true", help="print each step with its actions of the specification")
     _add_rule(parser)
@@ -115,6 +153,8 @@ def _run_steps(world: World, steps_max: int | None, *, trace: bool) -> Outcome:
 
 async def _sim(ctx: PluginContext, arguments: Namespace) -> int:
     """Run one plan and print the result. Exit code 0 if no guarantee was violated, else 1."""
+    if _refuses_rule(arguments):
+        return 2
     plan = _chosen_plan(arguments)
     # The specification objects to what a node without a rule does, before anything comes of it: `--trace` shows that.
     world = world_of(plan, spec=arguments.trace or not plan.rule)
@@ -142,7 +182,7 @@ def _soak_arguments(parser: ArgumentParser) -> None:
     )
     parser.add_argument("--first", type=_count, default=0, help="the first seed; default 0")
     parser.add_argument("--no-spec", action="store_true", help="leave the TLA+ specification out, which is quicker")
-    parser.add_argument("--report", type=Path, default=None, metavar="FILE", help="write a summary as Markdown")
+    parser.add_argument("--report", type=_writable, default=None, metavar="FILE", help="write a summary as Markdown")
     _add_rule(parser)
     parser.epilog = "example: quartet raft soak --seeds 10000 --report soak.md"
 
@@ -162,8 +202,8 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
         arguments.first, arguments.seeds, total, time.process_time() - started, has_spec, platform.python_version()
     )
     print_result(reports.soak_document(run))
-    if arguments.report is not None:
-        await trio.Path(arguments.report).write_text(reports.soak_page(run))
+    if arguments.report is not None and not await _write_report(arguments.report, reports.soak_page(run)):
+        return 1
     return 1 if total.failures else 0
 
 
@@ -174,8 +214,7 @@ SOAK: Final = Command("soak", "Simulate many seeds and report violations.", _soa
 
 
 def _shrink_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--seed", type=_count, default=0, help="the failing run; default 0")
-    parser.add_argument("--link", type=_plan, default=None, metavar="LINK", help="the run of a link instead")
+    _add_run_options(parser, 0, "the failing run")
     parser.add_argument("--runs", type=_count, default=RUNS_MAX, help=f"runs to try at most; default {RUNS_MAX}")
     _add_rule(parser)
     parser.epilog = "example: quartet raft shrink --seed 30 --rule term-and-vote-persisted"
@@ -183,6 +222,8 @@ def _shrink_arguments(parser: ArgumentParser) -> None:
 
 async def _shrink(ctx: PluginContext, arguments: Namespace) -> int:
     """Shorten a failing run; prints it with its link. Exit code 2 when it breaks none."""
+    if _refuses_rule(arguments):
+        return 2
     plan = _chosen_plan(arguments)
     try:
         small = shrink(plan, runs_max=arguments.runs)
@@ -206,7 +247,7 @@ def _rules_arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--seeds-max", type=_count, default=RULE_SEEDS_MAX, help=f"seeds to try for each; default {RULE_SEEDS_MAX:,}"
     )
-    parser.add_argument("--write", type=Path, default=None, metavar="FILE", help="write the table as Markdown")
+    parser.add_argument("--write", type=_writable, default=None, metavar="FILE", help="write the table as Markdown")
     _add_rule(parser)
     parser.epilog = "example: quartet raft rules --write rules.md"
 
@@ -223,7 +264,9 @@ async def _rules(ctx: PluginContext, arguments: Namespace) -> int:
         sys.stderr.write(reports.rule_line(promise, spec) + "\n")
     print_result({"rules": [reports.rule_document(*row) for row in rows]})
     if arguments.write is not None:
-        await trio.Path(arguments.write).write_text(reports.rules_page(rows, arguments.seeds_max))
+        page = reports.rules_page(rows, arguments.seeds_max)
+        if not await _write_report(arguments.write, page):
+            return 1
     return 0 if all(promise.seeds for promise, _ in rows) else 1
 
 

@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 import trio
 
 from host.api import HttpProblem, OutcomeUnknown
+from plugins.raft.receipts import Repeat
 from quartet_raft.core.kv import MISMATCH, MISSING, OK, Operation, encode_operation
 from quartet_raft.core.sessions import EXPIRED, REGISTERED, STALE, register_command, session_command
 from quartet_raft.core.store import FULL
@@ -36,6 +37,15 @@ class Answer(NamedTuple):
     node: int
     term: int
     ms: float
+    is_retry_index: bool = False
+    """Whether an earlier entry, which this node does not know, has applied the write."""
+
+    def place(self) -> dict[str, object]:
+        """The fields of an HTTP answer that say where and when the operation ran."""
+        fields: dict[str, object] = {"index": self.index, "term": self.term, "node": self.node, "ms": self.ms}
+        if self.is_retry_index:
+            fields["is_retry_index"] = True
+        return fields
 
 
 async def register(runner: NodeRunner, timeout_s: float) -> int:
@@ -79,6 +89,21 @@ async def write_command(runner: NodeRunner, command: bytes, session: Session | N
     if result == FULL:
         raise HttpProblem(507, "the store is at its quota: delete keys, or raise --quota-bytes", type="no-space")
     return _answer(runner, applied.index, result, started)
+
+
+def as_first_answered(answer: Answer, repeat: Repeat | None) -> Answer:
+    """Give a retry the index and term of the entry that applied it. Raises HttpProblem 409 if it is no retry."""
+    if repeat is None:
+        return answer
+    if repeat.first is None:
+        return answer._replace(is_retry_index=True)
+    if repeat.is_other_write:
+        detail = (
+            f"the session has used Raft-Sequence {repeat.first.sequence} for another write. "
+            "Nothing was written: give each new write a higher number"
+        )
+        raise HttpProblem(409, detail, type="sequence-used")
+    return answer._replace(index=repeat.first.entry_index, term=repeat.first.term)
 
 
 async def read(runner: NodeRunner, key: bytes, timeout_s: float, *, lease: bool = False) -> Answer:

@@ -6,7 +6,7 @@ commands of a session from 1, one under way at a time, and send one whose outcom
 
 from dataclasses import replace
 from typing import Any, Final, Protocol
-from urllib.parse import quote
+from urllib.parse import quote, unquote_to_bytes
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -16,6 +16,7 @@ from plugins.raft.kv_client import Answer, Session
 from quartet_raft.core import kv
 
 KEY_BYTES_MAX: Final = 256
+_PRECONDITIONS: Final = ("If-Match", "If-None-Match", "If-Unmodified-Since")
 
 
 class Store(Protocol):
@@ -46,6 +47,7 @@ class KeyAnswer(BaseModel):
     term: int
     node: int
     ms: float
+    is_retry_index: bool = Field(False, description="The write was applied earlier than `index`, which is the retry's.")
 
 
 class SessionAnswer(BaseModel):
@@ -69,7 +71,7 @@ _SESSION: Final = (
 _BAD: Final = {422: "Not a key, a node or a session", 429: "Too many requests", 503: _UNAVAILABLE}
 _DOWN: Final = {409: "The node is down"}
 _CONFLICT: Final = {
-    409: "The session is unknown or has a later command, the node is down, or the expected value is not there"
+    409: "The session is unknown or has used this number, the node is down, or the expected value is not there"
 }
 
 
@@ -105,7 +107,7 @@ class KvRoutes:
 
     @Operation(
         "GET",
-        "/{key}",
+        "/{key:path}",
         "Read a key, linearizably",
         parameters=(NODE_PARAMETER, STALE_PARAMETER),
         responses={200: KeyAnswer, 404: "No such key", **_DOWN, **_BAD},
@@ -118,7 +120,7 @@ class KvRoutes:
 
     @Operation(
         "PUT",
-        "/{key}",
+        "/{key:path}",
         "Write a key",
         request=PutRequest,
         parameters=(NODE_PARAMETER, *_SESSION),
@@ -127,8 +129,11 @@ class KvRoutes:
     )
     async def put(self, request: Request) -> Response:
         self._may(request)
-        key = self.key_of(request)
+        refuse_preconditions(request)
+        key = require_name(self.key_of(request))
         wish = await request.json(PutRequest, 16 * 1024)
+        if expects_null(wish):
+            raise HttpProblem(422, 'expected cannot be null in the lab: write "" for a missing key, or leave it out')
         if wish.expected is None:
             operation = kv.Operation("put", key, wish.value.encode())
         else:
@@ -138,7 +143,7 @@ class KvRoutes:
 
     @Operation(
         "DELETE",
-        "/{key}",
+        "/{key:path}",
         "Delete a key",
         parameters=(NODE_PARAMETER, *_SESSION),
         admin=True,
@@ -146,14 +151,22 @@ class KvRoutes:
     )
     async def delete(self, request: Request) -> Response:
         self._may(request)
+        refuse_preconditions(request)
         key = self.key_of(request)
         answer = await self._store.write(kv.Operation("delete", key), session_of(request), node_of(request))
         return answer_of(key, answer)
 
     @staticmethod
     def key_of(request: Request) -> bytes:
-        """The key in the path."""
-        return check_key(request.params.get("key", "sessions"))
+        """The key in the path. Raises HttpProblem."""
+        key = request.params.get("key", "sessions")
+        # The server has replaced each byte that is not UTF-8, so different keys would become the same key.
+        if "\N{REPLACEMENT CHARACTER}" in key:
+            try:
+                unquote_to_bytes(request.scope["raw_path"]).decode()
+            except UnicodeDecodeError:
+                raise HttpProblem(400, "the key in the path is not UTF-8") from None
+        return check_key(key)
 
     @staticmethod
     def path_of(key: bytes) -> str:
@@ -172,8 +185,27 @@ def answer_of(key: bytes, answer: Answer, value: str | None = None) -> Response:
         raise HttpProblem(404, f"there is no key {key.decode()!r}, as of entry {answer.index}", index=answer.index)
     if value is None and answer.value is not None:
         value = answer.value.decode("utf-8", "replace")
-    document = {"key": key.decode(), "value": value, "index": answer.index, "term": answer.term}
-    return json_response(document | {"node": answer.node, "ms": answer.ms})
+    return json_response({"key": key.decode(), "value": value, **answer.place()})
+
+
+def expects_null(body: BaseModel) -> bool:
+    """Whether the body of a PUT has `"expected": null`, which differs from a body without that member."""
+    return "expected" in body.model_fields_set and vars(body)["expected"] is None
+
+
+def refuse_preconditions(request: Request) -> None:
+    """Raise HttpProblem 422 for a write that HTTP's own headers make conditional. Keys have no ETag and no date."""
+    for name in _PRECONDITIONS:
+        if request.headers.get(name.lower()) is not None:
+            detail = f"the store does not support the header {name}: put the condition into the body of the request"
+            raise HttpProblem(422, detail)
+
+
+def require_name(key: bytes) -> bytes:
+    """A key that gets a value. Raises HttpProblem 422 for the empty key, which clients can still read and delete."""
+    if not key:
+        raise HttpProblem(422, "the key is empty: give it a name")
+    return key
 
 
 def check_key(text: str) -> bytes:

@@ -3,7 +3,7 @@
 import json
 import os
 import sys
-from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
+from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, BooleanOptionalAction, Namespace
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
@@ -26,6 +26,7 @@ ON_NODE: Final = {
     "snapshot": "let a node take a snapshot",
 }
 SCENARIO_TIMEOUT_S: Final = 60.0
+_USUAL_RULES: Final = {"pre_vote": True, "check_quorum": True, "lease_reads": False}
 _SUMMARIES: Final = {"state": "cluster leader term commit voters learners lost", "topologies": "name title"}
 
 
@@ -114,7 +115,7 @@ def _nodes(order: _Order) -> None:
     disk = order("disk", "fill, slow, damage or mend a disk", lambda given: _act(given, "node", "state", "slow_ms"))
     disk.add_argument("node", type=_node)
     disk.add_argument("state", choices=["ok", "full", "slow", "torn", "flipped"])
-    disk.add_argument("--slow-ms", type=int, help="how much longer an fsync takes; default 100")
+    disk.add_argument("--slow-ms", type=int, help="with slow: how much longer an fsync takes; default 100")
 
 
 def _network(order: _Order) -> None:
@@ -125,12 +126,17 @@ def _network(order: _Order) -> None:
         link.add_argument("from_", type=_node, metavar="from")
         link.add_argument("to", type=_node)
         link.add_argument("--both", action="store_true", help="in both directions")
-    names = ("delay_ms", "jitter_ms", "loss", "duplicate")
+    names = {
+        "delay_ms": "how long a message takes",
+        "jitter_ms": "how much longer a message may take, at random",
+        "loss": "lost messages in permille; 100 is 10 %%",
+        "duplicate": "messages that arrive twice, in permille",
+    }
     links = order("link", "delay, drop or duplicate messages", lambda given: _act(given, "from_", "to", *names))
     links.add_argument("--from", type=_node, dest="from_", help="all nodes when it is left out")
     links.add_argument("--to", type=_node, help="likewise")
-    for name in names:
-        links.add_argument(f"--{name.replace('_', '-')}", type=int)
+    for name, text in names.items():
+        links.add_argument(f"--{name.replace('_', '-')}", type=int, help=text)
 
 
 def _store(order: _Order) -> None:
@@ -147,12 +153,13 @@ def _store(order: _Order) -> None:
 def _whole(order: _Order) -> None:
     order("heal", "undo all faults and restart dead nodes", _act)
     order("reset", "start a fresh cluster", _act)
-    rules = order(
-        "rules", "restart all with other rules", lambda given: _act(given, "pre_vote", "check_quorum", "lease_reads")
+    rules = order("rules", "restart all with other rules", lambda given: _act(given, *_USUAL_RULES))
+    for name in _USUAL_RULES:
+        rules.add_argument(f"--{name.replace('_', '-')}", action=BooleanOptionalAction)
+    rules.epilog = (
+        "A rule that you do not name stays as it is. "
+        "Without any option, pre-vote and check-quorum are turned on, and lease reads off."
     )
-    rules.add_argument("--no-pre-vote", action="store_false", dest="pre_vote")
-    rules.add_argument("--no-check-quorum", action="store_false", dest="check_quorum")
-    rules.add_argument("--lease-reads", action="store_true")
     topology = order("topology", "run a scenario", lambda given: _act(given, "name"))
     topology.add_argument("name")
     topology.add_argument("--wait", action="store_true", help="wait until the time without a leader is measured")
@@ -196,10 +203,14 @@ async def _lab(ctx: PluginContext, given: Namespace) -> int:
     client = open_client(base_url=given.url, **options) if given.url else ctx.open_host_client(**options)
     try:
         async with client:
+            if given.order == "rules":
+                await _fill_in_rules(client, given)
             wish: _Request = given.build(given)
             answer = await client.request(wish.method, wish.path, json=wish.body)
             if answer.is_success and getattr(given, "wait", False):
                 answer = await _scenario(client)
+    except httpx.HTTPStatusError as error:
+        answer = error.response
     except (httpx.TransportError, httpx.InvalidURL) as error:
         sys.stderr.write(f"nothing answers at {client.base_url}: {error} — start `quartet run`, or set --url\n")
         return 1
@@ -213,6 +224,17 @@ async def _lab(ctx: PluginContext, given: Namespace) -> int:
     shown = document["scenario"] if getattr(given, "wait", False) else document
     print_result(shown, summary=_SUMMARIES.get(given.order, ""))
     return 0
+
+
+async def _fill_in_rules(client: httpx.AsyncClient, given: Namespace) -> None:
+    """Give each rule that the command does not name its present value, or its usual one if it names none."""
+    unnamed = [name for name in _USUAL_RULES if getattr(given, name) is None]
+    values = _USUAL_RULES
+    if len(unnamed) < len(_USUAL_RULES):
+        answer = await client.get(f"{API}/state")
+        values = answer.raise_for_status().json()["cluster"]
+    for name in unnamed:
+        setattr(given, name, values[name])
 
 
 async def _scenario(client: httpx.AsyncClient) -> httpx.Response:

@@ -16,6 +16,8 @@ _ITEM: Final = struct.Struct("<qqI")
 _VERSION: Final = b"version"
 _VERSION_CLIENT: Final = -1
 """No session can be this client. In a snapshot, its sequence is the group's version, and its result the annex."""
+_RECEIPTS_CLIENT: Final = -2
+"""Nor this one. In a snapshot, its result is the receipts. Releases up to 0.2.0 keep it as their oldest session."""
 
 COMMAND_HEAD_BYTES: Final = _COMMAND.size
 REGISTERED: Final = b"="
@@ -116,8 +118,12 @@ class Sessions:
         if sequence > last[0]:
             last = (sequence, self._apply_command(data[COMMAND_HEAD_BYTES:]))
             result = last[1]
+            self._note_write(client, sequence, entry)
+        elif sequence == last[0]:
+            result = last[1]
+            self._note_repeat(client, sequence, entry)
         else:
-            result = last[1] if sequence == last[0] else STALE
+            result = STALE
         clients[client] = last
         return result
 
@@ -144,8 +150,10 @@ class Sessions:
     def _head(self) -> bytes:
         annex = self._snapshot_annex()
         clients = self.clients
+        # A release that takes these two for sessions must drop them before any real one.
+        if receipts := self._snapshot_receipts():
+            clients = {_RECEIPTS_CLIENT: (0, receipts)} | clients
         if annex or self.group_version > 1:
-            # A release that takes this for a session must drop it before any real one.
             clients = {_VERSION_CLIENT: (self.group_version, annex)} | clients
         parts = [struct.pack("<qI", self.applied_index, len(clients))]
         for client, (sequence, result) in clients.items():
@@ -157,6 +165,7 @@ class Sessions:
         clients: dict[int, tuple[int, bytes]] = {}
         if not data:
             self.applied_index, self.clients = 0, clients
+            self._restore_receipts(b"")
             self._require_version(1)
             self._restore_machine(b"")
             return
@@ -174,10 +183,26 @@ class Sessions:
         # The index comes first, because a machine may ask for it while it restores.
         self.applied_index, self.clients = applied_index, clients
         version, annex = clients.pop(_VERSION_CLIENT, (1, b""))
+        _, receipts = clients.pop(_RECEIPTS_CLIENT, (0, b""))
+        self._restore_receipts(receipts)
         self._require_version(version)
         self._restore_machine(data[at:])
         if annex and (restore_annex := getattr(self.machine, "restore_annex", None)):
             restore_annex(annex)
+
+    # --- Receipts, which a subclass may keep. They are no part of the replicated state.
+
+    def _note_write(self, client: int, sequence: int, entry: Entry) -> None:
+        """The entry has applied a new command of a session."""
+
+    def _note_repeat(self, client: int, sequence: int, entry: Entry) -> None:
+        """The entry has the number of its session's last command, and was not applied."""
+
+    def _snapshot_receipts(self) -> bytes:
+        return b""
+
+    def _restore_receipts(self, data: bytes) -> None:
+        """Take the receipts of a snapshot; b"" if it has none."""
 
     # --- The calls of the machine, which `quartet_raft.machine` checks
 

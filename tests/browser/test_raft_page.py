@@ -185,6 +185,10 @@ def test_a_link_is_cut_one_way_and_slowed_the_other(open_page: Open) -> None:
     page.locator("#link-from").select_option("1")
     page.locator("#link-to").select_option("3")
     page.get_by_label("Delay, ms").fill("40")
+    for unclear in ("", "0.04", "1,200"):
+        page.get_by_label("Loss, %").fill(unclear)
+        page.get_by_role("button", name="Set", exact=True).click()
+        expect(page.locator("#link-said")).to_contain_text("Nothing was set")
     page.get_by_label("Loss, %").fill("10")
     page.get_by_role("button", name="Set", exact=True).click()
     expect(page.locator("#links")).to_contain_text("n1→n3 40 ms, loses 10 %")
@@ -263,6 +267,10 @@ def test_a_key_is_changed_only_if_it_holds_what_is_expected_and_deleted(open_pag
     page.get_by_label("Value", exact=True).fill("two")
     page.get_by_label("Expected value").fill("three")
     insist(page.get_by_role("button", name="Compare and set"), said, "[Tt]he key does not have the expected value")
+
+    with page.expect_request("**/kv/swapped") as sent:
+        page.get_by_label("Expected value").press("Enter")
+    assert sent.value.post_data_json == {"value": "two", "expected": "three"}
 
     page.get_by_label("Expected value").fill("one")
     insist(page.get_by_role("button", name="Compare and set"), said, "swapped = two")

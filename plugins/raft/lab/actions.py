@@ -2,9 +2,9 @@
 
 from collections.abc import Callable, Collection
 from itertools import product
-from typing import Annotated, Literal
+from typing import Annotated, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field, RootModel, field_validator
+from pydantic import BaseModel, ConfigDict, Field, RootModel, field_validator, model_validator
 
 from plugins.raft.lab.links import Link, Links
 
@@ -108,6 +108,12 @@ class DiskChange(_Strict):
     state: Literal["ok", "full", "slow", "torn", "flipped"]
     slow_ms: int = Field(100, ge=1, le=2000)
 
+    @model_validator(mode="after")
+    def _only_a_slow_disk_has_a_delay(self) -> Self:
+        if "slow_ms" in self.model_fields_set and self.state != "slow":
+            raise ValueError(f"slow_ms works only with the state slow, not with {self.state}")
+        return self
+
 
 class Add(_Strict):
     """One more node, with an empty disk; or a learner, to become a voter."""
@@ -186,9 +192,13 @@ def change_links(
         return "fault", f"the network is split: {action.text()}"
     if isinstance(action, LinkChange):
         sources, targets = (numbers if end is None else [number_of(end)] for end in (action.from_, action.to))
-        for a, b in product(sources, targets):
-            if a != b:
-                action.change(links.link(a, b))
+        pairs = [(a, b) for a, b in product(sources, targets) if a != b]
+        if not pairs:
+            raise NotDone("a link goes from one node to another")
+        if (action.delay_ms, action.jitter_ms, action.loss, action.duplicate) == (None, None, None, None):
+            raise NotDone("nothing would change: give delay_ms, jitter_ms, loss or duplicate")
+        for a, b in pairs:
+            action.change(links.link(a, b))
         return "fault", action.text()
     a, b = number_of(action.from_), number_of(action.to)
     if a == b:

@@ -11,12 +11,14 @@ from zlib import crc32
 import trio
 
 from host.api import Request
+from plugins.raft.receipts import ReceiptSessions
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.messages import Entry, Snapshot
 from quartet_raft.core.node import Durable
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.store import Store
 from quartet_raft.core.store.history import BUMP
+from quartet_raft.machine import MachineError
 from quartet_raft.network.directory import Address, Directory, Peer, forget_founder, group_of, holds_a_log
 from quartet_raft.snapshot_task import Frozen
 from quartet_raft.storage import Storage, StorageDamaged, StorageError
@@ -76,11 +78,14 @@ def _read_backup(file: Path) -> tuple[Snapshot, int]:
 def load_store(snapshot: Snapshot | None, entries: tuple[Entry, ...] = ()) -> tuple[Sessions, Store]:
     """The store after a snapshot and further entries. Raises ValueError if the snapshot is no store's."""
     store = Store()
-    sessions = Sessions(store)
+    sessions = ReceiptSessions(store)
     store.index = lambda: sessions.applied_index
-    sessions.restore(snapshot.data[:] if snapshot else b"")
-    for entry in entries:
-        sessions.apply(entry)
+    try:
+        sessions.restore(snapshot.data[:] if snapshot else b"")
+        for entry in entries:
+            sessions.apply(entry)
+    except MachineError as error:
+        raise ValueError(str(error.__cause__ or error)) from error
     return sessions, store
 
 

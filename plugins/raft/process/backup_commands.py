@@ -3,8 +3,9 @@
 import os
 import ssl
 import sys
-from argparse import ArgumentParser, Namespace
-from functools import partial
+import tempfile
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
+from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
@@ -33,11 +34,26 @@ _HUNG_UP: Final = (
     "etcd closed the connection, as it does without a valid client certificate. "
     "Give --cert and --key, with a certificate of etcd's --trusted-ca-file. etcd's log has the reason\n"
 )
+_NO_LIFETIMES: Final = (
+    "warning: this is a node of Quartet, and etcd's API does not show the lifetimes that keys got with ttl_s. "
+    "Such keys never expire in the copy. To keep their lifetimes, use `quartet raft backup` and `restore` instead\n"
+)
+
+
+def _backup_file(text: str) -> Path:
+    """Where a backup goes. Only a plain file can be checked first, and then take the place of the earlier backup."""
+    if text == "-":
+        raise ArgumentTypeError("a backup cannot go to standard output: name a file")
+    if text.endswith("/") or os.path.isdir(text):
+        raise ArgumentTypeError(f"{text} is a folder: name a file")
+    if os.path.exists(text) and not os.path.isfile(text):
+        raise ArgumentTypeError(f"{text} is a pipe, a socket or a device: name a plain file")
+    return Path(text)
 
 
 def _backup_arguments(parser: ArgumentParser) -> None:
     add_node_options(parser)
-    parser.add_argument("file", type=Path, help="where to write it")
+    parser.add_argument("file", type=_backup_file, help="where to write it")
     parser.epilog = "example: quartet raft backup store.raft-backup"
 
 
@@ -48,7 +64,9 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
 
     if not load_certificate(given):
         return 2
-    temporary = given.file.with_name(given.file.name + ".part")
+    # A symbolic link stays, and the file that it names gets the backup.
+    target = Path(await trio.to_thread.run_sync(os.path.realpath, given.file))
+    temporary: Path | None = None
     url = given.url.rstrip("/") + "/backup"
     try:
         async with open_node_client(given) as client:
@@ -61,8 +79,10 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
                         await answer.aread()
                         sys.stderr.write(f"the node refuses: {document_of(answer).get('detail', answer.status_code)}\n")
                         return 1
-                    await trio.Path(temporary).unlink(missing_ok=True)  # a leftover would keep its mode
-                    async with await trio.open_file(temporary, "xb", opener=partial(os.open, mode=0o600)) as file:
+                    # Only its owner can read a file of `mkstemp`.
+                    descriptor, name = tempfile.mkstemp(".part", f"{target.name[:50]}.", target.parent)
+                    temporary = Path(name)
+                    async with await trio.open_file(descriptor, "wb") as file:
                         async for part in answer.aiter_bytes():
                             await file.write(part)
                         await file.flush()
@@ -71,11 +91,15 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
             else:
                 raise httpx.TooManyRedirects(f"{HOPS_MAX} redirects reached no leader; the last led to {url}")
         snapshot, _ = await trio.to_thread.run_sync(read_file, temporary)
-        await trio.Path(temporary).rename(given.file)
-        await trio.to_thread.run_sync(sync_folder, given.file.parent)
+        await trio.Path(temporary).rename(target)
+        await trio.to_thread.run_sync(sync_folder, target.parent)
     except (httpx.RequestError, httpx.InvalidURL, OSError, StorageError) as error:
         sys.stderr.write(f"no backup was made: {explain_refusal(error) or error}\n")
         return 1
+    finally:
+        if temporary is not None:
+            with suppress(OSError):
+                temporary.unlink()
     print_result({"file": str(given.file), "index": snapshot.index, "bytes": len(snapshot.data)}, indent=None)
     return 0
 
@@ -135,7 +159,7 @@ def _import_arguments(parser: ArgumentParser) -> None:
 
 async def _import(ctx: PluginContext, given: Namespace) -> int:
     """Make the folders of a new group from a running etcd. Exit code 1, with the reason, when that fails."""
-    from plugins.raft.process.etcd.copying import import_etcd  # only this command needs it
+    from plugins.raft.process.etcd.copying import import_etcd, is_quartet_node  # only this command needs it
 
     url = given.url if "://" in given.url else f"{'https' if given.cacert or given.cert else 'http'}://{given.url}"
     trust, login = given.cacert or ssl.create_default_context(), next(iter(given.users_file.items()), None)
@@ -147,6 +171,8 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
             report = await trio.to_thread.run_sync(
                 import_etcd, client, login, given.data_dir, given.peers, given.group, given.bump_revision
             )
+            if await trio.to_thread.run_sync(is_quartet_node, client):
+                sys.stderr.write(_NO_LIFETIMES)
     except (httpx.HTTPError, httpx.InvalidURL, HostError, OSError, ValueError) as error:
         refusal = explain_handshake(error, "--cacert")
         sys.stderr.write(f"the etcd at {url} was not imported: {refusal or error}\n")

@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Final
 import trio
 
 from host.api import Command, HostError, PluginContext, first_error
+from quartet_raft.network.options import SECRET_BYTES_MIN
 
-SECRET_BYTES_MIN: Final = 16
 _PORT_MAX: Final = 65_535
 GC_THRESHOLDS: Final = (5_000, 5, 1_000_000)
 """Python's full garbage collection scans every log entry; 200,000 entries stall all clients for 60 ms."""
@@ -228,6 +228,11 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         problems.append(problem)
     if arguments.snapshot_every < 1:
         problems.append("--snapshot-every must be at least 1")
+    http_url = arguments.http_url.rstrip("/")
+    if http_url and "://" not in http_url:
+        http_url = f"{'https' if arguments.http_cert else 'http'}://{http_url}"
+    if http_url and not http_url.lower().startswith(("http://", "https://")):
+        problems.append(f"--http-url {http_url} must begin with http:// or https://")
     tls_server = tls_client = None
     try:
         tls_server, tls_client = _tls(arguments)
@@ -252,7 +257,7 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         arguments.snapshot_every,
         group=arguments.group,
         listen=arguments.listen,
-        http_url=arguments.http_url.rstrip("/"),
+        http_url=http_url,
         secret=arguments.secret_file,
         tls_server=tls_server,
         tls_client=tls_client,

@@ -6,7 +6,7 @@ from typing import TypeVar
 
 import trio
 from prometheus_client.registry import Collector
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from host.api import HostError, HttpProblem, OutcomeUnknown, Request, Response, Router, json_response
 from host.api import Operation as HttpOperation
@@ -18,6 +18,7 @@ from plugins.raft.process.login import knows_secret
 from plugins.raft.process.probes import add_probes, add_waiting_probes
 from plugins.raft.process.store_routes import StoreRoutes
 from plugins.raft.process.watch import Feed
+from plugins.raft.receipts import ReceiptSessions
 from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.store import Store
 from quartet_raft.health import Health
@@ -53,6 +54,8 @@ class ProcessStore:
         answer = await self.call(
             node, path, lambda: kv_client.write_command(self._runner, command, session, self._timeout_s)
         )
+        if isinstance(sessions := self._runner.machine, ReceiptSessions):
+            answer = kv_client.as_first_answered(answer, sessions.take_repeat(answer.index))
         return answer._replace(node=self._directory.number)
 
     async def read(self, key: bytes, node: int | None, *, is_stale: bool) -> Answer:
@@ -97,6 +100,13 @@ class MemberRequest(BaseModel):
 
     id: int = Field(ge=1, lt=1 << 31)
     address: str
+
+    @field_validator("id", mode="before")
+    @classmethod
+    def _is_no_boolean(cls, given: object) -> object:
+        if isinstance(given, bool):
+            raise ValueError("write the node's number")
+        return given
 
 
 def make_app(

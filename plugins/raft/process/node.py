@@ -24,6 +24,7 @@ from plugins.raft.process.store_client import StoreClient
 from plugins.raft.process.store_routes import BODY_BYTES_MAX
 from plugins.raft.process.upkeep import run_upkeep
 from plugins.raft.process.watch import Feed
+from plugins.raft.receipts import ReceiptSessions
 from quartet_raft.core.store import Limits, Store
 from quartet_raft.network.directory import Address
 from quartet_raft.network.members import Members
@@ -50,6 +51,7 @@ class NodeProcess(Replica):
         self._store = Store()
         self._feed = Feed(self._store)
         super().__init__(options, self._store, log)
+        self.machine = ReceiptSessions(self._store)
         self._store.index = self._feed.index = lambda: self.machine.applied_index
         self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for)
         self._gateway: ASGIApp = serve_starting

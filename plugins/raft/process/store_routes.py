@@ -24,7 +24,10 @@ from plugins.raft.kv_routes import (
     KvRoutes,
     answer_of,
     check_key,
+    expects_null,
     node_of,
+    refuse_preconditions,
+    require_name,
     session_of,
     wants_stale,
 )
@@ -51,7 +54,7 @@ class _Body(BaseModel):
 
 
 class PutBody(_Body):
-    """A value to write. If given, `expected` must match the current value ("" also matches a missing key)."""
+    """A value to write. If given, `expected` must match the current value. null and "" match a missing key."""
 
     value: str
     expected: str | None = None
@@ -94,6 +97,15 @@ def _value(text: str) -> bytes:
     if len(value) > VALUE_BYTES_MAX:
         raise HttpProblem(413, f"a value has at most {VALUE_BYTES_MAX:,} bytes, not {len(value):,}", type="too-large")
     return value
+
+
+def _write_of(wish: KeyWrite) -> Write:
+    key = check_key(wish.key)
+    if wish.value is not None:
+        return Write(require_name(key), _value(wish.value), _ttl_ms(wish.ttl_s))
+    if wish.ttl_s is not None:
+        raise HttpProblem(422, f"the write of {wish.key!r} deletes the key at once, so it cannot have ttl_s")
+    return Write(key, None)
 
 
 def _cursor_of(key: bytes) -> str:
@@ -146,10 +158,13 @@ class StoreRoutes(KvRoutes):
 
     @Operation("PUT", "/kv/{key:path}", "Write a key", request=PutBody, parameters=(NODE_PARAMETER,))
     async def put(self, request: Request) -> Response:
-        key = self.key_of(request)
+        refuse_preconditions(request)
+        key = require_name(self.key_of(request))
         body = await request.json(PutBody, BODY_BYTES_MAX)
         value = _value(body.value)
-        if body.ttl_s is None:
+        if expects_null(body):
+            command = await self._changes(Changes(((key, None),), (Write(key, value, _ttl_ms(body.ttl_s)),)))
+        elif body.ttl_s is None:
             expected = None if body.expected is None else _value(body.expected)
             kind: kv.Kind = "put" if expected is None else "swap"
             command = kv.encode_operation(kv.Operation(kind, key, value, expected or b""))
@@ -161,21 +176,19 @@ class StoreRoutes(KvRoutes):
 
     @Operation("POST", "/changes", "Write several keys, all or none", request=ChangesBody)
     async def change(self, request: Request) -> Response:
+        refuse_preconditions(request)
         body = await request.json(ChangesBody, BODY_BYTES_MAX)
         conditions = tuple(
             (check_key(one.key), None if one.value is None else _value(one.value)) for one in body.conditions
         )
-        writes = tuple(
-            Write(check_key(one.key), None if one.value is None else _value(one.value), _ttl_ms(one.ttl_s))
-            for one in body.writes
-        )
+        writes = tuple(_write_of(one) for one in body.writes)
         answer = await self._process.change(
             await self._changes(Changes(conditions, writes)), "/changes", session_of(request), None
         )
         if kv_client.is_mismatch(answer):
             key = answer.output[1:].decode()
             raise HttpProblem(409, f"{key!r} does not have the expected value", type="mismatch", key=key)
-        return json_response({"index": answer.index, "term": answer.term, "node": answer.node, "ms": answer.ms})
+        return json_response(answer.place())
 
     async def _changes(self, changes: Changes) -> bytes:
         """The command for changes whose lifetimes are durations."""
@@ -187,7 +200,7 @@ class StoreRoutes(KvRoutes):
         if self._machine.is_upgraded:
             return encode_changes(changes, TIMED_CHANGES)
         if not self._all_upgraded():
-            text = "ttl_s and /changes need every member upgraded and connected at least once: check /members"
+            text = "ttl_s, expected null and /changes need every member upgraded and connected once: check /members"
             raise HttpProblem(503, text, type="upgrade")
         # Older members know only lifetimes that end by a wall clock.
         now_ms = wall_clock_ms()

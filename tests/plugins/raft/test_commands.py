@@ -115,3 +115,23 @@ def test_host_may_be_named_before_and_after_the_order(words: tuple[str, str]) ->
         result = quartet(*line)
         assert result.returncode == 1
         assert f"nothing answers at {url}" in result.stderr
+
+
+@pytest.mark.parametrize("command", ["sim", "shrink"])
+@pytest.mark.parametrize("words", ["--link v2s7 --rule vote-once", "--link v2s7 --seed 1", "--link v2s7 --seed 0"])
+def test_options_that_contradict_each_other_are_refused(command: str, words: str) -> None:
+    result = quartet(command, *words.split())
+    assert (result.returncode, result.stdout) == (2, "")
+    assert words.split()[2] in result.stderr.splitlines()[-1]
+
+
+def test_rule_may_repeat_the_rule_of_a_link() -> None:
+    result = quartet("sim", "--link", "v2s7.vote-once", "--rule", "vote-once", "--steps", "5")
+    assert json.loads(result.stdout)["link"] == "v2s7.vote-once"
+
+
+@pytest.mark.parametrize("words", ["soak --seeds 1 --report", "rules --seeds-max 1 --write"])
+def test_report_without_a_folder_is_refused_before_the_run(words: str, tmp_path: Path) -> None:
+    result = quartet(*words.split(), str(tmp_path / "missing" / "report.md"))
+    assert (result.returncode, result.stdout) == (2, "")
+    assert "there is no folder" in result.stderr

@@ -174,15 +174,15 @@ def test_secret_is_turned_on_one_node_at_a_time_while_threads_count(tmp_path):
     with ExitStack() as stack, ThreadPoolExecutor(8) as pool:
         stacks = {number: stack.enter_context(ExitStack()) for number in peers}
 
-        def restart(number, secret):
+        def restart(number, **options):
             stacks[number].close()
-            opening = open_blocking_replica(number, peers, tmp_path / str(number), Counter(), secret=secret)
+            opening = open_blocking_replica(number, peers, tmp_path / str(number), Counter(), **options)
             return stacks[number].enter_context(opening)
 
-        replicas = {number: restart(number, "") for number in peers}
+        replicas = {number: restart(number) for number in peers}
         results = [replica.propose(b"1", 60) for replica in replicas.values()]
         for number, writer in ((1, 3), (2, 1), (3, 3)):
-            replicas[number] = restart(number, "sixteen letters!")
+            replicas[number] = restart(number, secret="sixteen letters!")
             results += pool.map(replicas[writer].propose, [b"1"] * 20, [60] * 20)
         assert sorted(map(int, results)) == list(range(1, 64))
 

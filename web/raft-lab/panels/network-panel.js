@@ -123,7 +123,13 @@ export class NetworkPanel {
     /** @type {Record<string, number>} */
     const fares = {};
     for (const { id, member, scale } of FIELDS) {
-      if (this.#typed.has(id)) fares[member] = Math.round(Number(one(`#${id}`, HTMLInputElement).value) * scale);
+      if (!this.#typed.has(id)) continue;
+      const text = one(`#${id}`, HTMLInputElement).value.trim();
+      const label = one(`label[for=${id}]`, HTMLLabelElement).textContent;
+      // The lab counts whole milliseconds, and tenths of a percent.
+      if (scale === 1 && !/^\d+$/.test(text)) return `Nothing was set. Enter a whole number in “${label}”, such as 40`;
+      if (!/^\d+([.,]\d)?$/.test(text)) return `Nothing was set. Enter a number with at most one decimal in “${label}”, such as 2.5`;
+      fares[member] = Math.round(Number(text.replace(",", ".")) * scale);
     }
     if (this.#typed.size === 0) return "Enter a new value first";
     const { text } = await act({ action: "link", from, to, ...fares });

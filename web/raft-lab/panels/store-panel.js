@@ -21,6 +21,12 @@ export class StorePanel {
       event.preventDefault();
       if (event.submitter instanceof HTMLButtonElement) void this.#press(event.submitter);
     });
+    // Enter would press the form's first button, Put, which drops the condition.
+    one("#expected", HTMLInputElement).addEventListener("keydown", (event) => {
+      if (event.key !== "Enter" || event.isComposing) return;
+      event.preventDefault();
+      one("#kv-form [value=swap]", HTMLButtonElement).click();
+    });
   }
 
   /** @param {Model} model */
@@ -112,7 +118,7 @@ export class StorePanel {
     try {
       return await requestJson(`${API}/kv/${encodeURIComponent(key)}${queries === "" ? "" : `?${queries}`}`, { method, body });
     } catch (error) {
-      if (error instanceof Problem && error.status === 404) return { data: null };
+      if (error instanceof Problem && error.status === 404 && method !== "PUT") return { data: null };
       throw error;
     }
   }

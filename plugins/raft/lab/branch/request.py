@@ -1,8 +1,8 @@
 """The request for a branch of a recording: its first step, its seed and its timed actions."""
 
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, Self
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from plugins.raft.lab import actions
 
@@ -84,3 +84,13 @@ class BranchRequest(BaseModel):
     actions: list[Later] = Field(
         [], max_length=ACTIONS_MAX, description="Actions with the same time run in this order."
     )
+
+    @model_validator(mode="after")
+    def _ends_after_its_actions(self) -> Self:
+        for action in self.actions:
+            if action.after_ms > self.ms:
+                raise ValueError(
+                    f"the action {action.action} has after_ms {action.after_ms}, "
+                    f"but the branch ends after {self.ms} ms: raise ms"
+                )
+        return self

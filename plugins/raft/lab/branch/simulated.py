@@ -137,6 +137,8 @@ class SimulatedLab:
                 self._happen(machine, kind, payload)
         if len(self._steps) < STEPS_MAX:
             self.now = end
+        elif any(kind == _ORDER for _, _, kind, _, _ in heap):
+            raise Impossible(f"the branch reaches its limit of {STEPS_MAX:,} steps before its last action: act earlier")
         return Recording(self._segment, self._hash, self.now)
 
     def running(self) -> dict[int, Node]:

@@ -10,11 +10,11 @@ returns, in constant time. Only if the witness fails, a search over that key's l
 from collections import deque
 from typing import Any, Final, Literal
 
+from plugins.raft.receipts import ReceiptSessions, Repeat
 from plugins.raft.sim.history import OPEN_US, Seen
 from plugins.raft.sim.linearizability import search
 from quartet_raft.core.kv import KeyValue, Operation, decode_operation
 from quartet_raft.core.messages import Entry
-from quartet_raft.core.sessions import Sessions
 
 RECENT_MAX: Final = 200
 """The number of recent operations that a search examines."""
@@ -38,7 +38,7 @@ class History:
         """Acknowledged writes that are not in the committed order."""
         self.acknowledged = 0
         self.found: str | None = None
-        self._oracle = Sessions(KeyValue())
+        self._oracle = ReceiptSessions(KeyValue())
         self._results: dict[int, bytes] = {}
         self._values: dict[bytes, deque[tuple[int, bytes]]] = {}
         self._replaced_at: dict[bytes, int] = {}
@@ -59,6 +59,10 @@ class History:
                 self._note_value(entry.index, operation.key)
                 if operation.kind != "append":
                     self._replaced_at[operation.key] = entry.index
+
+    def take_repeat(self, index: int) -> Repeat | None:
+        """What the entry at `index` repeated; None if it was a new write."""
+        return self._oracle.take_repeat(index)
 
     def replaced_at(self, key: bytes) -> int:
         """The index of the key's latest put, swap or delete; 0 if none is retained."""

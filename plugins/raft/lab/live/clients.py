@@ -43,7 +43,8 @@ class LabStore:
         is_new = operation.kind != "delete" and operation.key not in store.values and operation.key != PROOF_KEY
         if is_new and len(store.values) >= STORE_KEYS_MAX:
             raise HttpProblem(409, f"the lab's store has {STORE_KEYS_MAX:,} keys: use or delete one of them")
-        return await self._judged(operation, 0, lambda: kv_client.write(runner, operation, session, self._timeout_s))
+        answer = await self._judged(operation, 0, lambda: kv_client.write(runner, operation, session, self._timeout_s))
+        return kv_client.as_first_answered(answer, self._cluster.history.take_repeat(answer.index))
 
     async def read(self, key: bytes, node: int | None, *, is_stale: bool, lease: bool = False) -> Answer:
         """Read. Raises HttpProblem: 409 by a lease that would say nothing."""

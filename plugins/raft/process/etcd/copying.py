@@ -49,6 +49,15 @@ def import_etcd(
     return {"folders": list(map(str, folders.values())), **sizes, "revision": store.revision, "missed": missed}
 
 
+def is_quartet_node(client: httpx.Client) -> bool:
+    """Whether the server is `quartet raft node`. etcd has no route `/members`. Blocks."""
+    try:
+        answer = client.get("/members")
+    except httpx.HTTPError:
+        return False
+    return answer.is_success and b'"identity"' in answer.content
+
+
 def _copy(client: httpx.Client, login: tuple[bytes, bytes] | None, store: Store) -> int:
     """Fill an empty store with one revision of etcd. Returns the number of revisions that etcd has made since."""
     if login is not None:

@@ -49,6 +49,8 @@ class Message:
                 name = spelling[:QUOTED_CHARACTERS_MAX]
                 raise EtcdError(INVALID_ARGUMENT, f'field "{name}" of {self._name} is not supported')
             if value is not None:
+                if known[0] in found and value != document[_other_spelling(known[0], spelling)]:
+                    raise EtcdError(INVALID_ARGUMENT, f'field "{known[0]}" of {self._name} has two different values')
                 try:
                     found[known[0]] = known[1](value)
                 except ValueError as error:
@@ -153,6 +155,10 @@ def described(name: str, kind: str, **readers: Reader) -> Message:
     return Message(
         name, {field.name: by_type.get(field.type, int64) for field in CLASSES[kind].DESCRIPTOR.fields} | readers
     )
+
+
+def _other_spelling(field: str, spelling: str) -> str:
+    return _camel_case(field) if spelling == field else field
 
 
 def _camel_case(name: str) -> str:

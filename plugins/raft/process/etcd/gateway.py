@@ -2,11 +2,12 @@
 
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
+from urllib.parse import parse_qsl
 
 import trio
 
-from host.api import HttpProblem, Receive, Request, Response, Scope, Send, json_response
+from host.api import DeclaredInputs, HttpProblem, Receive, Request, Response, Scope, Send, json_response
 from plugins.raft.process.etcd import answers
 from plugins.raft.process.etcd.answers import Stream
 from plugins.raft.process.etcd.calls import Asked, Call
@@ -40,6 +41,19 @@ Pieces = Iterable[bytes]
 def is_for_gateway(scope: Scope) -> bool:
     """Whether a request belongs to etcd's API."""
     return scope["type"] == "http" and (scope["path"].startswith(PREFIXES) or scope["path"] in PROBES or is_grpc(scope))
+
+
+def _reporting_query(send: Send, query: bytes) -> Send:
+    """A call takes its fields from the body, and ignores a query as etcd does. The answer names what was ignored."""
+    names = [name for name, _ in parse_qsl(query.decode(errors="replace"), keep_blank_values=True)]
+    added = [(name.encode(), value.encode()) for name, value in DeclaredInputs.headers_for(names).items()]
+
+    async def send_with_report(message: Any) -> None:
+        if message["type"] == "http.response.start":
+            message = {**message, "headers": [*message["headers"], *added]}
+        await send(message)
+
+    return send_with_report
 
 
 class Gateway:
@@ -81,6 +95,8 @@ class Gateway:
         if call is None or scope["method"] != "POST":
             await (await self._answer_other(scope)).send(send, head=scope["method"] == "HEAD")
             return
+        if scope["query_string"]:
+            send = _reporting_query(send, scope["query_string"])
         stream = Stream(send, self.service.answers)
         try:
             with self.service.answers.claim() as hold:

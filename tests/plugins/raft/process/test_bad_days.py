@@ -32,7 +32,7 @@ async def work(nodes, number, value):
     await call(nodes, number, "kv/put", {"key": b64(f"lock-{value}"), "lease": lease})
     index = (await nodes.insist(number, "PUT", "/kv/key", {"value": value}, headers=headers))[1]["index"]
     revision = int((await call(nodes, number, "kv/range", KEY))["kvs"][0]["mod_revision"])
-    return SimpleNamespace(session=session, headers=headers, lease=lease, index=index, revision=revision)
+    return SimpleNamespace(session=session, headers=headers, value=value, lease=lease, index=index, revision=revision)
 
 
 async def resumed(nodes, number, seen):
@@ -59,7 +59,9 @@ async def check_goes_on(nodes, number, seen, value):
     assert await renewed(nodes, number, seen) == "600"
     past = await call(nodes, number, "kv/range", KEY | {"revision": seen.revision})
     assert past["kvs"][0]["mod_revision"] == str(seen.revision)
-    assert (await nodes.insist(number, "PUT", "/kv/key", {"value": "again"}, headers=seen.headers))[0] == 200
+    status, retried = await nodes.insist(number, "PUT", "/kv/key", {"value": seen.value}, headers=seen.headers)
+    assert (status, retried["index"]) == (200, seen.index)
+    assert (await nodes.insist(number, "PUT", "/kv/key", {"value": "other"}, headers=seen.headers))[0] == 409
     assert await nodes.get(number, "key") == value
     return now
 

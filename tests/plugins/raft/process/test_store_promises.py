@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 import pytest
 import trio
 
+from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.store import encode_command
 from quartet_raft.core.store.records import Put
 from tests.plugins.raft.process.nodes import nodes_in
@@ -61,13 +62,15 @@ async def test_list_pages_through_keys_that_are_not_text(tmp_path):
         await nodes.insist(1, "PUT", "/kv/a", {"value": "2", "ttl_s": 600})
         for key, value in ((b"\0", b"0"), (b"\0ab", b"1"), (b"\x80", b"3"), (b"\x81", b"4"), (b"\xff", b"5")):
             await nodes.processes[1].propose(encode_command(Put(key, value)))
-        await nodes.insist(1, "PUT", "/kv/", {"value": "-"})
+        # Releases up to 0.2.0 let clients write the empty key.
+        await nodes.processes[1].propose(encode_operation(Operation("put", b"", b"-")))
         values, after = [], ""
         while after is not None and len(values) < 10:
             _, page = await nodes.ask(1, "GET", "/kv", params={"limit": 1, "after": after})
             values += [item["value"] for item in page["items"]]
             after = page["after"]
         assert values == list("-012345")
+        assert (await nodes.insist(1, "DELETE", "/kv/"))[0] == 200
 
 
 @pytest.mark.slow

@@ -100,6 +100,7 @@ def test_what_happens_in_a_branch_does_not_happen_in_the_recording(life: Recordi
 
 def random_order(lot: random.Random) -> dict[str, Any]:
     node, other = lot.sample([1, 2, 3], 2)
+    slow = {"state": "slow", "slow_ms": 5}
     order = lot.choice(
         [
             *({"action": name, "node": node} for name in ("kill", "restart", "pause", "resume", "isolate", "campaign")),
@@ -109,7 +110,7 @@ def random_order(lot: random.Random) -> dict[str, Any]:
             {"action": "mend", "from": node, "to": "leader"},
             {"action": "link", "loss": lot.randint(0, 300), "duplicate": 200, "delay_ms": lot.randint(0, 5)},
             {"action": "skew", "node": node, "permille": lot.randint(800, 1200)},
-            {"action": "disk", "node": node, "state": lot.choice(["full", "ok", "slow"]), "slow_ms": 5},
+            {"action": "disk", "node": node, **lot.choice([{"state": "full"}, {"state": "ok"}, slow])},
             {"action": "heal"},
             {"action": "propose", "key": "k", "value": str(lot.randrange(100)), "node": lot.choice([node, "leader"])},
             {"action": "read", "key": "k", "node": node},
@@ -162,3 +163,13 @@ def test_impossible_branch_is_refused_with_the_reason(
 ) -> None:
     with pytest.raises(Impossible, match=reason):
         branch(life, step, order)
+
+
+def test_action_after_the_end_is_refused(life: Recording, monkeypatch: pytest.MonkeyPatch) -> None:
+    kill = {"action": "kill", "node": 2, "after_ms": 1000}
+    assert end_of(branch(life, ALL_UP, kill, ms=1000))["nodes"]["2"]["state"] == "down"
+    with pytest.raises(ValueError, match="ends after 999 ms"):
+        branch(life, ALL_UP, kill, ms=999)
+    monkeypatch.setattr("plugins.raft.lab.branch.simulated.STEPS_MAX", 10)
+    with pytest.raises(Impossible, match="before its last action"):
+        branch(life, ALL_UP, kill, ms=1000)
