@@ -184,6 +184,22 @@ def test_hold_whose_answer_got_lost_is_asked_for_again_and_is_ones_own(open_page
     expect(said(page)).to_contain_text("Held for you")
 
 
+def test_hold_that_has_an_order_with_other_terms_is_paid_after_a_notice(open_page: Open, host_url: str) -> None:
+    page = visit(open_page, event_path(host_url, THEATRE), allowed=("status of 409",))
+
+    def order_first(route: Route) -> None:
+        earlier = json.loads(route.request.post_data or "") | {"method": "instant"}
+        httpx.post(route.request.url, json=earlier).raise_for_status()
+        route.continue_()
+
+    page.route("**/api/frontrow/orders", order_first)
+    hold(page)
+    pay(page, "ok")
+    expect(said(page)).to_contain_text("These seats are already ordered for")
+    pay(page, "ok")
+    expect(said(page)).to_contain_text("Paid and confirmed.")
+
+
 def test_card_refused_late_leaves_the_seats_and_another_pays_them(open_page: Open, host_url: str) -> None:
     page = visit(open_page, event_path(host_url, THEATRE), allowed=("status of 402",))
     hold(page)

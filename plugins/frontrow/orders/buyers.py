@@ -4,6 +4,7 @@ A new detail needs a migration with a default, a field of `BuyerDetails`, and a 
 """
 
 from collections.abc import Mapping
+from itertools import zip_longest
 from typing import Any, Final, NamedTuple
 
 from host.api import Postgres
@@ -42,6 +43,7 @@ SELECT CASE WHEN seats_as_held <@ seats AND seats_as_held @> seats THEN seats_as
        quantity + cardinality(nths_given_back)
   FROM frontrow.orders WHERE id = %s
 """
+_HOLDERS: Final = "SELECT holders FROM frontrow.orders WHERE id = %s"
 
 
 async def read_buyer(postgres: Postgres, order_id: str) -> dict[str, object]:
@@ -79,9 +81,28 @@ async def correct_buyer(
     return bool(await postgres.fetch_value(sql, {**details, "id": order_id, "only_unpaid": only_unpaid}))
 
 
-async def _with_arranged_holders(postgres: Postgres, order_id: str, details: Mapping[str, Any]) -> dict[str, object]:
+async def other_details(postgres: Postgres, order_id: str, details: Mapping[str, object]) -> list[str]:
+    """Those of some fields of `BuyerDetails` in which the order has another value. Raises as `correct_buyer` does."""
+    row = await postgres.fetch_one(f"SELECT {NAMES} FROM frontrow.orders WHERE id = %s", [order_id])
+    if row is None:
+        return []
+    stored = dict(zip(COLUMNS, row, strict=True))
+    fields = [field for field in COLUMNS if field != "holders" and field in details and details[field] != stored[field]]
+    if "holders" in details or "holders_by_seat" in details:
+        wanted = (await _with_arranged_holders(postgres, order_id, details)).get("holders", [])
+        if any(has != wants for has, wants in zip_longest(stored["holders"], wanted, fillvalue="")):
+            fields.append("holders_by_seat" if details.get("holders_by_seat") else "holders")
+    return fields
+
+
+async def _with_arranged_holders(postgres: Postgres, order_id: str, details: Mapping[str, Any]) -> dict[str, Any]:
+    """A list replaces all names. Names by seat leave the other seats' names as they are."""
     arranged = dict(details)
     by_seat = arranged.pop("holders_by_seat", {})
     if row := await postgres.fetch_one(_HELD_PLACES, [order_id]):
-        arranged["holders"] = HeldPlaces(*row).arrange("details/holders", details.get("holders", []), by_seat)
+        places = HeldPlaces(*row)
+        arranged["holders"] = places.arrange("details/holders", details.get("holders", []), by_seat)
+        if by_seat or "holders" not in details:
+            stored = await postgres.fetch_value(_HOLDERS, [order_id]) or []
+            arranged["holders"] = places.change(stored, by_seat)
     return arranged

@@ -47,6 +47,14 @@ class HeldPlaces:
         value_of = dict(zip(sorted(self.seats), values, strict=False))
         return [value_of.get(seat, "") for seat in self.seats]
 
+    def change(self, values: Sequence[str], by_seat: Mapping[str, str]) -> list[str]:
+        """`values`, which are in the order of the seat ids, with those of some seats replaced."""
+        if not by_seat:
+            return list(values)
+        keys = [str(seat) for seat in sorted(self.seats)]
+        value_of = dict(zip(keys, values, strict=False)) | dict(by_seat)
+        return [value_of.get(key, "") for key in keys]
+
     def _from_seats(self, field: str, by_seat: Mapping[str, str]) -> list[str]:
         if not self.seats:
             raise _refusal(field, "standing places have no seats; send a list", "no_seat")

@@ -29,7 +29,7 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.buyers import correct_buyer, read_buyer
+from plugins.frontrow.orders.buyers import correct_buyer, other_details, read_buyer
 from plugins.frontrow.orders.document import unless_declined
 from plugins.frontrow.orders.models import OrderRequest
 from plugins.frontrow.orders.payment_mode import PaymentMode
@@ -126,6 +126,8 @@ class Checkout:
     async def open(self, hold: Hold, order_id: str, wanted: OrderRequest) -> Order:
         """Create the one order of a hold, and extend the hold by the time to pay.
 
+        If the hold already has an order, this returns it unchanged. `repeat_order` then applies the request to it.
+
         Raises:
             HttpProblem: 409 "hold-lost" or "not-on-sale"; 422 as `Pricing.make_order` and `check_return_url` say.
             ServiceUnavailable, OutcomeUnknown: the database is unavailable; a retry is safe.
@@ -137,9 +139,9 @@ class Checkout:
         order = await self.pricing.make_order(hold, order_id, wanted, pay_s, is_rehearsal=is_rehearsal)
         if order.id != order_id and order.buyer != buyer:
             raise HttpProblem(409, "this hold is another buyer's order", type="hold-lost", title="Hold lost")
-        await keep_return_url(self._postgres, order.id, wanted.return_url)
         if order.id != order_id:
             return order
+        await keep_return_url(self._postgres, order.id, wanted.return_url)
         self.tally.orders += 1
         margin_s = self._settings.checkout_margin
         if await self._hold_service.extend(hold, round((pay_s + margin_s) * 1000)) == TAKEN:
@@ -160,11 +162,15 @@ class Checkout:
         """The buyer's details, which only staff may see."""
         return await read_buyer(self._postgres, order_id)
 
-    async def correct(self, order_id: str, details: Mapping[str, object]) -> None:
-        """Correct the buyer's details of an unpaid order. A payment page that shows the old address closes."""
+    async def correct(self, order_id: str, details: Mapping[str, object]) -> list[str]:
+        """Correct the buyer's details of an unpaid order. A payment page that shows the old address closes.
+
+        Returns the fields that did not take effect, because the order is paid or has ended.
+        """
         if await correct_buyer(self._postgres, order_id, details, only_unpaid=True):
             with suppress(Refused, OutcomeUnknown):
                 await self.provider.close(order_id)
+        return await other_details(self._postgres, order_id, details)
 
     async def pay(self, order_id: str, card: str) -> Order:
         """Pay and process an order, then return it. Repeating the call never charges twice.
@@ -216,11 +222,11 @@ class Checkout:
         """Ask the provider about an order at once: its buyer comes back from paying."""
         await self._postgres.execute(_SOON, [order_id])
 
-    async def cancel(self, order_id: str) -> Order:
+    async def cancel(self, order_id: str, reason: str = "by the buyer") -> Order:
         """Give up an order that is not paid; money that still comes goes back. Only the office ends one on account."""
         if (order := await self.store.find(order_id)).pay_by == NEVER:
             return order
-        return await self._end(order_id, "by the buyer", held="cancel", unpaid="give_up")
+        return await self._end(order_id, reason, held="cancel", unpaid="give_up")
 
     async def refund(self, order_id: str, reason: str) -> tuple[Order, bool]:
         """Give the money of a confirmed order back, and its seats on sale at once; whether this call did."""

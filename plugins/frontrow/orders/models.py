@@ -73,7 +73,8 @@ class QuoteAnswer(BaseModel):
 class PaymentRequest(StrictBody):
     """How to pay. With the simulated provider, the card's name says what will happen.
 
-    The fields given in `details` correct those of the order, unless it is paid already.
+    The fields given in `details` correct those of the order, unless it is paid already. The answer then names them in
+    `ignored`.
     """
 
     card: str = Field("ok", min_length=1, max_length=40)
@@ -123,4 +124,5 @@ class OrderAnswer(BaseModel):
     refunds: list[RefundAnswer] = Field(default_factory=list)
     booking_url: str | None = None
     pay_url: str | None = None
+    ignored: list[str] = Field(default_factory=list, description="The request's fields that came too late to count.")
     details: BuyerDetails | None = Field(default=None, description="Only when an administrator reads the order.")

@@ -20,6 +20,7 @@ from host.api import (
     read_flag,
 )
 from plugins.frontrow import problems
+from plugins.frontrow.core.checkout import NEVER
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.idempotency import fingerprint
 from plugins.frontrow.core.signature import HEADER, problem_of
@@ -28,6 +29,7 @@ from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.models import OrderAnswer, OrderRequest, PaymentRequest, QuoteAnswer, QuoteRequest
 from plugins.frontrow.orders.payment_reports import Report
+from plugins.frontrow.orders.repeated_orders import details_of, repeat_order
 from plugins.frontrow.orders.store import NoOrder, Order
 from plugins.frontrow.sale.booking_routes import (
     BOOKINGS,
@@ -53,6 +55,8 @@ EVENTS_MAX: Final = 200
 _AWAY: Final = "The database is unavailable; a retry is safe"
 _WITHOUT_NUL: Final = r"^[^\x00]*$"
 _KEYED: Final = {400: "Malformed JSON or Idempotency-Key"}
+_DETAILS_DIGEST: Final = "details_sha256"
+"""A member of a kept answer. Hosts of 0.2.0 share the keys, and their fingerprint of an order has no details."""
 
 
 class ReportBody(BaseModel):
@@ -127,7 +131,7 @@ class OrderRoutes:
         | {
             201: OrderAnswer,
             404: "Not a token of this box office",
-            409: "Type “hold-lost”, “not-on-sale”, or “in-flight” while the first request with this key is under way",
+            409: "Type “hold-lost”, “not-on-sale”, “order-exists”, or “in-flight” while this key’s first request runs",
             422: "Not an order, too little to pay, a refused voucher, reduction or return_url, or another’s key",
             503: _AWAY,
         },
@@ -138,7 +142,10 @@ class OrderRoutes:
         hold = hold_of(wanted.token, self._secret)
 
         async def work(order_id: str) -> Response:
-            document = order_document(await self._checkout.open(hold, order_id, wanted))
+            order = await self._checkout.open(hold, order_id, wanted)
+            document = order_document(order)
+            if order.id != new_id and (ignored := await repeat_order(self._checkout, order, hold, wanted)):
+                document["ignored"] = ignored
             return json_response(document, 201, {"Location": document["url"]})
 
         choices = wanted.model_dump(
@@ -148,7 +155,7 @@ class OrderRoutes:
         new_id = await self._shares.begin_sale(request.scope, hold) if self._shares else str(uuid.uuid4())
         if wanted.voucher and is_demo(new_id):
             raise HttpProblem(422, "vouchers are for real events, and this is a sample", type="voucher-unknown")
-        return await self._once(Key(wanted.buyer, ORDERS, key), asked, new_id, work)
+        return await self._once(Key(wanted.buyer, ORDERS, key), asked, new_id, work, details_of(wanted))
 
     @Operation(
         "GET",
@@ -180,7 +187,10 @@ class OrderRoutes:
             return json_response(order_document(booking))
         order = await self._known(self._checkout.cancel(order_id))
         if order.state != "cancelled":
-            raise HttpProblem(409, f"the order is {order.state}", type="too-late", state=order.state)
+            text = f"the order is {order.state}"
+            if order.is_reserved and order.pay_by == NEVER:
+                text = "the tickets of this reservation are issued, so only the box office can cancel it"
+            raise HttpProblem(409, text, type="too-late", state=order.state)
         return json_response(order_document(order))
 
     @Operation(
@@ -230,9 +240,8 @@ class OrderRoutes:
         details = wanted.details.model_dump(exclude_unset=True) if wanted.details else {}
 
         async def work(_: str) -> Response:
-            if details:
-                await self._checkout.correct(order_id, details)
-            return _paid(await self._known(self._checkout.pay(order_id, wanted.card)))
+            ignored = await self._checkout.correct(order_id, details) if details else []
+            return _paid(await self._known(self._checkout.pay(order_id, wanted.card)), ignored)
 
         scope = Key("", f"{ORDERS}/{order_id}/payment", key)
         return await self._once(scope, {"card": wanted.card} | details, order_id, work)
@@ -274,15 +283,21 @@ class OrderRoutes:
         return max(failed, key=lambda answer: answer[0]) if failed else (200, {"noted": answers.count(True)})
 
     async def _once(
-        self, key: Key, asked: dict[str, Any], order_id: str, work: Callable[[str], Awaitable[Response]]
+        self,
+        key: Key,
+        asked: dict[str, Any],
+        order_id: str,
+        work: Callable[[str], Awaitable[Response]],
+        details: Mapping[str, Any] | None = None,
     ) -> Response:
         """Run `work`, or replay the response stored under this Idempotency-Key.
 
         The work is safe to repeat under one order id, which the key remembers: an attempt that was cut short is
-        taken over by the next. Answers that are not final are not kept.
+        taken over by the next. Answers that are not final are not kept. A replay needs the same `asked` and `details`.
         """
         if not key.key:
             return await work(order_id)
+        digest = fingerprint(key.route, _comparable(details or {})).hex()
         taken = await self._keys.take(key, fingerprint(key.route, asked), order_id)
         if taken.decision == "mismatch":
             raise problems.mismatch()
@@ -290,6 +305,8 @@ class OrderRoutes:
             raise problems.in_flight()
         if taken.decision == "answer":
             assert taken.answer is not None
+            if taken.answer.pop(_DETAILS_DIGEST, digest) != digest:
+                raise problems.mismatch()
             return kept_answer(taken.status, taken.answer)
         try:
             response = await work(taken.booking_id)
@@ -305,7 +322,10 @@ class OrderRoutes:
         if response.status == 202:
             await try_to_keep(self._keys.leave(key))
         else:
-            await try_to_keep(self._keys.finish(key, response.status, from_json(response.body)))
+            answer = from_json(response.body)
+            if details is not None:
+                answer[_DETAILS_DIGEST] = digest
+            await try_to_keep(self._keys.finish(key, response.status, answer))
         return response
 
     async def _known(self, asking: Awaitable[Order]) -> Order:
@@ -316,6 +336,11 @@ class OrderRoutes:
 
 
 _SAID: Final[TypeAdapter[ReportBody | ReportsBody]] = TypeAdapter(ReportBody | ReportsBody)
+
+
+def _comparable(details: Mapping[str, Any]) -> dict[str, Any]:
+    """The members of a JSON object may come in any order."""
+    return {**details, "holders_by_seat": sorted(details.get("holders_by_seat", {}).items())}
 
 
 def _report(said: ReportBody) -> Report:
@@ -331,9 +356,11 @@ def _not_taken(error: Exception) -> tuple[int, dict[str, Any]]:
     raise error
 
 
-def _paid(order: Order) -> Response:
-    """The response to a buyer's payment."""
+def _paid(order: Order, ignored: list[str]) -> Response:
+    """The response to a buyer's payment. `ignored` has the details that came too late."""
     document = order_document(order)
+    if ignored:
+        document["ignored"] = ignored
     was_confirmed = any(step["state"] == "confirmed" for step in document["steps"])
     if was_confirmed:
         return json_response(document)

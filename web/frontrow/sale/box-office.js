@@ -186,9 +186,19 @@ export class BoxOffice {
       return data.price <= price;
     } catch (error) {
       if (isUnanswered(error)) this.#say(say("The box office does not answer; your seats are still held. Try again."));
+      else if (asProblem(error).type.endsWith("order-exists")) this.#takeOrder(asProblem(error).body.order);
       else this.#become(notOrdered(this.sale, asProblem(error)));
       return false;
     }
+  }
+
+  /**
+   * Goes on with the order of an earlier request, whose answer got lost.
+   * @param {any} order
+   */
+  #takeOrder(order) {
+    const sentence = say("These seats are already ordered for {price}, so your later change of the price does not count. Pay this price, or release the seats and start again.", { price: money(order.price, order.currency) });
+    this.#become({ ...ordered(discounted(this.sale, "", 0), order, Date.now()), sentence });
   }
 
   /**

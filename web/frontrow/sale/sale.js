@@ -231,7 +231,10 @@ export function refused(sale, problem) {
  */
 export function paid(sale, status, problem, order) {
   if (status === 200 || status === 201) {
-    return { ...sale, step: "done", asked: null, sentence: sale.price > 0 ? say("Paid and confirmed. The seats are yours.") : say("Confirmed."), order: order?.id ?? sale.order };
+    const sentences = [sale.price > 0 ? say("Paid and confirmed. The seats are yours.") : say("Confirmed.")];
+    const isChangeLost = order?.ignored?.some((/** @type {string} */ field) => field !== "language");
+    if (isChangeLost) sentences.push(say("The order was already complete, so your changes to names and addresses were not saved. Ask the box office to change them."));
+    return { ...sale, step: "done", asked: null, sentence: sentences.join(" "), order: order?.id ?? sale.order };
   }
   if (status === 202) return { ...sale, sentence: say("Not decided yet: waiting for the payment provider …") };
   const ended = problem?.body?.order ?? {};
