@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 from dataclasses import asdict, fields
+from typing import Final
 
 from host.api import Metric, PluginContext
 from plugins.frontrow.office.service import Office
@@ -10,11 +11,28 @@ from plugins.frontrow.outbox.service import Outbox
 from plugins.frontrow.seats.box_office import Tally
 from plugins.frontrow.seats.holds import HoldTally
 
+_TALLY_HELP: Final = {
+    "holds_lost": "Holds that were gone, or that Redis could not confirm, when their buyer came to book",
+    "bookings": "Bookings whose places were claimed in Postgres",
+    "unknowns": "Claims whose answer from Postgres got lost",
+    "unknowns_resolved": "Claims with a lost answer whose outcome a retry has found",
+    "last_line_crossed": "Second sales of a seat that only the unique index stopped; must stay 0",
+    "holds_granted": "Holds that Redis granted",
+    "holds_refused": "Holds that Redis refused, because a place was held or sold",
+    "holds_missing": "Requests that went on to Postgres without a hold, because Redis was unavailable",
+    "orders": "Orders that buyers created online",
+    "orders_confirmed": "Orders that the checkout confirmed",
+    "orders_lost_seats": "Orders whose places were gone after the payment, so that the money goes back",
+    "payments_unknown": "Calls to the payment provider that failed or got no answer",
+    "reports": "Reports about payments that the payment provider sent",
+    "reports_repeated": "Reports of the payment provider that changed no order's state, such as repeats",
+}
+
 
 def metrics() -> Iterable[Metric]:
     """One counter for each field of the tallies, and those of the other parts."""
     yield from (
-        Metric("counter", f"{part.name}_total", f"{part.name} at the box office")
+        Metric("counter", f"{part.name}_total", _TALLY_HELP[part.name])
         for part in (*fields(Tally), *fields(HoldTally), *fields(CheckoutTally))
     )
     yield Metric("counter", "sales_untold_total", "Sales that Redis was not told of, because too many were waiting")

@@ -6,6 +6,7 @@ end it on every host at once. A session counts only while the signed-in person, 
 
 import hashlib
 import secrets
+import unicodedata
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -33,6 +34,12 @@ INSERT INTO frontrow.accounts (name, role, password)
 SELECT %s, 'organiser', %s WHERE NOT EXISTS (SELECT FROM frontrow.accounts) RETURNING id
 """
 _ALL: Final = "SELECT id, name, role FROM frontrow.accounts ORDER BY lower(name)"
+# An accent may be part of its letter or a character of its own. The given spelling wins.
+_FIND: Final = """
+SELECT id, name, role FROM frontrow.accounts
+ WHERE lower(name) IN (lower(%(given)s::text), lower(%(composed)s::text), lower(%(decomposed)s::text))
+ ORDER BY lower(name) <> lower(%(given)s::text) LIMIT 1
+"""
 # Guesses are counted by the name as the database compares it, whether or not it has an account.
 _NAMED: Final = """
 SELECT asked.name, account.id, account.password
@@ -110,8 +117,17 @@ class Accounts:
         """Every account, by name."""
         return [Account(*row) for row in await self._postgres.fetch_all(_ALL)]
 
+    async def find(self, name: str) -> Account | None:
+        """The account with this name, whatever its case and however its accents are encoded."""
+        composed = unicodedata.normalize("NFC", name)
+        decomposed = unicodedata.normalize("NFD", name)
+        row = await self._postgres.fetch_one(_FIND, {"given": name, "composed": composed, "decomposed": decomposed})
+        return None if row is None else Account(*row)
+
     async def add(self, name: str, password: str, role: Role) -> int:
         """Make an account; its id. Raises `AccountExists`."""
+        if await self.find(name):
+            raise AccountExists(f"there is an account {name!r} already")
         digest = await self._passwords.hash(password)
         try:
             return cast("int", await self._postgres.fetch_value(_ADD, [name, role, digest]))

@@ -2,21 +2,33 @@
 
 import getpass
 import sys
-from argparse import ArgumentParser, Namespace
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Iterator
 from typing import Final
 
 import trio
 
 from host.api import Command, PluginContext
-from plugins.frontrow.accounts.accounts import ROLES, AccountExists, Accounts
+from plugins.frontrow.accounts.accounts import NAME_CHARS_MAX, ROLES, Accounts, LastOrganiser, Role
 from plugins.frontrow.accounts.passwords import LENGTH_MAX, LENGTH_MIN
 
 
 def _arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("name", help="the name to sign in with at /frontrow/office")
-    parser.add_argument("--role", choices=ROLES, default="organiser", help="what the account may do")
+    parser.add_argument("name", type=_name, help="the name to sign in with at /frontrow/office")
+    parser.add_argument(
+        "--role",
+        choices=ROLES,
+        help="what the account may do; without it, an existing account keeps its role and a new one is an organiser",
+    )
     parser.epilog = "example: quartet frontrow account ada. The password is asked for, or read from a pipe."
+
+
+def _name(text: str) -> str:
+    """A name as the sign-in form reads it. Raises `ArgumentTypeError` for one that nobody could enter there."""
+    name = text.strip()
+    if not 1 <= len(name) <= NAME_CHARS_MAX or len(name.splitlines()) > 1:
+        raise ArgumentTypeError(f"a name is one line of 1 to {NAME_CHARS_MAX} characters")
+    return name
 
 
 async def _account(ctx: PluginContext, given: Namespace) -> int:
@@ -25,15 +37,25 @@ async def _account(ctx: PluginContext, given: Namespace) -> int:
         sys.stderr.write(f"A password has {LENGTH_MIN} to {LENGTH_MAX} characters.\n")
         return 1
     accounts = Accounts(ctx.postgres)
-    try:
-        await accounts.add(given.name, password, given.role)
-        done = "is there"
-    except AccountExists:
-        known = next(each for each in await accounts.all() if each.name.casefold() == given.name.casefold())
-        await accounts.set_password(known.id, password)
-        await accounts.set_role(known.id, given.role)
-        done = "has the new password"
-    sys.stdout.write(f"The account {given.name} ({given.role}) {done}. Sign in at /frontrow/office.\n")
+    known = await accounts.find(given.name)
+    if known is None:
+        role: Role = given.role or "organiser"
+        await accounts.add(given.name, password, role)
+        return _report(f"The account {given.name} ({role}) is there.")
+    if given.role:
+        try:
+            await accounts.set_role(known.id, given.role)
+        except LastOrganiser:
+            sys.stderr.write(f"Nothing was changed. {known.name} is the only organiser; make another one first.\n")
+            return 1
+    if not await accounts.set_password(known.id, password):
+        sys.stderr.write(f"Somebody has just removed the account {known.name}.\n")
+        return 1
+    return _report(f"The account {known.name} ({given.role or known.role}) has the new password.")
+
+
+def _report(text: str) -> int:
+    sys.stdout.write(f"{text} Sign in at /frontrow/office.\n")
     return 0
 
 

@@ -13,6 +13,7 @@ from typing import Any, Final
 import httpx
 
 from host.api import Command, HostError, HttpProblem, OutcomeUnknown, PluginContext, print_result
+from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.office.operator_routes import RECONCILIATION, RECONCILIATION_S
 from plugins.frontrow.office.operators import SALE_STATES
@@ -48,6 +49,9 @@ class _OfficeCommand:
             if self.run is _reconcile and ctx.config.payment_plugin:
                 return await _reconcile_in_host(ctx, given)
             async with open_office(ctx) as office:
+                event_id = getattr(given, "event", None)
+                if event_id is not None and not await office.operators.has_event(event_id):
+                    return _complain(f"there is no event {event_id}")
                 return await self.run(office, given)
 
         return Command(self.name, self.help, run, with_example)
@@ -69,6 +73,13 @@ def _places(text: str) -> int:
             f"{text!r} is not a number from 1 to {PLACES_MAX}; without the option there is no limit"
         )
     return int(text)
+
+
+def _event_name(text: str) -> str:
+    """Raises `ArgumentTypeError`."""
+    if not text.strip():
+        raise ArgumentTypeError("an event needs a name")
+    return text.strip()
 
 
 async def _events(office: Office, given: Namespace) -> int:
@@ -98,7 +109,7 @@ async def _import(office: Office, given: Namespace) -> int:
 
 def _put_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("venue", help=f"the id of a venue, or a sample: {', '.join(SAMPLES)}")
-    parser.add_argument("name", help="what the event is called")
+    parser.add_argument("name", type=_event_name, help="what the event is called")
     parser.add_argument("--draft", action="store_true", help="do not open the sale yet")
     parser.add_argument(
         "--places-per-buyer", type=_places, default=None, help=f"how many places one buyer may own, 1 to {PLACES_MAX}"
@@ -132,8 +143,10 @@ async def _sale(office: Office, given: Namespace) -> int:
         return _complain(problem.detail)
     if before is None:
         return _complain(f"there is no event {given.event}")
-    over = {"is_over": True} if await office.operators.is_sale_over(given.event) else {}
-    print_result({"event": given.event, "before": before, "state": given.state} | over)
+    obstacles = await office.operators.obstacles(given.event)
+    print_result({"event": given.event, "before": before, "state": given.state} | obstacles)
+    if "sale_starts_at" in obstacles:
+        _complain(f"nobody can buy before {obstacles['sale_starts_at']}, which is the Start of sale in the office")
     return 0
 
 
@@ -149,7 +162,11 @@ async def _block(office: Office, given: Namespace) -> int:
     if changed is None:
         return _complain(f"there is no event {given.event}")
     print_result({"event": given.event, "blocked": is_blocked, "seats": changed})
-    return 0 if len(changed) == len(set(given.seats)) else 1
+    unchanged = ", ".join(map(str, sorted(set(given.seats) - set(changed))))
+    if not unchanged:
+        return 0
+    state = "already blocked" if is_blocked else "not blocked"
+    return _complain(f"these seats did not change, because they are sold, {state} or not of this event: {unchanged}")
 
 
 def _refund_arguments(parser: ArgumentParser) -> None:
@@ -163,7 +180,11 @@ async def _refund(office: Office, given: Namespace) -> int:
     except (NoOrder, ValueError) as error:
         return _complain(str(error))
     print_result({"order": order.id, "state": order.state, "refunded": order.refunded})
-    return 0 if order.state in ("refunding", "refunded") else 1
+    if order.state in ("refunding", "refunded"):
+        return 0
+    return _complain(
+        f"the order is {order.state}, and only a confirmed one can be refunded; `cancel` ends an unpaid one"
+    )
 
 
 def _orders_arguments(parser: ArgumentParser) -> None:
@@ -235,11 +256,16 @@ def _cancel_arguments(parser: ArgumentParser) -> None:
 async def _cancel(office: Office, given: Namespace) -> int:
     try:
         order_id = str(uuid.UUID(given.order))
-        order = await office.orders.free_bookings.cancel(order_id) or await office.orders.checkout.cancel(order_id)
+        order = await office.orders.free_bookings.cancel(order_id)
+        order = order or await office.orders.checkout.cancel(order_id, BY_OFFICE)
     except (NoOrder, ValueError) as error:
         return _complain(str(error))
     print_result({"order": order.id, "state": order.state})
-    return 0 if order.state == "cancelled" else 1
+    if order.state == "cancelled":
+        return 0
+    if order.is_reserved:
+        return _complain("the tickets of this reservation are issued; end it on its page in the office")
+    return _complain(f"the order is {order.state}, and only an unpaid one can be cancelled; `refund` ends a paid one")
 
 
 async def _operations(office: Office, given: Namespace) -> int:

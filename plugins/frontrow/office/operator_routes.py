@@ -85,7 +85,7 @@ class OperatorRoutes:
         "Open, pause or close a sale",
         request=SaleRequest,
         responses={
-            200: "The states before and now. With `is_over`, the sale's time is over and nothing is sold online",
+            200: "The states before and now. Nothing is sold online with `is_over`, or before `sale_starts_at`",
             404: "No such event",
             409: "Type “cancelled”: the sale of a cancelled performance stays closed",
             422: "Not a state",
@@ -100,8 +100,8 @@ class OperatorRoutes:
         before = await self._operators.set_sale(event_id, wanted.state, wanted.by(request))
         if before is None:
             raise problems.no_event(event_id)
-        over = {"is_over": True} if await self._operators.is_sale_over(event_id) else {}
-        return json_response({"event_id": event_id, "before": before, "state": wanted.state} | over)
+        obstacles = await self._operators.obstacles(event_id)
+        return json_response({"event_id": event_id, "before": before, "state": wanted.state} | obstacles)
 
     @Operation(
         "POST",
@@ -151,12 +151,13 @@ class OperatorRoutes:
         EXPORT,
         "All orders as CSV",
         parameters=(_EVENT_ID,),
-        responses={200: "text/csv", 422: "Not an event", 503: _AWAY},
+        responses={200: "text/csv", 404: "No such event", 422: "Not an event", 503: _AWAY},
         admin=True,
     )
     async def export(self, request: Request) -> None:
         self._ctx.require_admin(request.scope)
         query = request.query_as(ExportQuery)
+        await self._check_event(query.event_id)
         headers = [
             (b"content-type", b"text/csv; charset=utf-8"),
             (b"content-disposition", b'attachment; filename="frontrow-orders.csv"'),
@@ -174,6 +175,7 @@ class OperatorRoutes:
         parameters=(_EVENT_ID,),
         responses={
             200: "The differences",
+            404: "No such event",
             422: "Not an event's id",
             503: "The database or the provider is unavailable",
         },
@@ -181,8 +183,10 @@ class OperatorRoutes:
     )
     async def reconciliation(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
+        query = request.query_as(ExportQuery)
+        await self._check_event(query.event_id)
         try:
-            found = await self._operators.reconcile(request.query_as(ExportQuery).event_id)
+            found = await self._operators.reconcile(query.event_id)
         except OutcomeUnknown as error:
             raise HttpProblem(503, str(error)) from None
         return json_response(found.document(), 200, {"cache-control": "no-store"})
@@ -196,11 +200,17 @@ class OperatorRoutes:
             {"name": "before", "in": "query", "schema": {"type": "integer", "minimum": 1}},
             {"name": "limit", "in": "query", "schema": {"type": "integer", "minimum": 1, "maximum": 500}},
         ),
-        responses={200: "Operations", 422: "Not a page of operations", 503: _AWAY},
+        responses={200: "Operations", 404: "No such event", 422: "Not a page of operations", 503: _AWAY},
         admin=True,
     )
     async def trail(self, request: Request) -> Response:
         self._ctx.require_admin(request.scope)
         query = request.query_as(TrailQuery)
+        await self._check_event(query.event_id)
         found = await self._operators.trail(query.event_id, query.before, query.limit)
         return json_response({"operations": found}, 200, {"cache-control": "no-store"})
+
+    async def _check_event(self, event_id: int | None) -> None:
+        """Raise `HttpProblem` 404 for a filter that names no event."""
+        if event_id is not None and not await self._operators.has_event(event_id):
+            raise problems.no_event(event_id)

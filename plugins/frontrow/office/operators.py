@@ -31,6 +31,9 @@ UPDATE frontrow.events SET state = %(state)s
 """
 _CANCELLED: Final = "SELECT event_id FROM frontrow.sales WHERE event_id = %s AND is_cancelled"
 _IS_OVER: Final = "SELECT is_over FROM frontrow.sales WHERE event_id = %s"
+_STARTS_LATER: Final = """
+SELECT sale_starts_at FROM frontrow.events WHERE id = %s AND state = 'open' AND sale_starts_at > clock_timestamp()
+"""
 _IS_EVENT: Final = "SELECT id FROM frontrow.events WHERE id = %s AND is_public"
 _BLOCK: Final = """
 WITH locked AS MATERIALIZED (
@@ -116,9 +119,20 @@ class Operators:
         self._drafts.forget(event_id)
         return str(row[0])
 
+    async def has_event(self, event_id: int) -> bool:
+        """Whether there is such an event, public or not."""
+        return await self._postgres.fetch_one("SELECT 1 FROM frontrow.events WHERE id = %s", [event_id]) is not None
+
     async def is_sale_over(self, event_id: int) -> bool:
         """Whether an event sells nothing online in any state: its time is over, or it is archived or cancelled."""
         return bool(await self._postgres.fetch_value(_IS_OVER, [event_id]))
+
+    async def obstacles(self, event_id: int) -> dict[str, Any]:
+        """Why nobody can buy online although the sale may be open: it `is_over`, or it waits for `sale_starts_at`."""
+        if await self.is_sale_over(event_id):
+            return {"is_over": True}
+        starts_at = await self._postgres.fetch_value(_STARTS_LATER, [event_id])
+        return {} if starts_at is None else {"sale_starts_at": starts_at.isoformat()}
 
     async def set_blocked(self, event_id: int, seats: list[int], is_blocked: bool, actor: str) -> list[int] | None:
         """Block or unblock seats; those that changed, None when there is no such event.

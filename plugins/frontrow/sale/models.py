@@ -66,7 +66,7 @@ LIST_PARAMETERS: Final = (
 class EventRequest(StrictBody):
     """An event in a venue: one that was imported (`venue_id`), or a `sample` that ships."""
 
-    name: str = Field(min_length=1, max_length=120)
+    name: str = Field(min_length=1, max_length=120, pattern=r"\S")
     venue_id: int | None = Field(None, ge=1, le=ID_MAX)
     sample: Literal["theatre", "arena"] | None = None
     state: Literal["draft", "open"] = "open"
