@@ -47,6 +47,14 @@ class EarlierTicket(NamedTuple):
     buyer: str
 
 
+class EarlierPerson(NamedTuple):
+    """The names and the e-mail address that an imported ticket has now."""
+
+    holder: str
+    buyer: str
+    email: str
+
+
 class _BadRow(Exception):
     """Its argument is the kind of fault, which the page puts into words."""
 
@@ -57,10 +65,18 @@ class ImportPlan:
     A row with a quantity counts once for each of its places in `ready` and `known`.
     """
 
-    def __init__(self, rows: Rows, live: LiveSeats, earlier: Mapping[str, Any], doubtful: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        rows: Rows,
+        live: LiveSeats,
+        earlier: Mapping[str, Any],
+        doubtful: Mapping[str, Any],
+        people: Mapping[str, EarlierPerson] | None = None,
+    ) -> None:
         """`earlier` has the fields of an `EarlierTicket` by each imported code's digest.
 
         `doubtful` has, by digest, the order in which a code was refunded, exchanged or erased.
+        `people` has, by digest, whom each imported ticket is for.
         """
         self.event = live.event
         self.earlier = {digest: EarlierTicket(*fields) for digest, fields in earlier.items()}
@@ -74,6 +90,9 @@ class ImportPlan:
         self.unknown_places: set[str] = set()
         """The names of sections and standing areas that the seat plan lacks."""
         self.other_languages: set[str] = set()
+        self.changed: dict[int, EarlierTicket] = {}
+        """By row, the `known` tickets for which the file has another name or e-mail address."""
+        self._people = people or {}
         self.checked_in = 0
         self.groups = 0
         """The ready rows with several places."""
@@ -85,7 +104,7 @@ class ImportPlan:
         self._ended_codes = {row["code"] for row in rows.values() if _verdict_of(row) == ENDED}
         for number, row in rows.items():
             try:
-                self._add(row)
+                self._add(number, row)
             except _BadRow as fault:
                 self.faults[number] = str(fault)
         codes = {row["code"] for row in rows.values()}
@@ -104,7 +123,7 @@ class ImportPlan:
         self.known += len(self.ready) - len(rest)
         self.ready = rest
 
-    def _add(self, row: _Row) -> None:
+    def _add(self, number: int, row: _Row) -> None:
         if "broken" in row:
             raise _BadRow("broken")
         if "fault" in row:
@@ -122,6 +141,9 @@ class ImportPlan:
         if new:
             self._add_tickets(row, place, new)
         self.known += len(digests) - len(new)
+        person = self._people.get(digests[0])
+        if person is not None and _names_another(row, person):
+            self.changed[number] = self.earlier[digests[0]]
 
     def _is_ticket(self, row: _Row) -> bool:
         """False for an ended ticket and for an add-on without a place."""
@@ -249,6 +271,12 @@ def _is_yes(cell: str) -> bool:
 def _holder_of(row: _Row) -> str:
     """Beside a first name, the column "name" has the last name."""
     return f"{row['firstname']} {row['name']}".strip()
+
+
+def _names_another(row: _Row, person: EarlierPerson) -> bool:
+    """An empty cell changes nothing."""
+    written = EarlierPerson(_holder_of(row), row["buyer"], row["email"])
+    return any(new.strip() not in ("", old) for new, old in zip(written, person, strict=True))
 
 
 def _check_person(row: _Row, holder: str) -> None:

@@ -14,7 +14,7 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.desk import BUYER, IMPORTED
 from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places
-from plugins.frontrow.office.import_plan import ImportPlan, OldTicket, language_of
+from plugins.frontrow.office.import_plan import EarlierPerson, ImportPlan, OldTicket, language_of
 from plugins.frontrow.office.operators import Operators
 from plugins.frontrow.office.ticket_table import Rows
 from plugins.frontrow.orders.buyers import ERASED
@@ -32,6 +32,12 @@ SELECT digest, place_id, (booking_id, place_id, nth) IN (
        SELECT booking_id, place_id, nth FROM frontrow.valid_tickets WHERE event_id = %(event)s AND issue = 0),
        nth, booking_id, (SELECT buyer_name FROM frontrow.orders WHERE id = booking_id)
   FROM frontrow.imported_tickets WHERE event_id = %(event)s
+"""
+_PEOPLE: Final = """
+SELECT digest, coalesce(nullif(holders[coalesce(nullif(nth, 0), array_position(seats, place_id))], ''), buyer_name),
+       buyer_name, buyer_email
+  FROM frontrow.imported_tickets AS imported JOIN frontrow.orders ON id = booking_id
+ WHERE imported.event_id = %s AND erased_at IS NULL
 """
 _DOUBTFUL: Final = "SELECT digest, booking_id FROM frontrow.doubtful_codes WHERE digest <> ALL(%s)"
 _KEEP: Final = "INSERT INTO frontrow.imported_tickets VALUES (%s, %s, %s, %s, %s, %s)"
@@ -72,7 +78,8 @@ async def plan_import(postgres: Postgres, sale: Sale, event_id: int, rows: Rows,
         raise problems.no_event(event_id)
     earlier = {row[0]: row[1:] for row in await postgres.fetch_all(_EARLIER, {"event": event_id})}
     doubtful: dict[str, uuid.UUID] = dict(await postgres.fetch_all(_DOUBTFUL, [list(anyway)]))
-    return await trio.to_thread.run_sync(ImportPlan, rows, live, earlier, doubtful)
+    people = {row[0]: EarlierPerson(*row[1:]) for row in await postgres.fetch_all(_PEOPLE, [event_id])}
+    return await trio.to_thread.run_sync(ImportPlan, rows, live, earlier, doubtful, people)
 
 
 async def run_import(

@@ -50,6 +50,15 @@ ON CONFLICT (order_id, seat_id, nth) DO UPDATE
    SET tier_name = excluded.tier_name, reduction = excluded.reduction, price = excluded.price,
        tax_rate = excluded.tax_rate
 """
+# The category whose rate a seat's line has, by the rule of `orders.invoices`.
+_TAXED_AS: Final = """
+SELECT tier.code FROM frontrow.tiers AS tier JOIN frontrow.places AS place ON place.seat_id = %(seat)s
+  LEFT JOIN frontrow.order_lines AS line ON (line.order_id, line.seat_id) = (%(order)s, place.seat_id)
+ WHERE tier.event_id = %(event)s
+ ORDER BY tier.code IS DISTINCT FROM line.taxed_as, tier.name IS DISTINCT FROM line.tier_name, tier.code <> place.tier
+ LIMIT 1
+"""
+_KEEP_TAXED_AS: Final = "UPDATE frontrow.order_lines SET taxed_as = %s WHERE order_id = %s AND seat_id = %s"
 _PRICE_TODAY: Final = """
 SELECT tier.name, least(tier.price, reduced.price)
   FROM frontrow.places JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (%s, places.tier)
@@ -199,7 +208,10 @@ class OrderChanges:
                 old: replace(today[old], price=before[old].price - drop) for old, drop in zip(pairs, drops, strict=True)
             }
             kept = list((before | moved).values())
+            taxed_as = {new: await _taxed_as(connection, order, old) for old, new in pairs.items()}
             await _keep_paid(connection, order_id, kept)
+            for new, code in taxed_as.items():
+                await connection.execute(_KEEP_TAXED_AS, [code, order_id, new])
             values = _values(order, kept, {pairs.get(seat, seat): seat for seat in before})
             values |= {"old": sorted(freed), "new": sorted(taken)}
             for sql in (*_FREE_SEATS, *_TAKE_SEATS, _CHANGE):
@@ -269,6 +281,12 @@ async def _moved(connection: Any, event_id: int, line: Line, seat_id: int) -> Li
     row = await (await connection.execute(_PRICE_TODAY, [event_id, line.reduction, seat_id])).fetchone()
     tier, price = row or (line.tier, line.price)
     return replace(line, seat_id=seat_id, tier=tier, price=price)
+
+
+async def _taxed_as(connection: Any, order: LockedOrder, seat_id: int) -> str | None:
+    values = {"seat": seat_id, "order": order.id, "event": order.event_id}
+    row = await (await connection.execute(_TAXED_AS, values)).fetchone()
+    return None if row is None else str(row[0])
 
 
 async def _keep_paid(connection: Any, order_id: str, places: Sequence[Line]) -> None:

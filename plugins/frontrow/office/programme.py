@@ -46,6 +46,11 @@ WITH made AS (
 )
 SELECT id FROM made UNION ALL SELECT id FROM frontrow.series WHERE name = %(name)s
 """
+_SERIES_ALIKE: Final = """
+SELECT name FROM frontrow.series WHERE lower(name) = lower(%(name)s::text)
+   AND (id IN (SELECT series_id FROM frontrow.performances WHERE event_id <> %(event_id)s)
+        OR id IN (SELECT series_id FROM frontrow.vouchers WHERE is_active))
+"""
 _DETAILS: Final = """
 INSERT INTO frontrow.performances AS known
        (event_id, series_id, starts_at, doors_at, ends_at, time_zone, place, address, text, tax_name)
@@ -123,6 +128,12 @@ class PerformanceEdit:
     postgres: Postgres
     stored: Performance
     prices: Prices
+
+    async def other_spelling(self, series: str) -> str:
+        """The name of a series in use that differs from a new series only in case, or else an empty text."""
+        rows = await self.postgres.fetch_all(_SERIES_ALIKE, {"name": series, "event_id": self.stored.event_id})
+        names = [row[0] for row in rows]
+        return "" if not names or series in (*names, self.stored.series) else str(names[0])
 
     async def correct(self, details: Performance, actor: str, *, action: str = "correct") -> int:
         """Write the details. Returns the number of bookings notified of the change."""

@@ -80,6 +80,7 @@ SELECT erased_at IS NOT NULL, state, event_id FROM frontrow.orders AS known
  WHERE id = %s AND {_IS_BILLED} FOR NO KEY UPDATE
 """
 # A line's category is the one that it was sold in. After a renaming, it is that of its place.
+# An exchanged seat keeps the tax of the category that was invoiced.
 _OTHER_RATES: Final = f"""
 SELECT line.order_id, line.seat_id, line.nth, today.tax_rate
   FROM frontrow.orders AS known
@@ -87,7 +88,8 @@ SELECT line.order_id, line.seat_id, line.nth, today.tax_rate
   LEFT JOIN frontrow.places AS place ON place.seat_id = line.seat_id
   LEFT JOIN frontrow.areas AS area ON area.id = known.area_id,
        LATERAL (SELECT tier.tax_rate FROM frontrow.tiers AS tier WHERE tier.event_id = known.event_id
-                 ORDER BY tier.name <> line.tier_name, tier.code <> coalesce(place.tier, area.tier) LIMIT 1) AS today
+                 ORDER BY tier.code IS DISTINCT FROM line.taxed_as,
+                          tier.name <> line.tier_name, tier.code <> coalesce(place.tier, area.tier) LIMIT 1) AS today
  WHERE line.tax_rate <> today.tax_rate AND {_IS_BILLED} AND NOT frontrow.is_demo(known.id)
 """
 _WITH_OTHER_RATES: Final = f"""
@@ -111,6 +113,8 @@ WITH changed AS (
 )
 UPDATE frontrow.orders SET changed_at = clock_timestamp() WHERE id IN (SELECT order_id FROM changed)
 """
+# A new invoice for a reservation names its present seats, so their own categories count again.
+_TAX_AS_SEATED: Final = "UPDATE frontrow.order_lines SET taxed_as = NULL WHERE order_id = %s AND taxed_as IS NOT NULL"
 _RATE_CORRECTIONS: Final = f"""
 {_SELECT}
  WHERE number IN (SELECT unnest(ARRAY[number, content ->> 'old_rates_in']) FROM frontrow.invoices
@@ -262,12 +266,14 @@ async def prepare_change(connection: Any, order_id: str) -> None:
 async def refresh_rates(connection: Any, order_id: str, *, is_credited: bool = False) -> None:
     """Give a locked reservation today's tax rates, unless it has a valid invoice."""
     if is_credited or await _newest_invoice(connection, order_id) is None:
+        await connection.execute(_TAX_AS_SEATED, [order_id])
         await connection.execute(_TAKE_RATES, [order_id])
 
 
 async def issue_unpaid(connection: Any, order_id: str, due_by: datetime, terms: str) -> None:
     """Invoice a reservation at today's tax rates, after `prepare_change`. A credit note cancels an earlier invoice."""
     await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
+    await connection.execute(_TAX_AS_SEATED, [order_id])
     await connection.execute(_TAKE_RATES, [order_id])
     items = items_of(await lines_in(connection, order_id))
     ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()

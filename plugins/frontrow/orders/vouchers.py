@@ -12,6 +12,7 @@ from typing import Any, Final
 from host.api import HttpProblem, Postgres
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
+from plugins.frontrow.trail import log_action
 
 REFUSALS: Final = {
     "voucher-unknown": "This voucher code is not valid for this performance.",
@@ -41,6 +42,7 @@ UPDATE frontrow.orders
  WHERE id = (SELECT id FROM frontrow.orders JOIN frontrow.voucher_uses ON order_id = orders.id
               WHERE voucher_id = %s AND state = 'expired' ORDER BY pay_by LIMIT 1
                 FOR NO KEY UPDATE OF orders SKIP LOCKED)
+RETURNING id::text, event_id
 """
 _USE: Final = "INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount) VALUES (%s, %s, %s)"
 
@@ -91,7 +93,14 @@ class Vouchers:
 async def _make_room(connection: Any, voucher_id: int, uses_max: int) -> bool:
     """Whether one more order may use a locked voucher. It may take the place of an expired order."""
     live, expired = await (await connection.execute(_USES, [voucher_id])).fetchone()
-    return bool(live + expired < uses_max or (await connection.execute(_CANCEL_ONE_EXPIRED, [voucher_id])).rowcount)
+    if live + expired < uses_max:
+        return True
+    cancelled = await (await connection.execute(_CANCEL_ONE_EXPIRED, [voucher_id])).fetchone()
+    if cancelled is None:
+        return False
+    order_id, event_id = cancelled
+    await log_action(connection, "FrontRow", "lose voucher", event_id, {"order": order_id})
+    return True
 
 
 def _terms(row: Any, price: int) -> tuple[int, int | None, int]:

@@ -7,6 +7,7 @@ from decimal import Decimal
 from typing import Final, TypeVar
 from zoneinfo import ZoneInfo
 
+from babel.numbers import list_currencies
 from pydantic import ValidationError
 from quart import request
 
@@ -176,6 +177,11 @@ class Form:
             self.refuse(name, say("A date and a time, such as 2027-01-15 20:00."))
             return None
         return local
+
+
+def currencies() -> set[str]:
+    """The codes of all currencies (ISO 4217)."""
+    return list_currencies()
 
 
 def id_of(text: str) -> int:

@@ -123,6 +123,12 @@ class PerformancePages:
             async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
                 merge(form, detail_fields(edit.stored), replaces)
                 details = _read_details(form, edit.stored)
+                if not form.errors and (other := await edit.other_spelling(details.series)):
+                    text = say(
+                        "The series “{name}” exists, and has other performances or vouchers. Write it exactly so, or choose another name.",  # noqa: E501
+                        name=other,
+                    )
+                    form.refuse("series", text)
                 if not form.errors:
                     if replaces:
                         await edit.set_picture(picture)

@@ -10,7 +10,7 @@ from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, read_json
 from plugins.frontrow.core.money import UNUSUAL_DECIMALS
-from plugins.frontrow.office.app.forms import id_of
+from plugins.frontrow.office.app.forms import currencies, id_of
 from plugins.frontrow.office.app.guard import Guard
 from plugins.frontrow.office.app.inputs import NUMBER, Takes
 from plugins.frontrow.office.app.texts import say
@@ -45,13 +45,11 @@ class PlanPages:
     async def new_plan(self) -> ResponseReturnValue:
         """An empty plan, or a copy of another one."""
         copied_id = request.args.get("from", type=id_of)
-        return await render_template(
-            "plan.html", venue_id=None, revision=0, copied_id=copied_id, decimals=UNUSUAL_DECIMALS
-        )
+        return await _editor(venue_id=None, revision=0, copied_id=copied_id)
 
     async def plan(self, venue_id: int) -> ResponseReturnValue:
         state = await self._office().sale.venues.plan_state(venue_id) or abort(404)
-        return await render_template("plan.html", venue_id=venue_id, revision=state[0], decimals=UNUSUAL_DECIMALS)
+        return await _editor(venue_id=venue_id, revision=state[0])
 
     async def plan_document(self, venue_id: int) -> ResponseReturnValue:
         text = await self._office().sale.venues.plan_text(venue_id) or abort(404)
@@ -98,6 +96,10 @@ class PlanPages:
             text = say("Somebody else has changed this plan. Export yours, then reload the page.")
             return jsonify(faults=[text]), 409
         return jsonify(revision=revision + 1, url=url_for("plan", venue_id=venue_id), warnings=await _warnings(plan))
+
+
+async def _editor(**shown: int | None) -> str:
+    return await render_template("plan.html", decimals=UNUSUAL_DECIMALS, currencies=sorted(currencies()), **shown)
 
 
 async def _read_plan() -> VenuePlan | tuple[Response, int]:

@@ -12,7 +12,7 @@ from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from plugins.frontrow.office.app.edits import SHOWN_FIELD, is_from_page, merge, shown_in, shown_text
-from plugins.frontrow.office.app.forms import Form
+from plugins.frontrow.office.app.forms import Form, currencies
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import FLAG, NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.performance_fields import category_fields, price_fields, rate_refusal, reduction_fields
@@ -30,6 +30,7 @@ CORRECTIONS_S = 20.0
 
 _WHOLE_FORM: Final = ""
 """The name under which a form keeps an error that belongs to no field."""
+_NEW_CURRENCY: Final = "currency"
 _Change = Callable[[PerformanceEdit, Form], Awaitable[None]]
 
 
@@ -48,6 +49,8 @@ class PricePages:
     @Takes(query={"saved": TEXT, "corrected": NUMBER})
     async def prices(self, event_id: int) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
+        if request.args.get("saved") == _NEW_CURRENCY and await self._office().prices.reductions(event_id):
+            saved = say("Saved. The reduced prices have kept their numbers in the new currency. Check them below.")
         if (corrected := request.args.get("corrected", type=int)) is not None:
             saved = say("Corrected invoices: {count}. Buyers find them on their order’s page.", count=corrected)
         return await self._page(event_id, saved=saved)
@@ -83,7 +86,7 @@ class PricePages:
 
     async def _edit(self, event_id: int, form_name: str, change: _Change) -> ResponseReturnValue:
         """Make a form's change under the performance's lock. `form_name` is the template's name for the form."""
-        await self._performance(event_id)
+        before = await self._performance(event_id)
         form = Form(await request.form)
         try:
             async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
@@ -91,7 +94,8 @@ class PricePages:
         except RateUndecided as error:
             form.refuse(_WHOLE_FORM, rate_refusal(error))
         if not form.errors:
-            return redirect(url_for("prices", event_id=event_id, saved=1), 303)
+            is_same_currency = (await self._performance(event_id)).currency == before.currency
+            return redirect(url_for("prices", event_id=event_id, saved=1 if is_same_currency else _NEW_CURRENCY), 303)
         refused = form.errors.pop(_WHOLE_FORM, "")
         return await self._page(event_id, refused=refused, **{form_name: form}), form.refusal_status
 
@@ -131,12 +135,15 @@ async def _save_prices(edit: PerformanceEdit, form: Form) -> None:
     merge(form, price_fields(edit.stored, known))
     old_currency = edit.stored.currency or "EUR"
     currency = form.currency("currency") if "currency" in form.values else old_currency
+    if currency != old_currency and currency not in currencies():
+        form.refuse("currency", say("There is no currency with this code."))
     codes = [*form.suffixes("name-"), *form.suffixes("price-"), *form.suffixes("tax-")]
     if text := _unknown_category(codes, known):
         form.refuse(_WHOLE_FORM, text)
         return
     named = [tier for tier in known if tier.code in codes or f"name-{tier.code}" in form.values]
     tiers = [_read(form, currency, tier) for tier in named]
+    _refuse_taken_names(form, known, tiers)
     if not form.errors and currency != old_currency and await prices.has_orders(event_id):
         form.refuse(_WHOLE_FORM, say("Nothing was saved. Somebody has ordered, so the currency stays."))
     if not form.errors:
@@ -145,6 +152,7 @@ async def _save_prices(edit: PerformanceEdit, form: Form) -> None:
 
 async def _add_price(edit: PerformanceEdit, form: Form) -> None:
     tier = _read(form, edit.stored.currency or "EUR")
+    _refuse_taken_names(form, await edit.prices.tiers(edit.stored.event_id), [tier])
     if form.errors:
         return
     try:
@@ -237,6 +245,16 @@ def _unknown_category(codes: list[str], tiers: list[Tier]) -> str:
         if code not in known:
             return say("Nothing was saved. This performance has no category “{code}”.", code=code)
     return ""
+
+
+def _refuse_taken_names(form: Form, known: list[Tier], typed: list[Tier]) -> None:
+    """Refuse each new name that another category has. Categories that already share a name may keep it."""
+    before = {tier.code: tier.name for tier in known}
+    after = before | {tier.code: tier.name for tier in typed}
+    names = [name.casefold() for name in after.values()]
+    for tier in typed:
+        if tier.name != before.get(tier.code) and names.count(tier.name.casefold()) > 1:
+            form.refuse(f"name-{tier.code}" if tier.code else "name", say("Another category has this name."))
 
 
 def _read(form: Form, currency: str, known: Tier | None = None) -> Tier:

@@ -1,5 +1,6 @@
 """The office's page for vouchers."""
 
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from quart import redirect, render_template, request, url_for
@@ -22,10 +23,13 @@ from plugins.frontrow.office.vouchers import (
 from plugins.frontrow.orders.models import VOUCHER_CHARS_MAX
 from plugins.frontrow.orders.vouchers import normalise
 from plugins.frontrow.sale.listing import upcoming
+from plugins.frontrow.sale.performances import Performance
 
 USES_MAX: Final = 100_000
 PERFORMANCES_OFFERED_MAX: Final = 500
 _PERCENT: Final = "%"
+_LATEST_ZONE: Final = timedelta(hours=-12)
+"""The offset from UTC of the time zone in which a day ends last."""
 
 
 class VoucherPages:
@@ -44,7 +48,9 @@ class VoucherPages:
     @Takes(texts("value", "unit", "scope", "code", "count", "uses_max", "last_day", "note"))
     async def add_vouchers(self) -> ResponseReturnValue:
         form = Form(await request.form)
-        terms = _terms(form, *await self._choices())
+        performances = await self._performances()
+        terms = _terms(form, *_choices(performances))
+        _refuse_unusable(form, terms, performances)
         code = normalise(form.text("code", chars_max=VOUCHER_CHARS_MAX))
         count = form.integer("count", 1, PAGE) or 1
         if code and count > 1:
@@ -65,20 +71,15 @@ class VoucherPages:
         await set_active(self._postgres, voucher_id, account().name, is_active=is_active)
         return redirect(url_for("vouchers"), 303)
 
-    async def _choices(self) -> tuple[list[str], dict[str, str]]:
-        """The units of a discount, and the labels of everything that a voucher can be valid for."""
+    async def _performances(self) -> list[Performance]:
         hidden = self._office().sale.drafts.hidden_samples
         listed, _ = await upcoming(self._postgres, with_drafts=True, without=hidden, limit=PERFORMANCES_OFFERED_MAX)
-        found = [each.performance for each in listed]
-        scopes = {"": say("All performances")}
-        scopes |= {f"series-{each.series_id}": f"{say('Series')}: {each.series}" for each in found if each.series}
-        scopes |= {f"event-{each.event_id}": f"{each.name} {when(each.starts_at)}" for each in found}
-        return [_PERCENT, *sorted({each.currency for each in found if each.currency})], scopes
+        return [each.performance for each in listed]
 
     async def _page(self, form: Form) -> str:
         page = page_number()
         vouchers, has_more = await list_vouchers(self._postgres, page)
-        units, scopes = await self._choices()
+        units, scopes = _choices(await self._performances())
         return await render_template(
             "vouchers.html",
             form=form,
@@ -88,6 +89,27 @@ class VoucherPages:
             units=[(unit, unit) for unit in units],
             scopes=scopes.items(),
         )
+
+
+def _choices(found: list[Performance]) -> tuple[list[str], dict[str, str]]:
+    """The units of a discount, and the labels of everything that a voucher can be valid for."""
+    scopes = {"": say("All performances")}
+    scopes |= {f"series-{each.series_id}": f"{say('Series')}: {each.series}" for each in found if each.series}
+    scopes |= {f"event-{each.event_id}": f"{each.name} {when(each.starts_at)}" for each in found}
+    return [_PERCENT, *sorted({each.currency for each in found if each.currency})], scopes
+
+
+def _refuse_unusable(form: Form, terms: Terms, performances: list[Performance]) -> None:
+    """Refuse terms under which no buyer could use the voucher."""
+    if terms.last_day and terms.last_day < (datetime.now(UTC) + _LATEST_ZONE).date():
+        form.refuse("last_day", say("This day has passed."))
+    currencies = {
+        each.currency
+        for each in performances
+        if terms.event_id in (None, each.event_id) and terms.series_id in (None, each.series_id)
+    }
+    if terms.currency and terms.currency not in currencies:
+        form.refuse("unit", say("No performance of this choice sells in {currency}.", currency=terms.currency))
 
 
 def _terms(form: Form, units: list[str], scopes: dict[str, str]) -> Terms:

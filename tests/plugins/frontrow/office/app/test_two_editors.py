@@ -19,7 +19,8 @@ def times(day, first, second):
 
 
 def category(code):
-    return {f"name-{code}": TEXTS, f"price-{code}": ("71.00", "72.00"), f"tax-{code}": ("7", "19")}
+    names = (f"First {code}", f"Second {code}")
+    return {f"name-{code}": names, f"price-{code}": ("71.00", "72.00"), f"tax-{code}": ("7", "19")}
 
 
 # By the form's endpoint: its page, and two new values for each of its fields. A box has only one.

@@ -71,7 +71,8 @@ async def test_late_payment_cannot_use_a_voucher_that_has_passed_on(organiser, s
 
 async def test_voucher_counts_only_within_its_terms(organiser, shop):
     other, _, _ = await open_house(shop.client, name="Other")
-    await create(organiser, "OLD", last_day="2020-01-01")
+    await create(organiser, "OLD")
+    await shop.front_row.ctx.postgres.execute("UPDATE frontrow.vouchers SET last_day = '2020-01-01'")
     await create(organiser, "THERE", scope=f"event-{other}")
     await create(organiser, "HERE", scope=f"event-{shop.event_id}")
     await create(organiser, "OFF")

@@ -36,7 +36,7 @@ export class CanvasInput {
   /**
    * @param {HTMLCanvasElement} canvas
    * @param {EditorState} desk
-   * @param {() => RowOptions} rowOptions what the panel says about rows that are drawn
+   * @param {() => RowOptions | null} rowOptions what the panel says about rows that are drawn, or null if it has refused a field
    */
   constructor(canvas, desk, rowOptions) {
     this.#canvas = canvas;
@@ -100,7 +100,8 @@ export class CanvasInput {
 
   /** @param {Point} start @param {Point} end */
   #rows(start, end) {
-    return drawnRows({ start, end, stage: this.#desk.draft.stage, ...this.#rowOptions() });
+    const options = this.#rowOptions();
+    return options ? drawnRows({ start, end, stage: this.#desk.draft.stage, ...options }) : [];
   }
 
   /** @param {PointerEvent} event */
@@ -170,7 +171,8 @@ export class CanvasInput {
     const drag = this.#drag;
     this.#drag = null;
     if (!drag || event.type === "pointercancel") return this.#draw();
-    if (drag.kind === "rows" && drag.hasMoved) this.#desk.addRows(this.#rows(drag.from, drag.at), this.#rowOptions());
+    const options = drag.kind === "rows" && drag.hasMoved ? this.#rowOptions() : null;
+    if (options) this.#desk.addRows(this.#rows(drag.from, drag.at), options);
     if (drag.kind === "box") {
       const [left, right] = [Math.min(drag.from.x, drag.at.x), Math.max(drag.from.x, drag.at.x)];
       const [top, bottom] = [Math.min(drag.from.y, drag.at.y), Math.max(drag.from.y, drag.at.y)];

@@ -2,7 +2,7 @@
 
 import { emptyDraft, groups, rowsOf } from "./draft.js";
 import { bendRow, leftOfMiddle, leftToRight, openAisles, turn } from "./layout.js";
-import { labels, numbers } from "./numbering.js";
+import { labels, leftOver, numbers } from "./numbering.js";
 
 /** @typedef {import("./draft.js").Draft} Draft */
 /** @typedef {import("./draft.js").Seat} Seat */
@@ -129,24 +129,34 @@ export class EditorState extends EventTarget {
     this.change(() => rows.forEach((row) => openAisles(row, this.selected, wide)));
   }
 
-  /** @param {string} scheme @param {string} first @param {string} without */
+  /**
+   * Number the selected rows' seats, unless some of the listed numbers would get no seat.
+   * @param {string} scheme @param {string} first @param {string} without
+   * @returns {string[]} those numbers
+   */
   number(scheme, first, without) {
     const rows = this.rows;
-    this.change(() => {
-      for (const row of rows) {
-        const found = numbers(scheme, row.length, leftOfMiddle(row), first, without);
-        row.forEach((seat, at) => (seat.number = found[at] ?? seat.number));
-      }
-    });
+    const found = rows.map((row) => numbers(scheme, row.length, leftOfMiddle(row), first, without));
+    const unused = leftOver(first, without, found.flat());
+    if (unused.length > 0) return unused;
+    this.change(() => rows.forEach((row, nth) => row.forEach((seat, at) => (seat.number = found[nth]?.[at] ?? seat.number))));
+    return [];
   }
 
-  /** Name the selected rows, the one nearest to the stage first. @param {string} first @param {string} without */
+  /**
+   * Name the selected rows, the one nearest to the stage first, unless some of the listed names would get no row.
+   * @param {string} first @param {string} without
+   * @returns {string[]} those names
+   */
   nameRows(first, without) {
     const { stage } = this.draft;
     const near = (/** @type {Seat[]} */ row) => Math.min(...row.map((seat) => Math.hypot(seat.x - stage.x, seat.y - stage.y)));
     const rows = this.rows.sort((a, b) => near(a) - near(b));
     const names = labels(rows.length, first, without);
+    const unused = leftOver(first, without, names);
+    if (unused.length > 0) return unused;
     this.change(() => rows.forEach((row, at) => row.forEach((seat) => (seat.row = names[at] ?? seat.row))));
+    return [];
   }
 
   /** Copy the selected seats as further rows of their sections, beside themselves. */

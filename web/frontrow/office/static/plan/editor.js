@@ -7,7 +7,9 @@ import { EditorState } from "./editor-state.js";
 import { draftOf, planOf } from "./draft.js";
 import { CanvasInput } from "./canvas-input.js";
 import { drawnRows } from "./layout.js";
-import { numberIn, Panel, part } from "./panel.js";
+import { faultOf, isMarked, mark, readNumber, reveal } from "./marks.js";
+import { strayLabels } from "./numbering.js";
+import { Panel, part } from "./panel.js";
 
 const AREA_PEOPLE = 100;
 /** How far behind the last row a new standing area begins. */
@@ -32,15 +34,15 @@ const actions = {
   "whole-section": () => desk.widen("section"),
   copy: () => desk.copy(),
   remove: () => desk.remove(),
-  number: () => desk.number(part("number-scheme").value, part("number-first").value, part("number-without").value),
-  "name-rows": () => desk.nameRows(part("row-first").value, part("row-without").value),
-  bend: () => desk.bend(numberIn("shape-bend")),
-  turn: () => desk.turn(numberIn("shape-turn")),
-  aisle: () => desk.openAisles(numberIn("shape-aisle")),
+  number: () => label("number", (first, without) => desk.number(part("number-scheme").value, first, without)),
+  "name-rows": () => label("row", (first, without) => desk.nameRows(first, without)),
+  bend: () => withNumber("shape-bend", (metres) => desk.bend(metres)),
+  turn: () => withNumber("shape-turn", (degrees) => desk.turn(degrees)),
+  aisle: () => withNumber("shape-aisle", (metres) => desk.openAisles(metres)),
   "add-area": addArea,
   "add-tier": () => panel.addTier(),
-  "export-json": () => download("json", "application/json", JSON.stringify(planOf(desk.draft), null, 1)),
-  "export-csv": () => download("csv", "text/csv", csvOf(desk.draft)),
+  "export-json": () => isComplete() && download("json", "application/json", JSON.stringify(planOf(desk.draft), null, 1)),
+  "export-csv": () => isComplete() && download("csv", "text/csv", csvOf(desk.draft)),
 };
 
 editor.addEventListener("click", (event) => {
@@ -48,6 +50,10 @@ editor.addEventListener("click", (event) => {
   const { do: action, tool } = button?.dataset ?? {};
   if (action) actions[action]?.();
   if (tool) choose(tool);
+});
+part("panel-rows").addEventListener("change", () => {
+  rowOptions();
+  readNumber(part("rows-seats"));
 });
 part("plan-file").addEventListener("change", openFile);
 desk.addEventListener("change", showSteps);
@@ -77,8 +83,21 @@ async function start() {
   hand.fit();
 }
 
-async function save() {
+/** Whether the draft has all that was typed. Says what is wrong otherwise. */
+function isComplete() {
+  // A field only reports its change when it loses the focus, and some browsers leave the focus there at a tap.
+  if (document.activeElement instanceof HTMLInputElement) document.activeElement.blur();
   panel.takeName();
+  const [first] = panel.refused;
+  if (!first) return true;
+  part("plan-saved").textContent = words["unsaved"] ?? "";
+  tell([words["refused"] ?? "", ...panel.refused.map(faultOf)], []);
+  reveal(first);
+  return false;
+}
+
+async function save() {
+  if (!isComplete()) return;
   if (!desk.draft.name) {
     part("plan-name").focus();
     return tell([words["missingName"] ?? ""], []);
@@ -129,20 +148,54 @@ function tell(faults, warnings) {
   }
 }
 
+/**
+ * @param {string} id
+ * @param {(value: number) => void} act gets the field's number, if it has one
+ */
+function withNumber(id, act) {
+  const value = readNumber(part(id));
+  if (value === null) reveal(part(id));
+  else act(value);
+}
+
+/**
+ * Labels the selected seats or rows, unless a typed label would have no effect.
+ * @param {"number" | "row"} kind the beginning of the fields' ids
+ * @param {(first: string, without: string) => string[]} act returns the listed labels that are left over, and then changes nothing
+ */
+function label(kind, act) {
+  const first = part(`${kind}-first`);
+  const without = part(`${kind}-without`);
+  if (!panel.isFilled(first.id)) return reveal(first);
+  if (!mark(without, sentenceAbout("stray", strayLabels(first.value, without.value)))) return reveal(without);
+  if (!mark(first, sentenceAbout("leftOver", act(first.value, without.value)))) reveal(first);
+}
+
+/**
+ * @param {string} name of a sentence in `words`
+ * @param {string[]} labels
+ * @returns {string} "" without labels
+ */
+function sentenceAbout(name, labels) {
+  return labels.length > 0 ? (words[name]?.replace("{labels}", () => labels.join(" ")) ?? "") : "";
+}
+
+/** What the panel says about new rows, or null while one of its fields is refused. */
 function rowOptions() {
-  return {
-    section: part("rows-section").value.trim() || "Main",
-    tier: part("rows-tier").value,
-    rows: Math.round(numberIn("rows-count")),
-    seat_m: numberIn("rows-seat"),
-    row_m: numberIn("rows-row"),
-    bend: numberIn("rows-bend"),
-  };
+  const hasSection = panel.isFilled("rows-section");
+  const rows = readNumber(part("rows-count"));
+  const seat_m = readNumber(part("rows-seat"));
+  const row_m = readNumber(part("rows-row"));
+  const bend = readNumber(part("rows-bend"));
+  if (!hasSection || rows === null || seat_m === null || row_m === null || bend === null) return null;
+  return { section: part("rows-section").value.trim(), tier: part("rows-tier").value, rows, seat_m, row_m, bend };
 }
 
 function addRows() {
   const options = rowOptions();
-  const half = ((Math.round(numberIn("rows-seats")) - 1) * options.seat_m) / 2;
+  const seats = readNumber(part("rows-seats"));
+  if (options === null || seats === null) return [...part("panel-rows").querySelectorAll("input")].find(isMarked)?.focus();
+  const half = ((seats - 1) * options.seat_m) / 2;
   const { x, y } = hand.middle;
   desk.addRows(drawnRows({ start: { x: x - half, y }, end: { x: x + half, y }, stage: desk.draft.stage, ...options }), options);
 }

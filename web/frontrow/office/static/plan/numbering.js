@@ -2,6 +2,8 @@
 
 const ALPHABETS = ["ABCDEFGHIJKLMNOPQRSTUVWXYZ", "abcdefghijklmnopqrstuvwxyz", "АБВГДЕЖЗИКЛМНОПРСТУФХЦЧШЩЭЮЯ", "ΑΒΓΔΕΖΗΘΙΚΛΜΝΞΟΠΡΣΤΥΦΧΨΩ", "אבגדהוזחטיכלמנסעפצקרשת", "いろはにほへとちりぬるをわかよたれそつねならむうゐのおくやまけふこえてあさきゆめみし"];
 const ZEROS = ["0", "٠", "۰", "०"];
+/** More labels than the longest row takes, also with odd and even sides. */
+const LABELS_MAX = 2000;
 
 /**
  * As many labels as wanted, from the first one on.
@@ -39,6 +41,28 @@ export function numbers(scheme, count, left, first, without = "") {
   const [odd, even] = [0, 1].map((side) => all.filter((_, at) => at % 2 === side));
   const [toLeft, toRight] = scheme === "odd-left" ? [odd, even] : [even, odd];
   return [...(toLeft ?? []).slice(0, left).reverse(), ...(toRight ?? []).slice(0, count - left)];
+}
+
+/**
+ * The labels of a list by hand that nothing has got.
+ * @param {string} first
+ * @param {string} without
+ * @param {string[]} used
+ */
+export function leftOver(first, without, used) {
+  const listed = words(first);
+  const placed = new Set([...used, ...words(without)]);
+  return listed.length > 1 ? listed.filter((label) => !placed.has(label)) : [];
+}
+
+/**
+ * The labels to leave out that counting from `first` never reaches, such as "3-5".
+ * @param {string} first
+ * @param {string} without
+ */
+export function strayLabels(first, without) {
+  const reached = new Set(labels(LABELS_MAX, first));
+  return words(without).filter((label) => !reached.has(label));
 }
 
 /**

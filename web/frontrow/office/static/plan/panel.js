@@ -3,6 +3,8 @@
 import { button, html } from "/assets/dom.js";
 import { codeFor } from "./draft.js";
 import { bendOf } from "./layout.js";
+import { isMarked, mark, readNumber } from "./marks.js";
+import { amountOf } from "./typed.js";
 
 /** @typedef {import("./editor-state.js").EditorState} EditorState */
 /** @typedef {import("./draft.js").Tier} Tier */
@@ -17,18 +19,19 @@ export function part(id) {
   return /** @type {Kind} */ (/** @type {unknown} */ (found));
 }
 
-/** @param {string} id */
-export function numberIn(id) {
-  const field = part(id);
-  const value = field.valueAsNumber;
-  return Number.isFinite(value) ? Math.min(Math.max(value, Number(field.min || -Infinity)), Number(field.max || Infinity)) : Number(field.defaultValue);
-}
-
 export class Panel {
   #desk;
   #words;
   /** What the lists of categories show. */
   #shownTiers = "";
+  /** @type {object | null} Undo and an opened file replace the draft, with all its categories. */
+  #shownDraft = null;
+  /** @type {object | null} */
+  #shownSelection = null;
+  /** @type {WeakMap<Tier, string>} the typed names that were refused */
+  #refusedNames = new WeakMap();
+  /** @type {WeakMap<Tier, string>} the typed prices that were refused */
+  #refusedPrices = new WeakMap();
 
   /**
    * @param {EditorState} desk
@@ -41,14 +44,17 @@ export class Panel {
     // Somebody may have typed a name before this module arrived.
     desk.draft.name ||= part("plan-name").value.trim();
     onChange("plan-name", () => this.takeName());
-    onChange("plan-currency", (value) => desk.change(() => (desk.draft.currency = value.toUpperCase())));
-    onChange("seat-section", (value) => value && desk.set({ section: value }));
+    onChange("plan-currency", (value) => this.#takeCurrency(value.toUpperCase()));
+    onChange("seat-section", (value) => this.isFilled("seat-section") && desk.set({ section: value }));
     onChange("seat-tier", (value) => desk.set({ tier: value }));
     onChange("seat-kind", (value) => desk.set({ kind: /** @type {"standard"} */ (value) }));
     onChange("seat-blocked", (value) => desk.set({ blocked: value === "yes" }));
     const ofArea = (/** @type {object} */ values) => desk.area && desk.change(() => Object.assign(desk.area ?? {}, values));
-    onChange("area-name", (value) => value && ofArea({ name: value }));
-    onChange("area-capacity", () => ofArea({ capacity: Math.round(numberIn("area-capacity")) }));
+    onChange("area-name", (value) => this.isFilled("area-name") && ofArea({ name: value }));
+    onChange("area-capacity", () => {
+      const capacity = readNumber(part("area-capacity"));
+      if (capacity !== null) ofArea({ capacity });
+    });
     onChange("area-tier", (value) => ofArea({ tier: value }));
     desk.addEventListener("change", () => this.show());
     this.show();
@@ -60,27 +66,41 @@ export class Panel {
     if (name !== this.#desk.draft.name) this.#desk.change(() => (this.#desk.draft.name = name));
   }
 
+  /** The marked fields whose text belongs into the plan. The fields of tools do not count. */
+  get refused() {
+    const fields = [part("seat-section"), part("area-name"), part("area-capacity"), part("plan-currency"), ...part("plan-tiers").querySelectorAll("input")];
+    return fields.filter(isMarked);
+  }
+
+  /** Whether a field has a text. Marks it otherwise. @param {string} id */
+  isFilled(id) {
+    return mark(part(id), part(id).value.trim() ? "" : (this.#words["empty"] ?? ""));
+  }
+
   show() {
     const { draft, selected, area, rows, isSaved } = this.#desk;
     part("plan-name").value = draft.name;
-    part("plan-currency").value = draft.currency;
+    if (selected !== this.#shownSelection) for (const id of ["seat-section", "area-name", "area-capacity"]) mark(part(id), "");
+    this.#shownSelection = selected;
+    if (draft !== this.#shownDraft) mark(part("plan-currency"), "");
+    fill("plan-currency", draft.currency);
     part("plan-saved").textContent = isSaved ? "" : (this.#words["unsaved"] ?? "");
     this.#showTiers();
     const [first] = selected;
     part("plan-selected").textContent = (first ? this.#words["count"] : this.#words["nothing"])?.replace("{seats}", String(selected.size)).replace("{rows}", String(rows.length)) ?? "";
     for (const field of part("panel-seats").querySelectorAll("input, select, button")) /** @type {HTMLInputElement} */ (field).disabled = !first && field.getAttribute("data-do") !== "remove";
     if (first) {
-      part("seat-section").value = first.section;
+      fill("seat-section", first.section);
       // Empty for seats of several categories, so that each of them can be chosen for all.
       part("seat-tier").value = [...selected].every((seat) => seat.tier === first.tier) ? first.tier : "";
       part("seat-kind").value = first.kind;
       part("seat-blocked").value = first.blocked ? "yes" : "";
-      if (document.activeElement !== part("shape-bend")) part("shape-bend").value = bendOf(rows[0] ?? [], draft.stage).toFixed(1);
+      if (document.activeElement !== part("shape-bend")) fill("shape-bend", bendOf(rows[0] ?? [], draft.stage).toFixed(1));
     }
     part("area-fields").hidden = !area;
     if (area) {
-      part("area-name").value = area.name;
-      part("area-capacity").value = String(area.capacity);
+      fill("area-name", area.name);
+      fill("area-capacity", String(area.capacity));
       part("area-tier").value = area.tier;
       part("panel-areas").setAttribute("open", "");
     }
@@ -98,7 +118,8 @@ export class Panel {
     const { draft } = this.#desk;
     const used = new Set([...draft.seats, ...draft.areas].map((each) => each.tier));
     const shown = JSON.stringify([draft.tiers, draft.currency, [...used]]);
-    if (shown === this.#shownTiers) return;
+    if (shown === this.#shownTiers && draft === this.#shownDraft) return;
+    this.#shownDraft = draft;
     this.#shownTiers = shown;
     for (const list of document.querySelectorAll("select[data-tiers]")) {
       const { value } = /** @type {HTMLSelectElement} */ (list);
@@ -112,22 +133,70 @@ export class Panel {
    * @param {boolean} isUsed
    */
   #rowOf(tier, isUsed) {
-    const decimals = JSON.parse(this.#words["decimals"] ?? "{}")[this.#desk.draft.currency] ?? 2;
-    const unit = 10 ** decimals;
-    const field = (/** @type {string} */ label, /** @type {string} */ value, /** @type {(value: string) => void} */ change) => {
-      const input = html("input", { "aria-label": `${label}: ${tier.name}` });
-      input.value = value;
-      input.addEventListener("change", () => this.#desk.change(() => change(input.value.trim())));
-      return input;
+    const name = html("input", { "aria-label": `${this.#words["category"]}: ${tier.name}`, maxlength: 80 });
+    const price = html("input", { "aria-label": `${this.#words["price"]}: ${tier.name}`, inputmode: "decimal" });
+    name.value = this.#refusedNames.get(tier) ?? tier.name;
+    price.value = this.#refusedPrices.get(tier) ?? (tier.price / 10 ** this.#decimals).toFixed(this.#decimals);
+    const showFaults = () => {
+      const nameFault = this.#words[name.value.trim() ? "nameTaken" : "empty"] ?? "";
+      const priceFault = this.#words["noAmount"]?.replace("{currency}", this.#desk.draft.currency) ?? "";
+      mark(name, this.#refusedNames.has(tier) ? nameFault : "");
+      mark(price, this.#refusedPrices.has(tier) ? priceFault : "");
     };
-    const name = field(this.#words["category"] ?? "", tier.name, (value) => (tier.name = value || tier.name));
-    const price = field(this.#words["price"] ?? "", (tier.price / unit).toFixed(decimals), (value) => {
-      const sum = Math.round(Number(value.replace(",", ".")) * unit);
-      if (sum >= 0) tier.price = sum;
+    name.addEventListener("change", () => {
+      this.#desk.change(() => this.#takeTierName(tier, name.value.trim()));
+      showFaults();
     });
-    price.inputMode = "decimal";
+    price.addEventListener("change", () => {
+      this.#desk.change(() => this.#takePrice(tier, price.value));
+      showFaults();
+    });
     const remove = () => this.#desk.change(() => (this.#desk.draft.tiers = this.#desk.draft.tiers.filter((each) => each !== tier)));
     const disabled = isUsed || this.#desk.draft.tiers.length === 1;
-    return html("li", {}, name, price, button("×", remove, { disabled, "aria-label": `${this.#words["remove"]}: ${tier.name}` }));
+    const row = html("li", {}, name, price, button("×", remove, { disabled, "aria-label": `${this.#words["remove"]}: ${tier.name}` }));
+    showFaults();
+    return row;
   }
+
+  /** @returns {number} */
+  get #decimals() {
+    return JSON.parse(this.#words["decimals"] ?? "{}")[this.#desk.draft.currency] ?? 2;
+  }
+
+  /** @param {Tier} tier @param {string} name */
+  #takeTierName(tier, name) {
+    const isTaken = this.#desk.draft.tiers.some((each) => each !== tier && each.name.toLowerCase() === name.toLowerCase());
+    this.#refusedNames.delete(tier);
+    if (name === "" || (isTaken && name !== tier.name)) this.#refusedNames.set(tier, name);
+    else tier.name = name;
+  }
+
+  /** @param {Tier} tier @param {string} text */
+  #takePrice(tier, text) {
+    const price = amountOf(text, this.#decimals);
+    this.#refusedPrices.delete(tier);
+    if (price === null) this.#refusedPrices.set(tier, text);
+    else tier.price = price;
+  }
+
+  /** Prices keep their numbers, as they do under a performance's Prices. @param {string} currency */
+  #takeCurrency(currency) {
+    const isKnown = this.#words["currencies"]?.split(" ").includes(currency);
+    if (!mark(part("plan-currency"), isKnown ? "" : (this.#words["noCurrency"] ?? ""))) return;
+    const { draft } = this.#desk;
+    const unit = 10 ** this.#decimals;
+    this.#desk.change(() => {
+      draft.currency = currency;
+      for (const tier of draft.tiers) this.#takePrice(tier, this.#refusedPrices.get(tier) ?? String(tier.price / unit));
+    });
+  }
+}
+
+/**
+ * Shows a value in a field, unless a refused text there waits for its correction.
+ * @param {string} id
+ * @param {string} value
+ */
+function fill(id, value) {
+  if (!isMarked(part(id))) part(id).value = value;
 }
