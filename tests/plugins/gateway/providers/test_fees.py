@@ -54,7 +54,7 @@ async def test_tool_fees_and_regions_are_billed_or_shown_as_estimated(tmp_path: 
     search, page = ({"type": "web_search_call", "action": {"type": kind}} for kind in ("search", "open_page"))
     files = {"type": "file_search_call"}
     candidate = {"content": {"parts": [{"text": "hi"}]}, "finishReason": "STOP"}
-    gemini = {"candidates": [candidate], "usageMetadata": {"promptTokenCount": 1000}}
+    gemini = {"candidates": [candidate], "usageMetadata": {"promptTokenCount": 1000, "candidatesTokenCount": 1}}
     cases: list[tuple[str, dict[str, Any], dict[str, Any], int, int]] = [
         ("a/m", {}, response(search, search, page, files, search | {"status": "failed"}), 23_000, 0),
         ("a/m", {}, response(search, tool_usage={"web_search": {"num_requests": 0}}), 1000, 0),
