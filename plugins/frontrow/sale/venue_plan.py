@@ -16,10 +16,8 @@ from pydantic import (
     Field,
     StrictBool,
     StringConstraints,
-    ValidationError,
     model_validator,
 )
-from pydantic_core import InitErrorDetails
 
 from plugins.frontrow.core.samples import FORMAT
 from plugins.frontrow.core.seating import Kind, Place
@@ -37,10 +35,6 @@ Name = Annotated[str, StringConstraints(min_length=1, max_length=NAME_CHARS_MAX,
 Label = Annotated[str, StringConstraints(min_length=1, max_length=LABEL_CHARS_MAX, strip_whitespace=True)]
 Code = Annotated[str, StringConstraints(pattern=r"^[a-z0-9][a-z0-9-]{0,39}$")]
 Metres = Annotated[float, Field(strict=True, ge=-COORDINATE_MAX, le=COORDINATE_MAX, allow_inf_nan=False)]
-
-
-class _RepeatedKey(ValueError):
-    """An object of a plan has two values for one key."""
 
 
 class _Strict(StrictBody):
@@ -148,10 +142,7 @@ class VenuePlan(_Strict):
         try:
             text = json_data if isinstance(json_data, str) else json_data.decode()
             # Threads can switch at each call of a Python function.
-            document = json.loads(text, object_pairs_hook=_members)
-        except _RepeatedKey as error:
-            fault: InitErrorDetails = {"type": "value_error", "input": "", "ctx": {"error": error}}
-            raise ValidationError.from_exception_data(cls.__name__, [fault]) from None
+            document = json.loads(text, object_hook=lambda members: members)
         except (ValueError, RecursionError):
             # Pydantic reports the fault as a `ValidationError`.
             return super().model_validate_json(json_data, **options)
@@ -207,14 +198,6 @@ class VenuePlan(_Strict):
                         section.name, row.label, seat.number, seat.x, seat.y, tier, seat.kind, seat.aisle_after
                     )
                     yield place, seat.blocked
-
-
-def _members(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    """A JSON object. Raises `_RepeatedKey`."""
-    members = dict(pairs)
-    if len(members) < len(pairs):
-        raise _RepeatedKey(_repeated("in one object, the key", [key[:NAME_CHARS_MAX] for key, _ in pairs])[0])
-    return members
 
 
 def _repeated(what: str, names: list[str]) -> list[str]:

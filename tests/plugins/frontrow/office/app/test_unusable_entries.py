@@ -40,7 +40,7 @@ async def test_series_in_another_case_does_not_leave_its_vouchers_behind(organis
 async def test_plan_with_a_repeated_key_is_refused(shop):
     text = json.dumps(PLAN).replace('"price": 5000', '"price": 5000, "price": 50')
     answer = await shop.client.post("/api/frontrow/venues", content=text, headers={"content-type": "application/json"})
-    assert (answer.status_code, "the key 'price' is there 2 times" in answer.text) == (422, True)
+    assert (answer.status_code, "'price' has two different values" in answer.text) == (422, True)
 
 
 async def test_newer_file_lists_other_names_and_addresses(organiser, shop):
