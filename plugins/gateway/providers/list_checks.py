@@ -6,6 +6,7 @@ These checks skip it.
 
 import dataclasses
 import difflib
+import json
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
@@ -31,7 +32,7 @@ class Notice(NamedTuple):
 
 def check_list(content: bytes, sellers: Sequence["Provider"], others: PriceList) -> list[Notice]:
     """The notices about a list. `sellers` is its parsed `content`, and `others` has the lists that come after it."""
-    notices: list[Notice] = []
+    notices = _repeated_members(content)
     seen: set[str] = set()
     for given, seller in zip(entries_in(content), sellers, strict=True):
         if seller.api_pattern:
@@ -44,6 +45,22 @@ def check_list(content: bytes, sellers: Sequence["Provider"], others: PriceList)
         for index, model in enumerate(seller.models):
             texts = [*_mismatch(seller, index, others), *_gaps(seller, model, others)]
             notices += [Notice(f"{_shown(model.id)}: {text}") for text in texts]
+    return notices
+
+
+def _repeated_members(content: bytes) -> list[Notice]:
+    """The members that an object has twice with different values, of which the parser keeps the last."""
+    notices = []
+
+    def note(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        last = dict(pairs)
+        for name, value in pairs:
+            if value is not last[name] and value != last[name]:
+                text = f"An object has {_shown(name)} twice, and only the last value counts. Remove one."
+                notices.append(Notice(text, refuses=True))
+        return last
+
+    json.loads(content, object_pairs_hook=note)
     return notices
 
 

@@ -79,6 +79,9 @@ async def test_mistakes_in_a_list_are_refused_or_reported_by_name(tmp_path):
         for words, content in refused.items():
             answer = await house.http.put(PRICES, json=content)
             assert (answer.status_code, words in answer.text) == (422, True), answer.text
+        repeated = json.dumps(listing({"input_mtok": 2, "output_mtok": 9})).replace("output_mtok", "input_mtok")
+        answer = await house.http.put(PRICES, content=repeated, headers={"content-type": "application/json"})
+        assert (answer.status_code, "input_mtok twice" in answer.text) == (422, True)
         for words, content in reported.items():
             assert words in (await house.http.put(PRICES, json=content)).json()["warning"]
         for content in (listing(BOTH), listing({"input_mtok": 2}, KNOWN)):
