@@ -9,6 +9,7 @@ from pydantic import Field, field_validator, model_validator
 from host.api import Duration, Secret, Size
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.part import Part as Part
+from plugins.gateway.config.part import refuse_truth_value
 from plugins.gateway.config.prices import PriceSettings as PriceSettings
 from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.config.providers import Group as Group
@@ -28,13 +29,6 @@ LIMIT_MAX: Final = 10**18
 """The highest limit of a key or a team, in requests, tokens or US dollars. Sums with it fit into floats."""
 THINKING_S: Final = 300.0
 NUMBER_LIMITS: Final = ("requests_per_minute", "tokens_per_minute", "parallel_requests_max", "budget_usd")
-
-
-def refuse_truth_value(given: object) -> object:
-    """A validator for numbers, because pydantic would read true as 1 and false as 0."""
-    if isinstance(given, bool):
-        raise ValueError("expected a number, not true or false")
-    return given
 
 
 class ClockSettings(Part):

@@ -148,3 +148,8 @@ def test_a_header_that_the_gateway_sends_itself_is_reported_and_a_default_is_rep
     _, settings = plugin_config(load_settings(path, {}), "gateway", Settings)
     sent = Targets(settings, ()).providers["open"].auth_headers()
     assert [value for name, value in sent if name == b"user-agent"] == [b"ours"]
+
+
+def test_true_is_no_price():
+    with pytest.raises(ValueError, match="not true or false"):
+        Settings.model_validate({"prices": {"m": {"input": True}}})
