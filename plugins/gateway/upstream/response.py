@@ -61,7 +61,8 @@ class UpstreamResponse:
 
     def passed_on(self) -> tuple[tuple[bytes, bytes], ...]:
         """Headers of the upstream that clients may see, and the names of hints that it was not given."""
-        own = ((b"x-quartet-left-out", ", ".join(self.left_out).encode("ascii", "replace")),) if self.left_out else ()
+        # A client may give a parameter any name, even one with a line break.
+        own = ((b"x-quartet-left-out", ", ".join(self.left_out).encode("unicode_escape")),) if self.left_out else ()
         return own + passed_on_of(self.reply)
 
     async def aclose(self) -> None:

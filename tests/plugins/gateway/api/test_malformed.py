@@ -49,8 +49,9 @@ async def test_no_text_in_the_place_of_a_name_or_a_number_harms(house: House) ->
     for text in ("\0", "²", "9" * 5000, "-1"):
         has_nul = "\0" in text
         for path in ("files", "batches"):
-            query = {"limit": text, "purpose": text[:100]}
-            answer = await house.http.get(f"/v1/{path}", params=query)
+            answer = await house.http.get(f"/v1/{path}", params={"limit": text})
+            assert answer.status_code == (200 if text.isdecimal() else 400), answer.text
+            answer = await house.http.get(f"/v1/{path}", params={"purpose": text[:100]})
             assert answer.status_code == (400 if has_nul else 200), answer.text
             answer = await house.http.get(f"/v1/{path}/{quote(text[:100])}")
             assert answer.status_code == (400 if has_nul else 404), answer.text
@@ -58,7 +59,7 @@ async def test_no_text_in_the_place_of_a_name_or_a_number_harms(house: House) ->
         assert answer.status_code == (400 if has_nul else 404), answer.text
         form = {"purpose": "batch", "expires_after[seconds]": text}
         answer = await house.http.post("/v1/files", data=form, files={"file": b"{}"})
-        assert answer.status_code == (200 if text.startswith("9") else 400), answer.text
+        assert answer.status_code == 400, answer.text
 
 
 @pytest.mark.parametrize("limit", ["budget_usd", "requests_per_minute", "tokens_per_minute"])

@@ -139,11 +139,11 @@ async def test_a_call_with_broken_arguments_is_not_cached(tmp_path: Path, stream
 
 
 async def test_a_hit_names_what_the_provider_did_not_get(tmp_path: Path) -> None:
-    body = {"model": "simulated-b/echo", "messages": HELLO, "seed": 1}
+    body = {"model": "simulated-b/echo", "messages": HELLO, "seed": 1, "two\nlines": 1}
     async with open_house(tmp_path) as house:
         await house.http.post(CHAT, json=body)
         hit = await house.http.post(CHAT, json=body)
-        assert (hit.headers["x-quartet-cache"], hit.headers["x-quartet-left-out"]) == ("hit", "seed")
+        assert (hit.headers["x-quartet-cache"], hit.headers["x-quartet-left-out"]) == ("hit", r"seed, two\nlines")
 
 
 @pytest.mark.parametrize(

@@ -56,7 +56,9 @@ def translation(stage: Stage, first: Exchange) -> Iterator[Finding]:
 
 
 def cache(stage: Stage, first: Exchange) -> Iterator[Finding]:
-    """A hit equals the first answer in both forms. Only whole answers are kept."""
+    """A hit equals the first answer in both forms. Only whole answers are kept. A stored response has its own id."""
+    is_stored = first.api == "responses" and first.body.get("store") is not False
+    may_differ = rf"{_OF_FORM}|^\.id$" if is_stored else _OF_FORM
     truth = meaning_of(stage.recording.api, stage.recording.answer)
     was_stream = stage.recording.is_stream
     is_whole = truth.ending in ("finished", "calls", "cut") and first.meaning.ending != "error"
@@ -72,8 +74,10 @@ def cache(stage: Stage, first: Exchange) -> Iterator[Finding]:
                 yield Finding("a whole answer is not kept")
         elif not is_whole:
             yield Finding("an unfinished answer is kept", truth.ending)
-        elif paths := _differences(first.answer, hit.answer, _OF_FORM):
+        elif paths := _differences(first.answer, hit.answer, may_differ):
             yield Finding(f"a hit differs at {paths}", f"stream={stream}")
+        elif is_stored and hit.answer["id"] == first.answer["id"]:
+            yield Finding("a hit has the id of the first response", f"stream={stream}")
         elif hit.meaning != first.meaning:
             yield Finding("a hit says something else", f"stream={stream}")
 
