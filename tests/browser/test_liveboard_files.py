@@ -98,7 +98,7 @@ def test_svg_becomes_editable_marks_and_loads_nothing(open_page: Open, tmp_path:
     expect(page.locator(".board")).to_have_attribute("data-state", "live")
     file.write_text(SVG, encoding="utf-16")
     open_file(page, file)
-    lost = "<script> elements (1), images that are not in the file (1)"
+    lost = "<script> elements (1), images that are not in the file (1), clipping, masks and filters (1)"
     expect(page.locator("#say")).to_have_text(f"Imported 5 objects. Not kept: {lost}.")
     box, dot, polygon, *texts = marks(page, tmp_path)
     assert (box["x1"] - box["x0"], box["fill"] - 1, box["color"]) == (800, 0xFF0000, 0x0000FF)

@@ -84,6 +84,8 @@ FOREIGN = {
     '<text y="120">bell\x07here &amp;lt;</text>': "bell here &lt;",
     '<foreignObject y="140" width="99" height="40"><p xmlns="http://www.w3.org/1999/xhtml"><style>p{}</style>'
     "up<br/>down</p></foreignObject>": "up\ndown",
+    '<switch><foreignObject><p xmlns="http://www.w3.org/1999/xhtml">label</p></foreignObject>'
+    '<text y="190">[Not supported by viewer]</text></switch>': "label",
     """<g data-liveboard='{"text": "old", "box": {}}'><text y="200"><tspan>edited</tspan></text></g>""": "edited",
 }
 
@@ -132,3 +134,46 @@ def test_file_without_a_byte_order_mark_is_decoded(open_page: Open, declared: st
     )
     drop(page, "old.svg", svg.encode(encoding))
     assert words_of(marks_on(page)) == ["日本語"]
+
+
+def test_hidden_letters_stay_hidden_and_are_reported(open_page: Open) -> None:
+    page = enter(open_page, "svg-hidden")
+    ways = ('style="display:none"', 'visibility="hidden"', 'fill-opacity="0"', 'opacity="0"', 'class="off"')
+    spans = "".join(f"<tspan {way}><tspan>ANSWER</tspan></tspan>" for way in ways)
+    html = '<p xmlns="http://www.w3.org/1999/xhtml">two<b hidden="">ANSWER</b><b class="off">ANSWER</b></p>'
+    content = (
+        f'<style>.off {{ display: none }}</style><text y="20">one{spans}</text><text y="40" fill="none">ANSWER</text>'
+        f'<foreignObject y="60" width="99" height="40">{html}</foreignObject>'
+    )
+    said = drop(page, "quiz.svg", f'<svg xmlns="http://www.w3.org/2000/svg" width="400">{content}</svg>')
+    assert said == "Imported 2 objects. Not kept: hidden text (8)."
+    assert words_of(marks_on(page)) == ["one", "two"]
+
+
+BOX = '<rect width="40" height="40" {}/>'
+RING = '<circle cx="60" cy="60" r="50" fill="none" stroke="red" stroke-dasharray="{}"/>'
+INKSCAPE = "font-variant:normal;line-height:1.25;writing-mode:lr-tb;letter-spacing:0px;-inkscape-font-specification:a"
+REPORTS = {
+    '<text y="20">10<tspan style="baseline-shift:super">3</tspan></text>': "raising and lowering",
+    '<text y="20" text-decoration="line-through">wrong</text>': "lines under or through",
+    '<style>text { text-transform: uppercase }</style><text y="20">a</text>': "“text-transform”",
+    '<text y="20" rotate="30">a</text>': "“rotate”",
+    '<text x="10 50 90" y="20">123</text>': "positions of single letters",
+    BOX.format('style="fill:var(--c,purple)"'): "variables and outside references in the SVG property “fill”",
+    "<style>@media screen { rect { fill: red } }</style>" + BOX.format(""): "conditional",
+    "<style>:root { fill: red }</style>" + BOX.format(""): "special selectors",
+    RING.format("78.5 235.6"): "lengths of dashes",
+    f'<svg width="20" height="40">{BOX.format("")}</svg>': "clipping",
+    BOX.format('x="900"'): "the page's edge",
+    RING.format("6 4"): "",
+    f'<svg x="50" width="80" height="80" viewBox="0 0 40 40">{BOX.format("")}</svg>': "",
+    f'<style>.unused {{ rotate: 9deg }}</style><text y="20" style="{INKSCAPE}" font-weight="bold">a</text>': "",
+}
+
+
+def test_what_the_import_does_not_understand_is_reported(open_page: Open) -> None:
+    page = enter(open_page, "svg-reports")
+    for content, words in REPORTS.items():
+        svg = f'<svg xmlns="http://www.w3.org/2000/svg" version="1.1" width="400" height="200">{content}</svg>'
+        report = drop(page, "other.svg", svg).partition("Not kept: ")[2]
+        assert words in report if words else report == "", content

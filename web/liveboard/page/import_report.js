@@ -5,7 +5,7 @@ import { byId, popup } from "./elements.js";
 
 /** These leave a drawing's meaning as it is. All else counts as a loss. */
 const STYLE =
-  /^(the hand-drawn look|hatching|fonts|round corners|filled arrowheads|inner groups|pen pressure|text formatting|moved |labels as free|the background|invisible|curves of|tooltips|names of library|colours of frames|authors of notes)/;
+  /^(the hand-drawn look|hatching|fonts|round corners|filled arrowheads|inner groups|pen pressure|text formatting|moved |labels as free|the background|invisible|ends and corners|tooltips|names of library|colours of frames|authors of notes)/;
 /** Whole objects are missing. */
 const MISSING = /^(images$|images (of|that)|elements|damaged|invalid|shapes|embedded|references|<)/;
 

@@ -1,8 +1,12 @@
 // Copies the drawing out of an SVG file. Only listed elements, attributes and style properties are copied, so the copy can
-// join the page for measuring: it runs no script and loads nothing.
+// join the page for measuring: it runs no script and loads nothing. Whatever else could change the picture is reported.
 
 import { svg } from "../../../assets/dom.js";
 import { ImportError } from "../../client/board_file.js";
+import { linesIn } from "./html_text.js";
+import { subpathsOf } from "./path.js";
+import { Styles } from "./styles.js";
+import { GEOMETRY, isLocal, PROPERTIES } from "./vocabulary.js";
 import { allowed } from "./xml.js";
 
 /** After `<use>` elements are expanded. */
@@ -12,41 +16,23 @@ const KEPT = "svg g rect circle ellipse line polyline polygon path text tspan im
 const RENAMED = new Map(Object.entries({ a: "g", switch: "g", use: "g", symbol: "svg", foreignObject: "rect", textPath: "tspan" }));
 const INVISIBLE = "defs symbol title desc metadata css marker mask clipPath pattern filter linearGradient radialGradient".split(" ");
 const TOOLTIPS = ["title", "desc"];
-const GEOMETRY = "id class x y dx dy x1 y1 x2 y2 cx cy r rx ry width height d points transform viewBox preserveAspectRatio textLength lengthAdjust data-liveboard".split(" ");
-const PROPERTIES = [
-  "fill", "fill-rule", "fill-opacity", "stroke", "stroke-width", "stroke-opacity", "stroke-dasharray", "opacity", "color", "display", "visibility",
-  "font-size", "text-anchor", "dominant-baseline", "marker-start", "marker-mid", "marker-end", "transform", "transform-origin", "clip-path", "mask-image", "filter",
-  "direction", "unicode-bidi", "white-space", "background-color",
-];
 /** Comments and CDATA sections may contain what looks like a tag, and attribute values may contain ">". */
 const MARKUP = /<!--[^]*?(?:-->|$)|<!\[CDATA\[[^]*?(?:\]\]>|$)|<\/?[\w:](?:[^<>"']|"[^<"]*"|'[^<']*')*>/g;
 const ATTRIBUTE = /(\s)([\w:.-]+)(\s*=\s*(?:"[^"]*"|'[^']*'))/g;
 const INKSCAPE_CONNECTIONS = ["inkscape:connection-start", "inkscape:connection-end"];
-const BLOCKS = ["br", "div", "p", "li", "tr", "h1", "h2", "h3"];
-
-/** A value may refer only to something in the file itself. @param {string} value */
-const isLocal = (value) => /^url\(["']?#[\w.:-]+["']?\)$/.test(value) || !/url|image|src|var|attr|\\/i.test(value);
-
-/** @param {CSSStyleDeclaration} style */
-const declarations = (style) => PROPERTIES.map((name) => [name, style.getPropertyValue(name)]).flatMap(([name, value]) => (value && isLocal(value) ? `${name}:${value};` : [])).join("");
 
 /** @param {string} tag */
 const renamedTag = (tag) => tag.replace(/^(<\/?(?:\w+:)?)style(?=[\s/>])/, "$1css").replace(ATTRIBUTE, (_, space, name, value) => space + (name === "style" ? "css" : /^(on|css$)/.test(name) ? `no-${name}` : name) + value);
 
-/** The text of HTML, with a line for each block. @param {Node} node @param {number} depth @returns {string} */
-function plainText(node, depth) {
-  if (node instanceof Text) return node.data.replace(/[ \t\n]+/g, " ");
-  if (!(node instanceof Element) || node.localName === "css" || depth > DEPTH_MAX) return "";
-  const text = [...node.childNodes].map((child) => plainText(child, depth + 1)).join("");
-  return BLOCKS.includes(node.localName) ? `\n${text}\n` : text;
+/** @param {Element} element */
+const lettersIn = ({ textContent }) => textContent?.replace(/\s/g, "");
+
+/** draw.io cuts or replaces the text that stands in for a label in HTML. It has the place, and the HTML has the words. @param {Element} text */
+function isFallback(text) {
+  const html = text.previousElementSibling;
+  if (text.localName !== "text" || text.parentElement?.localName !== "switch" || html?.localName !== "foreignObject") return false;
+  return Boolean(lettersIn(html)) && lettersIn(html) !== lettersIn(text);
 }
-
-/** @param {Element} element @param {number} depth */
-const linesIn = (element, depth) => plainText(element, depth).replace(/ *\n[ \n]*/g, "\n").trim();
-
-/** draw.io cuts the text that stands in for a label in HTML. It has the place, and the HTML has the words. @param {Element} text */
-const isFallback = ({ parentElement, previousElementSibling, textContent }) =>
-  parentElement?.localName === "switch" && previousElementSibling?.localName === "foreignObject" && Boolean(textContent?.endsWith("..."));
 
 /** The child that a `<switch>` shows here. HTML counts only if nothing stands in for it. @param {Element} element */
 function choiceOf({ children }) {
@@ -55,13 +41,29 @@ function choiceOf({ children }) {
   return choice ? [choice] : [];
 }
 
+/** Whether a `<switch>` has HTML with words that its chosen child lacks. @param {Element} element */
+function dropsHtml(element) {
+  const [choice] = choiceOf(element);
+  const html = [...element.children].find(({ localName }) => localName === "foreignObject");
+  if (!html || !choice || choice === html || isFallback(choice)) return false;
+  return Boolean(lettersIn(html)) && lettersIn(html) !== lettersIn(choice);
+}
+
+/** A text on a path becomes a straight text that begins where the path does. @param {Element} span @param {Element | null} path */
+function placeAtStart(span, path) {
+  const start = subpathsOf(path?.getAttribute("d") ?? "")[0]?.[0];
+  if (!start) return;
+  span.setAttribute("x", String(start[0]));
+  span.setAttribute("y", String(start[1]));
+}
+
 /** @param {string} text @param {(what: string) => void} lose @throws {ImportError} */
 export function safeCopy(text, lose) {
   // The page's Content-Security-Policy also reports styles and handlers in a parsed document, so they get other names first.
   const renamed = allowed(text).trimStart().replace(MARKUP, (markup) => (markup[1] === "!" ? markup : renamedTag(markup)));
   const source = new DOMParser().parseFromString(renamed, "image/svg+xml");
   if (source.querySelector("parsererror") || source.documentElement.localName !== "svg") throw new ImportError("This file is not valid SVG.");
-  const { style: scratch } = svg("g");
+  const styles = new Styles(source, lose);
   let count = 0;
 
   /** @param {Element} element @param {number} depth @returns {SVGElement[]} */
@@ -76,21 +78,23 @@ export function safeCopy(text, lose) {
     }
     const made = svg(name);
     for (const { name: key, value } of element.attributes) if (GEOMETRY.includes(key) || (PROPERTIES.includes(key) && isLocal(value))) made.setAttribute(key, value);
-    scratch.cssText = element.getAttribute("css") ?? "";
-    made.style.cssText = declarations(scratch);
+    made.style.cssText = styles.copyOf(element, [...element.attributes].filter(({ name: key }) => !GEOMETRY.includes(key)));
     if (element.getAttribute("xml:space") === "preserve") made.style.whiteSpace = "pre";
-    if (element.hasAttribute("mask")) lose("clipping, masks and filters");
-    if (localName === "textPath") lose("curves of texts");
+    if (localName === "switch" && dropsHtml(element)) lose("HTML texts whose substitute has other words");
     if (localName === "foreignObject" && element.querySelector("a[href], img")) lose("links and images inside texts");
     if (depth > 0 && [...element.children].some((child) => TOOLTIPS.includes(child.localName) && child.textContent?.trim())) lose("tooltips and descriptions");
     if (depth === 0 && element.getAttribute("content")?.includes("mxfile")) lose("connections and editing data of draw.io");
     if (INKSCAPE_CONNECTIONS.some((key) => element.hasAttribute(key))) lose("connections of Inkscape");
     const href = element.getAttribute("href") ?? element.getAttribute("xlink:href") ?? "";
+    if (localName === "textPath") {
+      lose("curves of texts");
+      placeAtStart(made, source.getElementById(href.slice(1)));
+    }
     if (localName === "a") made.dataset.link = href;
     if (localName === "image") made.dataset.href = href;
-    else if (localName === "foreignObject") made.dataset.text = linesIn(element, depth);
-    else if (localName === "text" && isFallback(element)) {
-      made.append(linesIn(/** @type {Element} */ (element.previousElementSibling), depth));
+    else if (localName === "foreignObject") made.dataset.text = linesIn(element, { styles, lose });
+    else if (isFallback(element)) {
+      made.append(linesIn(/** @type {Element} */ (element.previousElementSibling), { styles, lose }));
       made.style.whiteSpace = "pre";
     } else if (localName === "use") {
       const used = source.getElementById(href.slice(1));
@@ -108,8 +112,6 @@ export function safeCopy(text, lose) {
     return [made];
   }
 
-  const sheet = new CSSStyleSheet();
-  sheet.replaceSync([...source.querySelectorAll("css")].map(({ textContent }) => textContent).join("\n"));
-  sheet.replaceSync([...sheet.cssRules].map((rule) => (rule instanceof CSSStyleRule ? `${rule.selectorText}{${declarations(rule.style)}}` : "")).join(""));
-  return { root: /** @type {SVGSVGElement} */ (copy(source.documentElement, 0)[0]), sheet, source };
+  const root = /** @type {SVGSVGElement} */ (copy(source.documentElement, 0)[0]);
+  return { root, sheet: styles.sheetFor(root), source };
 }

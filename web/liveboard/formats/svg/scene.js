@@ -5,6 +5,7 @@ import { fieldsOf } from "../../client/attachments.js";
 import { ImportError } from "../../client/board_file.js";
 import { hexOf } from "../../render/colours.js";
 import { paperOf } from "../excalidraw/scene.js";
+import { removeHiddenLetters, reportDashes, reportInnerClipping, reportLetters, reportObjectsOutside } from "./differences.js";
 import { subpathsOf } from "./path.js";
 import { safeCopy } from "./safe_copy.js";
 import { allowed } from "./xml.js";
@@ -57,6 +58,7 @@ export function sceneOfSvg(text, lose, image) {
       const transform = `translate(${image.x}px, ${image.y}px) rotate(${image.angle ?? 0}rad) scale(${image.scale ?? 1})`;
       Object.assign(holder.style, { width: `${image.width}px`, height: `${image.height}px`, transform });
     }
+    reportObjectsOutside(root, lose);
     return { elements: elementsOf(root, image?.opacity ?? 100, context), files: context.files, paper: paperOf(getComputedStyle(root).backgroundColor) };
   } finally {
     holder.remove();
@@ -80,6 +82,7 @@ function elementsOf(node, inherited, context) {
     const [[x, y], width, height] = [place([own.x + own.width / 2, own.y + own.height / 2]), own.width * Math.hypot(a, b), own.height * Math.hypot(c, d)];
     return { x: x - width / 2, y: y - height / 2, width, height, angle: Math.atan2(b, a) };
   };
+  if (node instanceof SVGSVGElement) reportInnerClipping(node, context.lose);
   if (localName === "g" || localName === "svg") {
     const children = [...node.children].flatMap((child) => elementsOf(child, opacity, context));
     const { link } = node.dataset;
@@ -88,7 +91,10 @@ function elementsOf(node, inherited, context) {
     else if (link && children.length) context.lose("links around links");
     return rejoined(node, children, boxOf);
   }
-  if (style.visibility !== "visible") {
+  if (node instanceof SVGTextElement) {
+    removeHiddenLetters(node, context.lose);
+    reportLetters(node, context.lose);
+  } else if (style.visibility !== "visible") {
     context.lose("invisible objects");
     return [];
   }
@@ -102,7 +108,7 @@ function elementsOf(node, inherited, context) {
     if (links.length > 1) context.lose("links inside texts");
     return lines.filter(({ text }) => text.trim()).map(({ text, box, owner }) => {
       const own = getComputedStyle(owner);
-      const strokeColor = paintOf("text" in node.dataset ? own.color : own.fill, 1, context).color;
+      const strokeColor = paintOf("text" in node.dataset ? own.color : inkOf(own), 1, context).color;
       const shown = own.whiteSpace.startsWith("pre") || "text" in node.dataset ? text : text.replace(/[ \t\n]+/g, " ").replace(/^ | $/g, "");
       return { ...base, ...boxOf(box), type: "text", text: shown, textAlign: "center", link: links[0], strokeColor, fontSize: Number.parseFloat(own.fontSize) * scale };
     });
@@ -114,6 +120,7 @@ function elementsOf(node, inherited, context) {
     return [{ ...base, ...boxOf({ x, y, width, height }), type: "image", fileId }];
   }
   if (!fill.alpha && !stroke.alpha) return [];
+  reportDashes(node, context.lose);
   if (["rect", "circle", "ellipse"].includes(localName)) {
     const radius = node instanceof SVGRectElement && (node.rx.baseVal.value || node.ry.baseVal.value);
     const box = boxOf(node.getBBox());
@@ -191,6 +198,9 @@ function firstOwnerIn(element) {
   const first = [...element.childNodes].find(({ textContent }) => textContent?.trim());
   return first instanceof Element ? firstOwnerIn(first) : element;
 }
+
+/** Letters that have only an outline get its colour. @param {CSSStyleDeclaration} style */
+const inkOf = ({ fill, stroke }) => (fill === "none" ? stroke : fill);
 
 /** @param {CSSStyleDeclaration} style */
 function strokeStyleOf({ strokeDasharray, strokeWidth }) {

@@ -1,0 +1,106 @@
+// Copies the understood properties of an SVG's styles, and reports the others.
+
+import { svg } from "../../../assets/dom.js";
+import { isLocal, PROPERTIES, Uncopied } from "./vocabulary.js";
+
+/** The size of the whole drawing in its page is no part of the drawing. */
+const SIZES = ["width", "height"];
+const UNREAD_RULES = "conditional and imported styles";
+
+/** @param {CSSStyleDeclaration} style */
+function declarations(style) {
+  const copied = PROPERTIES.map((name) => ({ name, value: style.getPropertyValue(name) }));
+  return copied.map(({ name, value }) => (value && isLocal(value) ? `${name}:${value};` : "")).join("");
+}
+
+/** @param {CSSStyleDeclaration} style @param {boolean} isOfRoot */
+function settingsIn(style, isOfRoot) {
+  const names = [...style].filter((name) => !(isOfRoot && SIZES.includes(name)));
+  return names.map((name) => ({ name, value: style.getPropertyValue(name) }));
+}
+
+/** @param {CSSStyleDeclaration} style */
+function hides({ display, visibility, opacity }) {
+  return display === "none" || ["hidden", "collapse"].includes(visibility) || opacity === "0";
+}
+
+/** A selector with a namespace prefix works only in its own style sheet. @param {ParentNode} parent @param {string} selector */
+function matchesIn(parent, selector) {
+  try {
+    return [...parent.querySelectorAll(selector)];
+  } catch (error) {
+    if (error instanceof DOMException) return [];
+    throw error;
+  }
+}
+
+/** The styles of one file, whose `style` elements and attributes are called `css`. */
+export class Styles {
+  #source;
+  #lose;
+  #uncopied;
+  #rules;
+  #scratch = svg("g").style;
+  /** @type {Set<Element>} */
+  #copied = new Set();
+  /** @type {Set<Element> | undefined} */
+  #hiddenByRules;
+
+  /** @param {Document} source @param {(what: string) => void} lose */
+  constructor(source, lose) {
+    this.#source = source;
+    this.#lose = lose;
+    this.#uncopied = new Uncopied(lose);
+    const text = [...source.querySelectorAll("css")].map(({ textContent }) => textContent).join("\n");
+    const sheet = new CSSStyleSheet();
+    sheet.replaceSync(text);
+    const rules = [...sheet.cssRules];
+    this.#rules = rules.filter((rule) => rule instanceof CSSStyleRule);
+    const hasInnerRules = rules.some((rule) => !(rule instanceof CSSKeyframesRule) && Object(rule).cssRules?.length);
+    if (hasInnerRules || text.includes("@import")) lose(UNREAD_RULES);
+  }
+
+  /** The inline style for an element's copy. @param {Element} element @param {Attr[]} attributes that may be properties */
+  copyOf(element, attributes) {
+    const style = this.#inlineOf(element);
+    const isRoot = element === this.#source.documentElement;
+    this.#uncopied.report([...attributes, ...settingsIn(style, isRoot)]);
+    this.#copied.add(element);
+    return declarations(style);
+  }
+
+  /** For HTML, which is not copied, so that the browser cannot say it. @param {Element} element */
+  isHidden(element) {
+    this.#hiddenByRules ??= new Set(
+      this.#rules.flatMap((rule) => (hides(rule.style) ? matchesIn(this.#source, rule.selectorText) : [])),
+    );
+    return element.hasAttribute("hidden") || this.#hiddenByRules.has(element) || hides(this.#inlineOf(element));
+  }
+
+  /** The style sheet for the finished copy. @param {Element} root of the copy */
+  sheetFor(root) {
+    const parent = document.createDocumentFragment();
+    parent.append(root);
+    for (const rule of this.#rules) this.#check(rule, parent);
+    const sheet = new CSSStyleSheet();
+    sheet.replaceSync(this.#rules.map((rule) => `${rule.selectorText}{${declarations(rule.style)}}`).join(""));
+    return sheet;
+  }
+
+  /** @param {CSSStyleRule} rule @param {ParentNode} parent of the copy */
+  #check({ selectorText, style }, parent) {
+    const styled = matchesIn(this.#source, selectorText).filter((element) => this.#copied.has(element));
+    if (!styled.length) return;
+    const isOfRoot = styled.every((element) => element === this.#source.documentElement);
+    this.#uncopied.report(settingsIn(style, isOfRoot));
+    // The copy has other names for some elements, and fewer attributes.
+    if (declarations(style) && !matchesIn(parent, selectorText).length)
+      this.#lose("style rules with special selectors");
+  }
+
+  /** @param {Element} element */
+  #inlineOf(element) {
+    this.#scratch.cssText = element.getAttribute("css") ?? "";
+    return this.#scratch;
+  }
+}
