@@ -65,6 +65,7 @@ def verify(certificate: Mapping[str, Any], key: str | None = None) -> dict[str, 
     if not isinstance(operations := certificate.get("operations", ()), Iterable):
         raise CertificateError("its operations are not a list")
     board, picture = OperationSet(), Picture()
+    early_rev = 0
     for rev, each in enumerate(operations, 1):
         try:
             entry = _entry(each)
@@ -73,12 +74,16 @@ def verify(certificate: Mapping[str, Any], key: str | None = None) -> dict[str, 
         if board.add(entry) is not Added.NEW:
             raise CertificateError(f"revision {rev} repeats an operation")
         picture.add(entry.operation)
+        if not early_rev and board.versions.get(entry.operation.site) != entry.operation.seq:
+            early_rev = rev
     found = {"rev": len(board), "digest": board.digest.hex(), "root": board.root.hex()}
     for name, value in found.items():
         if certificate.get(name) != value:
             raise CertificateError(f"its {name} is {certificate.get(name)!r}, and that of its operations {value!r}")
     if board.gaps:
         raise CertificateError(f"{board.gaps} operations stand behind a gap")
+    if early_rev:
+        raise CertificateError(f"revision {early_rev} stands before an earlier operation of its site")
     _check_signature(certificate, key)
     return {
         "verdict": "holds",

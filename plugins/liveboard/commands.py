@@ -26,6 +26,9 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     """Run the network simulation for each seed and print the results. Exit 0 if all converged, else 1."""
     if arguments.seeds < 1:
         raise HostError("--seeds must be at least 1")
+    report: Path | None = arguments.report
+    if report is not None and not await trio.Path(report.parent).is_dir():
+        raise HostError(f"cannot write {report}: the folder {report.parent} does not exist")
     last = arguments.seed + arguments.seeds
     parts: list[dict[str, Any]] = []
     for first in range(arguments.seed, last, STEP_SEEDS):
@@ -37,8 +40,11 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
     sys.stderr.write("\n")
     result = summed(parts)
     print_result(result)
-    if arguments.report is not None:
-        await trio.Path(arguments.report).write_text(soak_page(result))
+    if report is not None:
+        try:
+            await trio.Path(report).write_text(soak_page(result))
+        except OSError as error:
+            raise HostError(f"cannot write {report}: {error.strerror}") from None
     return 1 if result["faults"] else 0
 
 

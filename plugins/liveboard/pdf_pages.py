@@ -3,7 +3,8 @@
 import io
 import math
 import time
-from dataclasses import dataclass
+from collections import Counter
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 from host.api import HttpProblem, JobLimits
@@ -18,6 +19,8 @@ _BATCH_S: Final = 10.0
 _QUALITIES: Final = (80, 40, 5)
 _USER_UNIT_MAX: Final = 75_000
 """Acrobat's limit."""
+_EMPTY_TEXT_BYTES: Final = 2
+"""PDFium counts the NUL at the end of a text in UTF-16."""
 
 _Page = tuple[bytes, int, int]
 
@@ -31,6 +34,8 @@ class PageImage:
     height: int
     width_pt: float
     height_pt: float
+    not_kept: dict[str, int] = field(default_factory=dict)
+    """What the picture lacks, with counts. The first page also counts the files that are attached to the PDF."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,20 +44,6 @@ class Batch:
 
     total: int
     pages: list[PageImage]
-
-
-def render_batch(data: bytes, first: int, bytes_max: int) -> Batch:
-    """The next pages from number `first` on, with their sizes on paper."""
-    import pypdfium2  # type: ignore[import-untyped]
-
-    total, rendered = render_pages(data, first, bytes_max)
-    units = _user_units(data, total)
-    pages = []
-    with pypdfium2.PdfDocument(data) as document:
-        for index, (file, width, height) in enumerate(rendered, first - 1):
-            width_pt, height_pt = (round(side * units[index], 3) for side in document.get_page_size(index))
-            pages.append(PageImage(file, width, height, width_pt, height_pt))
-    return Batch(total, pages)
 
 
 def _user_units(data: bytes, total: int) -> list[float]:
@@ -71,24 +62,65 @@ def _user_units(data: bytes, total: int) -> list[float]:
 
 def render_pages(data: bytes, first: int, bytes_max: int) -> tuple[int, list[_Page]]:
     """The number of pages, and the WebP file, width and height of the next pages from number `first` on."""
-    import pypdfium2
+    batch = render_batch(data, first, bytes_max)
+    return batch.total, [(page.file, page.width, page.height) for page in batch.pages]
+
+
+def render_batch(data: bytes, first: int, bytes_max: int) -> Batch:
+    """The next pages from number `first` on, with their sizes on paper."""
+    import pypdfium2  # type: ignore[import-untyped]
 
     deadline = time.monotonic() + _BATCH_S
-    pages: list[_Page] = []
+    pages: list[PageImage] = []
     try:
         with pypdfium2.PdfDocument(data) as document:
             document.init_forms()
-            if len(document) > _PAGES_MAX:
-                raise HttpProblem(413, f"this PDF has {len(document)} pages, and the limit is {_PAGES_MAX}; split it")
-            for index in range(first - 1, len(document)):
-                pages.append(_render(document[index], bytes_max))
+            total = len(document)
+            if total > _PAGES_MAX:
+                raise HttpProblem(413, f"this PDF has {total} pages, and the limit is {_PAGES_MAX}; split it")
+            if first > total:
+                raise HttpProblem(422, f"first is {first}, but the last page of this PDF is number {total}")
+            units = _user_units(data, total)
+            for index in range(first - 1, total):
+                pages.append(_page_image(document, index, units[index], bytes_max))
                 if time.monotonic() >= deadline:
                     break
-            return len(document), pages
+            return Batch(total, pages)
     except pypdfium2.PdfiumError as error:
         if error.err_code in (pypdfium2.raw.FPDF_ERR_PASSWORD, pypdfium2.raw.FPDF_ERR_SECURITY):
             raise HttpProblem(422, "this PDF needs a password; save a copy without one") from None
         raise HttpProblem(422, "this PDF is damaged") from None
+
+
+def _page_image(document: Any, index: int, points_per_unit: float, bytes_max: int) -> PageImage:
+    page = document[index]
+    not_kept = _unshown_annotations(page)
+    if index == 0 and document.count_attachments():
+        not_kept["attached files"] += document.count_attachments()
+    width_pt, height_pt = (round(side * points_per_unit, 3) for side in document.get_page_size(index))
+    file, width, height = _render(page, bytes_max)
+    return PageImage(file, width, height, width_pt, height_pt, dict(not_kept))
+
+
+def _unshown_annotations(page: Any) -> Counter[str]:
+    """Count the annotations that hold more than the page's picture shows, by kind."""
+    from pypdfium2 import raw
+
+    shown_whole = (raw.FPDF_ANNOT_FREETEXT, raw.FPDF_ANNOT_WIDGET, raw.FPDF_ANNOT_POPUP)
+    names = {raw.FPDF_ANNOT_LINK: "links", raw.FPDF_ANNOT_FILEATTACHMENT: "attached files"}
+    media = (raw.FPDF_ANNOT_SOUND, raw.FPDF_ANNOT_MOVIE, raw.FPDF_ANNOT_SCREEN, raw.FPDF_ANNOT_RICHMEDIA)
+    names |= dict.fromkeys((*media, raw.FPDF_ANNOT_THREED), "sounds, videos and 3D models")
+    counts: Counter[str] = Counter()
+    for index in range(raw.FPDFPage_GetAnnotCount(page)):
+        annotation = raw.FPDFPage_GetAnnot(page, index)
+        kind = raw.FPDFAnnot_GetSubtype(annotation)
+        text_bytes = max(raw.FPDFAnnot_GetStringValue(annotation, key, None, 0) for key in (b"Contents", b"RC"))
+        raw.FPDFPage_CloseAnnot(annotation)
+        if kind in names:
+            counts[names[kind]] += 1
+        elif kind not in shown_whole and text_bytes > _EMPTY_TEXT_BYTES:
+            counts["texts of comments"] += 1
+    return counts
 
 
 def _render(page: Any, bytes_max: int) -> _Page:

@@ -35,3 +35,7 @@ test("where there is no Ed25519, the rest is checked, and that is said", async (
   });
   assert.equal((await verifyCertificate(good)).signature, "unchecked");
 });
+
+test("a certificate with its operations reversed does not hold", async () => {
+  await assert.rejects(verifyCertificate({ ...good, operations: good.operations.toReversed() }), { message: /before an earlier/ });
+});

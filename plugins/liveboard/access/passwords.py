@@ -7,6 +7,7 @@ as a keyed digest, so loading images needs no further hashing. A visitor hashes 
 
 import hmac
 import secrets
+import unicodedata
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -64,8 +65,15 @@ class BoardPasswords:
         if self._right.get(digest):
             return True
         async with self._visitors.line(scope, "hash"):
-            self._visitors.hashes.take(scope)
-            if not await self._hasher.matches(shown, kept):
-                return False
-        self._right[digest] = True
-        return True
+            for spelling in _spellings(shown):
+                self._visitors.hashes.take(scope)
+                if await self._hasher.matches(spelling, kept):
+                    self._right[digest] = True
+                    return True
+        return False
+
+
+def _spellings(password: str) -> list[str]:
+    """Devices send "ü" as one character or as two. A stored hash is of the form that the board's maker sent."""
+    normalised = [unicodedata.normalize("NFC", password), unicodedata.normalize("NFD", password)]
+    return list(dict.fromkeys([password, *normalised]))

@@ -1,14 +1,30 @@
 """The administrator's routes: see what takes the storage, delete any board, and give it a new owner link."""
 
+import re
 from collections.abc import Callable
-from contextlib import suppress
 from ipaddress import ip_address
+from typing import Final
 
 from host.api import HttpProblem, Operation, Request, Response, Scope, client_in, json_response
 from plugins.liveboard.access import permissions
 from plugins.liveboard.api.owner_routes import delete_room
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.storage.quotas import Storage
+
+_COUNTED_NAME: Final = re.compile(r"[0-9a-f]{20}|loopback|unix|")
+"""A pseudonym, or a name that stands for no address. Administrators have the empty name."""
+
+
+def _counted_name(visitor: str) -> str:
+    """The name under which storage counts this address or pseudonym. Raises `HttpProblem` 400 for anything else."""
+    if _COUNTED_NAME.fullmatch(visitor):
+        return visitor
+    try:
+        address = ip_address(visitor.removesuffix("/64") if ":" in visitor else visitor)
+    except ValueError:
+        raise HttpProblem(400, "visitor must be an address, or a pseudonym that this route lists") from None
+    # An IPv6 address is counted with its network.
+    return client_in({"client": (str(address), 0)})
 
 
 class Administration:
@@ -37,11 +53,8 @@ class Administration:
     async def show(self, request: Request) -> Response:
         self._require_admin(request.scope)
         visitor = request.query.get("visitor")
-        if visitor is not None and not visitor.isprintable():
-            raise HttpProblem(400, "visitor must be an address, or a pseudonym that this route lists")
-        with suppress(ValueError):
-            # An IPv6 address is counted with its network.
-            visitor = client_in({"client": (str(ip_address(visitor or "")), 0)})
+        if visitor is not None:
+            visitor = _counted_name(visitor)
         await self._storage.save()
         usage = self._storage.usage
         return json_response(

@@ -2,7 +2,7 @@
 
 from typing import Annotated, Any, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator
 
 from plugins.liveboard.core.operations import COORDINATE_MAX
 
@@ -10,8 +10,17 @@ PROOF_SEEDS_MAX = 500
 VISITOR_SEEDS_MAX = 100
 """About a second of work, and twice what the overview asks for."""
 LOOKUPS_MAX = 100
-_Coordinate = Annotated[int, Field(ge=-COORDINATE_MAX, le=COORDINATE_MAX)]
-_Length = Annotated[int, Field(ge=1, le=2 * COORDINATE_MAX)]
+
+
+def _refuse_boolean(value: object) -> object:
+    """pydantic would read `true` as 1."""
+    if isinstance(value, bool):
+        raise ValueError("expected a number, not true or false")
+    return value
+
+
+_Coordinate = Annotated[int, Field(ge=-COORDINATE_MAX, le=COORDINATE_MAX), BeforeValidator(_refuse_boolean)]
+_Length = Annotated[int, Field(ge=1, le=2 * COORDINATE_MAX), BeforeValidator(_refuse_boolean)]
 
 
 class RequestBody(BaseModel):
@@ -41,6 +50,7 @@ class RoomAnswer(BaseModel):
     view_key: str
     owner_url: str
     owner_key: str
+    listed: bool = Field(False, description="Whether the list of rooms has it: it is open, and has no password.")
 
 
 class RulesRequest(RequestBody):
@@ -71,6 +81,8 @@ class ProofRequest(RequestBody):
 
     seed: int = Field(0, ge=0, le=2**53 - 1, description="The first seed.")
     seeds: int = Field(50, ge=1, le=PROOF_SEEDS_MAX, description="The number of consecutive seeds.")
+
+    _only_numbers = field_validator("seed", "seeds", mode="before")(_refuse_boolean)
 
 
 class ProofAnswer(BaseModel):

@@ -58,7 +58,7 @@ class OwnerRoutes:
         "Revoke the edit, view or owner link, disconnect its clients, and get a new link. To stay the owner when the "
         "answer is lost, choose the next owner key: 32 random hex digits in the header x-liveboard-next-key.",
         responses={
-            200: "The room's links.",
+            200: "The room's links. `ignored` names the header if this link does not change the owner key.",
             400: "The next key is not a new key of 32 hex digits.",
             **_OWNER,
             409: "Somebody renewed a link at the same time.",
@@ -77,7 +77,10 @@ class OwnerRoutes:
             raise HttpProblem(409, "somebody has just renewed a link of this board; look at its links again")
         await self._rooms.changed(row.id)
         await self._rooms.store.add_owner(renewed, request.person)
-        return json_response(permissions.links_for(renewed, "owner"))
+        answer: dict[str, Any] = {**permissions.links_for(renewed, "owner")}
+        if chosen is not None and link not in ("owner", row.owned_by):
+            answer["ignored"] = ["x-liveboard-next-key"]
+        return json_response(answer)
 
     @Operation(
         "PATCH",

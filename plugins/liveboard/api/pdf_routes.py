@@ -35,7 +35,7 @@ class PdfRoutes:
             403: "This needs the room's edit key or its password, or the host opens no PDFs.",
             404: "There is no such room.",
             413: "The file is too large, or the storage is full.",
-            422: "The file is damaged, needs a password or is too complex.",
+            422: "The file is damaged, needs a password, is too complex, or has no page with the number `first`.",
             423: "The owner has frozen the room.",
         },
     )
@@ -56,7 +56,9 @@ class PdfRoutes:
                 for page in batch.pages:
                     image = await routes.keep_image(request, row, "image/webp", page.file)
                     paper = {"width_pt": page.width_pt, "height_pt": page.height_pt}
-                    images.append(image | {"width": page.width, "height": page.height} | paper)
+                    images.append(
+                        image | {"width": page.width, "height": page.height, "not_kept": page.not_kept} | paper
+                    )
             except HttpProblem:
                 # Stored pages take up space, so the client gets them. Its next call gets the refusal.
                 if not images:

@@ -125,7 +125,7 @@ class RoomRoutes:
             password = await self.passwords.hash(wish.password, request.scope) if wish.password else None
             row = await self.rooms.store.create_room(
                 name,
-                wish.title or UNTITLED,
+                wish.title if wish.title.strip() else UNTITLED,
                 wish.access,
                 wish.others,
                 secrets.token_bytes(32),
@@ -139,7 +139,8 @@ class RoomRoutes:
         await self.rooms.store.add_owner(row, request.person)
         keys = {f"{link}_key": permissions.key_of(row, link) for link in LINKS}
         answer = {"room": name, "title": row.title, "access": row.access, **keys, **permissions.links_for(row, "owner")}
-        return json_response(answer, status=201)
+        is_listed = row.access == "open" and row.password is None
+        return json_response({**answer, "listed": is_listed}, status=201)
 
     @Operation(
         "GET",
@@ -168,6 +169,7 @@ class RoomRoutes:
                 "room": room.id,
                 "title": row.title,
                 "access": room.row.access,
+                "has_password": row.password is not None,
                 "others": room.row.others,
                 "frozen": room.row.frozen,
                 "rev": log.rev,

@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Final
 
-from pydantic import Field
+from pydantic import Field, field_validator
 
 from host.api import Operation, Request, Response, json_response
 from plugins.liveboard.api.models import RequestBody
@@ -23,6 +23,13 @@ class TitleRequest(RequestBody):
 
     title: str = Field(min_length=1, max_length=96, pattern=r"^[^\x00]*$", description="The new title.")
     shown: _ShownTitle | None = Field(default=None, description="The title that the sender has seen.")
+
+    @field_validator("title")
+    @classmethod
+    def _refuse_blank(cls, title: str) -> str:
+        if title.isspace():
+            raise ValueError("a title needs more than spaces")
+        return title
 
 
 RENAME: Final = Operation(

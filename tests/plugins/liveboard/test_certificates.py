@@ -52,3 +52,8 @@ def test_node_comes_to_the_same_as_python(tmp_path) -> None:
     assert json.loads(holds.stdout) == verify(GOOD) | {"signature": "valid"}
     assert (holds.returncode, other.returncode) == (0, 1)
     assert other.stdout.startswith("does not hold: it is signed with the key")
+
+
+def test_certificate_with_its_operations_reversed_does_not_hold() -> None:
+    with pytest.raises(CertificateError, match="before an earlier operation"):
+        verify(GOOD | {"operations": GOOD["operations"][::-1]})

@@ -57,3 +57,11 @@ def test_verify_explains_a_bad_file(
 def test_soak_without_seeds_does_not_pass(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(tmp_path, "soak", "--seeds", "0") == 1
     assert "at least 1" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("name", ["missing/report.md", "."])
+def test_soak_explains_a_report_that_it_cannot_write(
+    name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(tmp_path, "soak", "--seeds", "1", "--report", str(tmp_path / name)) == 1
+    assert "cannot write" in capsys.readouterr().err

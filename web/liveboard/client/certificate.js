@@ -63,9 +63,11 @@ export function entriesOf(certificate) {
 export async function verifyCertificate(certificate, key) {
   const set = new OperationSet();
   const picture = new Picture();
+  let earlyRev = 0;
   for (const [at, entry] of entriesOf(certificate).entries()) {
     if (set.add(entry) !== "new") throw new CertificateError(`revision ${at + 1} repeats an operation`);
     picture.add(entry.operation);
+    if (set.versions.get(entry.operation.site) !== entry.operation.seq) earlyRev ||= at + 1;
   }
   const found = { rev: set.size, digest: set.digest, root: set.root };
   for (const [name, value] of Object.entries(found)) {
@@ -73,6 +75,7 @@ export async function verifyCertificate(certificate, key) {
   }
   const gapless = [...set.versions.values()].reduce((sum, seq) => sum + seq, 0);
   if (gapless !== set.size) throw new CertificateError(`${set.size - gapless} operations stand behind a gap`);
+  if (earlyRev) throw new CertificateError(`revision ${earlyRev} stands before an earlier operation of its site`);
   if (key !== undefined && certificate.key !== key) throw new CertificateError(`it is signed with the key ${certificate.key}, and not with ${key}`);
   const signature = await checkSignature(certificate);
   return { verdict: "holds", room: certificate.room, ...found, sites: set.versions.size, picture: picture.digest(), key: certificate.key, signature };

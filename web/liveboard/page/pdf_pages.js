@@ -14,6 +14,16 @@ import { byId } from "./elements.js";
 const UNITS_PER_DOT = UNITS_PER_PIXEL / 2;
 const PROGRESS_MS = 1000;
 
+/** A space and a sentence on what the pictures lack, or an empty string. @param {{not_kept?: Record<string, number>}[]} pages */
+function lossesOf(pages) {
+  /** @type {Map<string, number>} */
+  const counts = new Map();
+  for (const [what, count] of pages.flatMap((page) => Object.entries(page.not_kept ?? {})))
+    counts.set(what, (counts.get(what) ?? 0) + count);
+  const listed = [...counts].map(([what, count]) => `${what} (${count})`).join(", ");
+  return listed && ` Not kept: ${listed}.`;
+}
+
 /** Adds the pages in one undo step, and returns a report. @param {import("./commands.js").App} app @param {File} file @param {number[]} place */
 export async function openPdf({ editor, images, look, pointers }, file, place) {
   const { board, stage, view } = editor;
@@ -54,8 +64,9 @@ export async function openPdf({ editor, images, look, pointers }, file, place) {
   const keys = board.doAll(withSettings(makingWay(editor, marks), board.replica));
   view.fit(stage.around(keys.slice(0, 2)) ?? view.sight);
   look(true);
-  if (failure) return `Only ${pages.length} of ${total} pages were added. ${failure}`;
-  const added = `Added ${total === 1 ? "1 locked page" : `${total} locked pages`} to write on.`;
+  const lost = lossesOf(pages);
+  if (failure) return `Only ${pages.length} of ${total} pages were added.${lost} ${failure}`;
+  const added = `Added ${total === 1 ? "1 locked page" : `${total} locked pages`} to write on.${lost}`;
   const first = pagesOf(stage.scene).find((page) => page.key === keys[1]);
   return first && first.number > 1 ? `${added} The PDF starts at page ${first.number} of the board.` : added;
 }

@@ -6,6 +6,7 @@ import pytest
 from fpdf import FPDF
 from PIL import Image
 from pypdf import PdfWriter
+from pypdf.annotations import FreeText, Link, Text
 from pypdf.generic import FloatObject, NameObject, RectangleObject
 
 from host.api import HttpProblem, JobLimits
@@ -56,6 +57,19 @@ async def test_pages_become_images_that_viewers_see(host):
     assert [(page["width_pt"], page["height_pt"]) for page in answer["pages"]] == [(595.28, 841.89), (841.89, 595.28)]
     assert (await _post(host, board, data, first=2)).json()["pages"] == answer["pages"][1:]
     assert (await _post(host, board, data, first=0)).status_code == 422
+    assert (await _post(host, board, data, first=3)).status_code == 422
+    assert [page["not_kept"] for page in answer["pages"]] == [{"attached files": 1}, {}]
+
+
+def annotated_worksheet():
+    """The first page has a comment and a link. The second page has only a text that its picture shows."""
+
+    def annotate(pdf):
+        pdf.add_annotation(0, Text(rect=(50, 50, 70, 70), text="Please redo question 3"))
+        pdf.add_annotation(0, Link(rect=(90, 50, 120, 70), url="https://example.org"))
+        pdf.add_annotation(1, FreeText(rect=(50, 50, 200, 70), text="Well done"))
+
+    return _changed(annotate)
 
 
 @pytest.mark.parametrize(
