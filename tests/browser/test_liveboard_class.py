@@ -103,6 +103,28 @@ def test_export_names_the_pupil_whose_new_text_it_lacks(join, tmp_path) -> None:
     expect(teacher.locator("#say")).to_have_text("Saved the whole board: one object.")
 
 
+def test_export_names_the_pupil_whose_finished_work_waits(join, tmp_path) -> None:
+    teacher, pupil = join("owner"), join("edit")
+    pupil.keyboard.press("t")
+    pupil.mouse.click(600, 500)
+    pupil.locator("#words[aria-label]").fill("forty")
+    switch(teacher, FREEZE)
+    expect(pupil.locator("#frozen")).to_contain_text("The owner has frozen the board")
+    pupil.reload()
+    expect(pupil.locator("#state")).to_have_text("Frozen · 1 waiting")
+    name = pupil.locator("#name").input_value()
+    export_until = """async (words) => {
+      document.querySelector("#keeping [data-command=save-json]").click();
+      return document.getElementById("say").textContent.includes(words);
+    }"""
+    wait_until(teacher, export_until, f"Changes by {name} are missing")
+    switch(teacher, FREEZE)
+    settle(pupil, teacher)
+    wait_until(teacher, export_until, "one object.")
+    assert len(marks(teacher, tmp_path)) == 1
+    expect(teacher.locator("#say")).to_have_text("Saved the whole board: one object.")
+
+
 def test_limited_pupil_deletes_only_their_own_work_also_by_redo(join, tmp_path) -> None:
     teacher, pupil = join("owner"), join("edit")
 

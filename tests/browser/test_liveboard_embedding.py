@@ -12,7 +12,7 @@ from pydantic import ValidationError
 
 from host.testing import host_process
 from plugins.liveboard.settings import Settings
-from tests.browser.liveboard import BOARD, draw, expect_revision
+from tests.browser.liveboard import BOARD, draw, expect_revision, make_room
 
 pytestmark = pytest.mark.browser
 
@@ -57,6 +57,16 @@ def test_only_named_sites_embed_a_board(
 
         with wiki.expect_event("requestfailed", lambda request: "BLOCKED_BY_RESPONSE" in str(request.failure)):
             wiki.goto(f"http://127.0.0.1:{wiki_port}")
+
+        for link in ("owner", "edit"):
+            room = make_room(host.url)
+            page.route(f"**/api/liveboard/rooms/{room['room']}", lambda route: route.abort())
+            page.goto(host.url + room[f"{link}_url"])
+            expect(page.locator(BOARD)).to_have_attribute("data-state", "live")
+            page.get_by_role("button", name="Share").click()
+            expect(page.locator("#sharing-words")).to_contain_text("the links that this page knows")
+            offered = page.locator("#sharing input").evaluate_all("(fields) => fields.map(({ value }) => value)")
+            assert room[f"{link}_key"] not in "".join(offered), "only the server can say what a key grants"
 
 
 @pytest.mark.parametrize("origin", ["*", "wiki.example", "https://wiki.example/page", "https://a.example; sandbox"])

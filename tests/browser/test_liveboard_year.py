@@ -232,7 +232,7 @@ def test_last_week_is_like_the_first(team: Team) -> None:
     owner.locator("#share").click()
     owner.locator("#delete-history").click()
     owner.locator("#confirming-yes").click()
-    owner.get_by_text("The history is deleted.").wait_for()
+    owner.get_by_text("The history of deleted objects is deleted.").wait_for()
     assert [team.value(f"SELECT count(*) FROM liveboard.{table}") for table in ("archive", "images")] == [0, 1]
     late = team.join("edit")
     team.agree(owner, wall, viewer, late)

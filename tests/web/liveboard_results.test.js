@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { exportBoard, importBoard } from "../../web/liveboard/client/board_file.js";
 import { withSettings } from "../../web/liveboard/client/settings.js";
 import { Picture } from "../../web/liveboard/core/picture.js";
-import { add, duplicate } from "../../web/liveboard/editor/clipboard.js";
+import { add, duplicate, textOf } from "../../web/liveboard/editor/clipboard.js";
 import { restoring } from "../../web/liveboard/editor/restore.js";
 import { fitContent, seesContent } from "../../web/liveboard/editor/sight.js";
 import { EraserTool } from "../../web/liveboard/editor/tools/eraser.js";
@@ -14,7 +14,7 @@ import { csvOf, sectionsOf } from "../../web/liveboard/formats/notes_export.js";
 import { holds } from "../../web/liveboard/geometry/boxes.js";
 import { withContents } from "../../web/liveboard/geometry/groups.js";
 import { pollsForFile, pollsFromFile, restoringVote } from "../../web/liveboard/meeting/results.js";
-import { pollOf, pollsOf } from "../../web/liveboard/meeting/state.js";
+import { pollOf, pollsOf, threadsOf } from "../../web/liveboard/meeting/state.js";
 import { Desk } from "./liveboard_desk.js";
 
 const STYLE = { color: 0, size: 16, opacity: 100, fill: 0 };
@@ -173,4 +173,29 @@ test("Restore brings a result back after its notes and ballots have changed", ()
   const marks = restoring(desk.replica, past.shown());
   desk.doAll([...marks, ...restoringVote(past, picture, marks)]);
   assert.deepEqual(totals(desk), { a: 2, b: 1 });
+});
+
+test("no file holds a deleted comment, and the clipboard holds no comment", () => {
+  const desk = new Desk("a");
+  const [key] = desk.add(note(0, 0));
+  const comment = (id, text) => attach(desk, "comment", { id, person: "ada", text }, key);
+  const opened = (file) => {
+    const other = new Desk("b");
+    other.doAll(withSettings(importBoard(file).bodies, other.replica));
+    return threadsOf(other.replica.picture).map(({ comments, isResolved }) => [comments.length, isResolved]);
+  };
+  const file = () => JSON.stringify(exportBoard(desk.replica.picture, {}));
+  comment("1", "SECRET");
+  comment("1");
+  comment("2", "VISIBLE");
+  attach(desk, "resolved", { seen: 2 }, key);
+  assert.doesNotMatch(file(), /SECRET/);
+  assert.deepEqual(opened(file()), [[1, true]]);
+  comment("3", "LATER");
+  assert.deepEqual(opened(file()), [[2, false]]);
+  assert.doesNotMatch(textOf(desk.editor, desk.drawn()), /SECRET|VISIBLE/);
+
+  const earlierFile = JSON.parse(file());
+  earlierFile.marks[0].set.attachments = desk.replica.picture.get(key).features.said;
+  assert.doesNotMatch(JSON.stringify(importBoard(JSON.stringify(earlierFile)).bodies), /SECRET/);
 });

@@ -36,3 +36,10 @@ test("pages lie side by side, and every loss is named", () => {
   assert.throws(() => read({ document: { pages: {} } }), /tldraw 1/);
   assert.throws(() => read({ type: "excalidrawlib", library: 3 }), /damaged/);
 });
+
+test("a numbered list keeps its numbers", () => {
+  const items = ["c", "d"].map((text) => ({ type: "listItem", content: [{ type: "paragraph", content: [{ type: "text", text }] }] }));
+  const lists = [{ type: "orderedList", attrs: { start: 3 }, content: items }, { type: "bulletList", content: items }];
+  const [box] = open(shape("a", "geo", { ...BOX, richText: { type: "doc", content: lists } })).bodies;
+  assert.equal(box.set.words, "3. c\n4. d\n• c\n• d");
+});

@@ -6,6 +6,7 @@ import { isMark, keyOf } from "../core/operations.js";
 import { sha256 } from "../core/sha256.js";
 import { runsOf } from "../geometry/outline.js";
 import { beginningOf, namesOf, operationsOf, settingsOf } from "./settings.js";
+import { withoutDeletedComments } from "./threads.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Mark} Mark */
@@ -59,6 +60,7 @@ export function importParsed(file) {
   const skip = (what) => void skipped.set(what, (skipped.get(what) ?? 0) + 1);
   if (!Array.isArray(file.marks)) throw new ImportError("This file has no marks.");
   const bodies = bodiesOf(file.marks, skip);
+  for (const { set } of bodies) if (Array.isArray(set?.attachments)) set.attachments = withoutDeletedComments(set.attachments);
   const images = imagesOf(file.images, skip);
   return { bodies, skipped: [...skipped].map(([what, count]) => ({ what, count })), images };
 }

@@ -10,6 +10,7 @@ const BODY = [oneOf("tool", PENS), integer("color", 0, COLOR_MAX), integer("size
 const PEN_DOWN = 1;
 const LASER_ON = 2;
 const IDLE = 4;
+const WAITING = 8;
 /** A screen has room for one name tag per so many pixels: six on a laptop, two on a phone. */
 const TAG_AREA_PX = 150_000;
 const INK_LEFT_MS = 5000;
@@ -23,13 +24,13 @@ export const isOwner = (number) => number > 2 ** 28;
 /** @typedef {{x: number, y: number, at: number}} Spot */
 /** @typedef {{tool: "pen" | "highlighter", color: number, size: number, opacity: number, points: number[], pressures: number[] | null, next: number, at: number}} Ink */
 
-/** @param {{x: number, y: number, tool: string, isDown: boolean, isLaser: boolean, isIdle?: boolean, view: Sight, caret?: Uint8Array}} about */
-export function stateBytes({ x, y, tool, isDown, isLaser, isIdle, view, caret }) {
+/** @param {{x: number, y: number, tool: string, isDown: boolean, isLaser: boolean, isIdle?: boolean, isWaiting?: boolean, view: Sight, caret?: Uint8Array}} about */
+export function stateBytes({ x, y, tool, isDown, isLaser, isIdle, isWaiting, view, caret }) {
   const writer = new Writer();
   writer.signed(x);
   writer.signed(y);
   writer.varint(TOOLS[tool]?.number ?? 0);
-  writer.varint((isDown ? PEN_DOWN : 0) + (isLaser ? LASER_ON : 0) + (isIdle ? IDLE : 0));
+  writer.varint((isDown ? PEN_DOWN : 0) + (isLaser ? LASER_ON : 0) + (isIdle ? IDLE : 0) + (isWaiting ? WAITING : 0));
   writer.signed(view.x);
   writer.signed(view.y);
   writer.varint(view.width);
@@ -43,7 +44,7 @@ export function readState(bytes) {
   const reader = new Reader(bytes);
   const [x, y, , flags] = [reader.signed(), reader.signed(), reader.varint(), reader.varint()];
   const view = { x: reader.signed(), y: reader.signed(), width: reader.varint(), height: reader.varint() };
-  return { x, y, isLaser: (flags & LASER_ON) !== 0, view, ...(flags & IDLE && { isIdle: true }), ...(reader.at < bytes.length && { caret: reader.block(bytes.length) }) };
+  return { x, y, isLaser: (flags & LASER_ON) !== 0, view, ...(flags & IDLE && { isIdle: true }), ...(flags & WAITING && { isWaiting: true }), ...(reader.at < bytes.length && { caret: reader.block(bytes.length) }) };
 }
 
 /** @param {number} stroke @param {number} first @param {any} body of a stroke, with the new points only */
@@ -63,6 +64,8 @@ export class Others {
   cursors = new Map();
   /** Of those who type; editor/caret_bytes.js reads them. @type {Map<number, {bytes: Uint8Array, at: number}>} */
   carets = new Map();
+  /** Those whose changes wait for the end of a freeze. @type {Set<number>} */
+  waiting = new Set();
   /** @type {Map<number, Sight>} */
   sights = new Map();
   /** @type {Map<number, Spot[]>} what laser pointers left behind them */
@@ -89,7 +92,7 @@ export class Others {
       this.names.set(person.site, person.name);
     }
     for (const number of frame.left) this.people.delete(number);
-    for (const number of [...this.cursors.keys(), ...this.carets.keys()]) if (!this.people.has(number)) this.#forget(number);
+    for (const number of [...this.cursors.keys(), ...this.carets.keys(), ...this.waiting]) if (!this.people.has(number)) this.#forget(number);
   }
 
   /** @param {any} frame of type moves @param {number} me */
@@ -122,7 +125,7 @@ export class Others {
 
   /** Nobody is connected to this page. */
   clear() {
-    for (const each of [this.people, this.cursors, this.carets, this.sights, this.trails, this.ink, this.previews]) each.clear();
+    for (const each of [this.people, this.cursors, this.carets, this.sights, this.trails, this.ink, this.previews, this.waiting]) each.clear();
   }
 
   /** Forgets what is old; whether something fades, and has to be drawn again. */
@@ -141,7 +144,9 @@ export class Others {
   }
 
   /** @param {number} person @param {ReturnType<typeof readState>} state @param {number} at */
-  #state(person, { x, y, isLaser, isIdle, view, caret }, at) {
+  #state(person, { x, y, isLaser, isIdle, isWaiting, view, caret }, at) {
+    if (isWaiting) this.waiting.add(person);
+    else this.waiting.delete(person);
     // A typist's pointer would cover the text.
     (caret ? this.cursors : this.carets).delete(person);
     if (caret) this.carets.set(person, { bytes: caret, at });
@@ -179,6 +184,6 @@ export class Others {
 
   /** @param {number} number */
   #forget(number) {
-    for (const each of [this.cursors, this.carets, this.sights, this.trails, this.ink, this.previews]) each.delete(number);
+    for (const each of [this.cursors, this.carets, this.sights, this.trails, this.ink, this.previews, this.waiting]) each.delete(number);
   }
 }

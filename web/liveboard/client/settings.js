@@ -2,6 +2,7 @@
 
 import { keyOf, TARGETS_MAX, TEXT_BYTES_MAX } from "../core/operations.js";
 import { FEATURES } from "../core/properties.js";
+import { visibleThread } from "./threads.js";
 import { LETTERS_MAX, writing } from "./writing.js";
 
 export { writing };
@@ -13,9 +14,8 @@ export { writing };
 
 /** A copy has its own place in the pile, and groups have names. */
 const COPIED = Object.keys(FEATURES).filter((name) => !["rank", "group"].includes(name));
-/** Keys of the attachments that files keep. Copies leave out the `THREAD`. Of those in `LATEST` only the last counts. */
+/** Keys of the attachments that files keep beside the comments. Only the last of each counts, and `OWN` ones only from the mark's site. */
 export const OWN = ["author", "style"];
-const THREAD = ["comment", "resolved"];
 const LATEST = ["link", "route"];
 
 /** @param {Shown} shown @returns {{set?: Settings}} nothing when nothing was set */
@@ -31,7 +31,8 @@ export function settingsOf({ operation, features, dx, dy }) {
   if (start) set.start = { of: keyOf(start), x: start.x, y: start.y };
   if (end) set.end = { of: keyOf(end), x: end.x, y: end.y };
   if (values.group && by.group) set.groupName = keyOf(by.group);
-  const attachments = features.said.filter(({ key, site }) => THREAD.includes(key) || (OWN.includes(key) && site === operation.site));
+  const own = features.said.filter(({ key, site }) => OWN.includes(key) && site === operation.site);
+  const attachments = [...new Map(own.map(({ key, value }) => [key, { key, value }])).values(), ...visibleThread(features.said)];
   for (const name of LATEST) {
     const latest = features.said.findLast(({ key }) => key === name);
     if (latest && latest.value !== "{}") attachments.push(latest);

@@ -3,6 +3,7 @@
 import { compareRanks } from "../core/features.js";
 import { exportBoard, importBoard } from "../client/board_file.js";
 import { withSettings } from "../client/settings.js";
+import { THREAD } from "../client/threads.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { boxOfNew } from "../formats/placement.js";
 import { withBelongings } from "../geometry/page_contents.js";
@@ -14,9 +15,6 @@ import { revealSelection, SHIFT_UNITS, shiftOffStack, shiftToFreeSpace } from ".
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Mark} Mark */
 
-/** A copy starts without the comments of its original. */
-const THREAD = ["comment", "resolved"];
-
 /** What is selected, with the contents and margins of its frames, the lowest first. @param {EditorState} editor */
 export function chosen(editor) {
   return editor.marksOf(withBelongings(editor.stage.scene, editor.selected)).sort(compareRanks);
@@ -27,10 +25,13 @@ export function textOf(editor, marks, files = new Map(), about = {}) {
   return JSON.stringify({ ...toExcalidraw(marks, editor.stage.measure, files), type: "excalidraw/clipboard", ...fileOf(editor, marks, files), ...about });
 }
 
-/** A copy is not locked, so that it can be moved. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] */
+/** A copy is not locked, so that it can be moved. It has no comments, because any program can read the clipboard. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} marks @param {Map<string, Uint8Array>} [files] */
 function fileOf({ board: { title, replica } }, marks, files) {
   const file = exportBoard({ shown: () => marks }, { title, rev: replica.rev, digest: replica.saved.digest }, files);
-  for (const { set } of file.marks) delete set?.locked;
+  for (const { set } of file.marks) {
+    delete set?.locked;
+    if (set?.attachments) set.attachments = set.attachments.filter(({ key }) => !THREAD.includes(key));
+  }
   return file;
 }
 

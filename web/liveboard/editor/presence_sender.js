@@ -18,6 +18,7 @@ export class PresenceSender {
   #movedAt = -Infinity;
   #timer = 0;
   #hadPreview = false;
+  #wasWaiting = false;
   #caret = new Uint8Array();
 
   /**
@@ -35,9 +36,16 @@ export class PresenceSender {
     editor.addEventListener("moved", () => (this.#movedAt = performance.now()));
     // A person who never moves can be followed too, also from a host that has only just opened the board.
     for (const name of ["state", "joined"]) editor.board.addEventListener(name, () => this.tell());
+    editor.board.addEventListener("change", () => this.#isWaiting !== this.#wasWaiting && this.tell());
     editor.board.addEventListener("moves", () => {
       if (editor.board.others.carets.size) import("./carets.js").then(({ caretsOf }) => caretsOf(editor), () => {});
     });
+  }
+
+  /** Other pages cannot see the changes that a freeze holds back, and their exports must say so. */
+  get #isWaiting() {
+    const { board } = this.#editor;
+    return board.isFrozen && board.replica.unsaved.length > 0;
   }
 
   /** Now, or as soon as it is time again: the last word is always told. */
@@ -58,7 +66,9 @@ export class PresenceSender {
     const { board, tool, isDown, isLaser, view, preview } = this.#editor;
     if (!board.replica.isSynced) return;
     const isIdle = this.#toldAt - this.#movedAt > IDLE_MS;
-    const state = stateBytes({ ...this.#pointers.place, tool, isDown, isLaser, isIdle, view: view.box, caret: this.#caret });
+    const isWaiting = this.#isWaiting;
+    this.#wasWaiting = isWaiting;
+    const state = stateBytes({ ...this.#pointers.place, tool, isDown, isLaser, isIdle, isWaiting, view: view.box, caret: this.#caret });
     const { strokes, body } = this.#inkOf();
     if (strokes !== this.#stroke) [this.#stroke, this.#told] = [strokes, 0];
     let ink = new Uint8Array();

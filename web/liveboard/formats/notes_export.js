@@ -1,6 +1,6 @@
 // Writes a board's notes as Markdown or CSV, by frame and with their votes. No browser needed.
 
-import { wordsOf } from "../client/links.js";
+import { linkOf, wordsOf } from "../client/links.js";
 import { keyOf } from "../core/operations.js";
 import { authorOf } from "../geometry/labels.js";
 import { homesOf } from "../geometry/page_contents.js";
@@ -11,7 +11,7 @@ import { describe } from "../page/describe.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
-/** `frame` is "" outside of frames. @typedef {{frame: string, notes: {text: string, author: string, votes: number}[]}} Section */
+/** `frame` is "" outside of frames. @typedef {{frame: string, notes: {text: string, author: string, votes: number, link?: string}[]}} Section */
 
 /**
  * Notes, texts, labelled shapes and whatever has votes, under their pages, in the order of the pages. Most votes come first.
@@ -25,20 +25,22 @@ export function sectionsOf(marks, scene, totals) {
   /** @type {Map<import("../geometry/page_order.js").Page | undefined, Section>} */
   const byPage = new Map(pages.map((page) => [page, { frame: nameOf(page), notes: [] }]));
   byPage.set(undefined, { frame: "", notes: [] });
-  for (const shown of inReadingOrder(marks.filter(isListed), boxOf)) {
+  const listed = marks.filter((shown) => isListed(shown, totals));
+  for (const shown of inReadingOrder(listed, boxOf)) {
     const key = keyOf(shown.operation);
     const text = wordsOf(shown).trim() || `(${describe(shown.operation)})`;
-    byPage.get(homes.get(key)?.page)?.notes.push({ text, author: authorOf(shown), votes: totals.get(key) ?? 0 });
+    const note = { text, author: authorOf(shown), votes: totals.get(key) ?? 0, link: linkOf(shown) };
+    byPage.get(homes.get(key)?.page)?.notes.push(note);
   }
   const sections = [...byPage.values()].filter(({ notes }) => notes.length);
   for (const { notes } of sections) notes.sort((one, other) => other.votes - one.votes);
   return sections;
+}
 
-  /** @param {Shown} shown */
-  function isListed(shown) {
-    const isCaption = shown.features?.values.frame || isOpenLine(shown);
-    return totals.has(keyOf(shown.operation)) || (!isCaption && wordsOf(shown).trim() !== "");
-  }
+/** Whether a mark gets an entry of its own. @param {Shown} shown @param {Map<string, number>} totals */
+export function isListed(shown, totals) {
+  const isCaption = shown.features?.values.frame || isOpenLine(shown);
+  return totals.has(keyOf(shown.operation)) || (!isCaption && wordsOf(shown).trim() !== "");
 }
 
 /** Row by row. A mark that starts above the middle of a row's first mark is in that row. @param {Shown[]} marks @param {(shown: Shown) => Box} boxOf */
@@ -56,10 +58,11 @@ function inReadingOrder(marks, boxOf) {
 export function markdownOf(sections, title) {
   const inOneLine = (/** @type {string} */ text) => escaped(text.replace(/\s+/g, " ").trim());
   const blocks = sections.flatMap(({ frame, notes }) => {
-    const items = notes.map(({ text, author, votes }) => {
+    const items = notes.map(({ text, author, votes, link }) => {
       const about = [inOneLine(author), votes && votesInWords(votes)].filter(Boolean).join(", ");
       const lines = text.split(/\r\n?|\n/).map(escaped);
-      return `- ${lines.join("\\\n  ")}${about && ` (${about})`}`;
+      const address = link ? ` <${link.replace(/[\s<>]/g, encodeURIComponent)}>` : "";
+      return `- ${lines.join("\\\n  ")}${address}${about && ` (${about})`}`;
     });
     const heading = frame || sections.length > 1 ? [`## ${inOneLine(frame || "Outside the frames")}`] : [];
     return [...heading, items.join("\n")];

@@ -2,6 +2,7 @@
 
 import { button, html, write } from "/assets/dom.js";
 import { isComposing } from "../page/shortcuts.js";
+import { unappliedOf } from "../page/unapplied.js";
 import { threadsOf } from "./state.js";
 import { captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
 import { VALUE_BYTES_MAX } from "../core/properties.js";
@@ -17,14 +18,25 @@ export function createComments(app) {
   /** The key of the mark that the text in the field is for. */
   let about = "";
   field.addEventListener("keydown", (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && !isComposing(event) && composer.requestSubmit());
+  field.addEventListener("input", () => {
+    keepDraft();
+    if (!field.value) update();
+  });
+
+  /** Stores the unposted text for the next visit, and keeps the status from saying "Saved". */
+  function keepDraft() {
+    unappliedOf(app).keepComment(field.value);
+    editor.dispatchEvent(new CustomEvent("commenting", { detail: field.value.trim() !== "" }));
+  }
 
   function post() {
     const comment = { id: randomId(), person: me, name: board.person.name, text: field.value.trim(), at: Date.now() };
-    const targets = editor.idsOf([currentMark(app)]);
+    const targets = editor.idsOf([about]);
     if (!comment.text || !targets.length) return;
     if (new Blob([JSON.stringify(comment)]).size > VALUE_BYTES_MAX) return editor.say("This comment is too long. Split it into several.");
     board.attach(targets, "comment", comment);
     field.value = "";
+    keepDraft();
   }
 
   /** @param {import("./state.js").Thread} thread */
@@ -44,18 +56,20 @@ export function createComments(app) {
   function offerBack() {
     const loss = { mark: about, reason: /** @type {const} */ ("commented"), text: field.value };
     field.value = "";
-    void import("../page/unapplied.js").then(({ unappliedOf }) => unappliedOf(app).offer(loss));
+    keepDraft();
+    unappliedOf(app).offer(loss);
   }
 
   /** @returns {import("./meeting.js").Badge[]} */
   function update() {
     const current = currentMark(app);
     if (about && field.value.trim() && !board.replica.picture.get(about)) offerBack();
-    about = current || (field.value ? about : "");
+    // A half-written comment stays with its mark when another one is selected.
+    if (!about || !field.value.trim()) about = current;
     const order = (/** @type {import("./state.js").Thread} */ { key, isResolved }) => (key === current ? -1 : Number(isResolved));
     const threads = threadsOf(board.replica.picture).sort((one, other) => order(one) - order(other));
-    composer.hidden = !current || !editor.canEdit;
-    write(hint, !editor.canEdit ? "You can only view this board now." : current ? `About: ${captionOf(app, current)}` : "Select an object to comment on it.");
+    composer.hidden = !about || !editor.canEdit;
+    write(hint, !editor.canEdit ? "You can only view this board now." : about ? `About: ${captionOf(app, about)}` : "Select an object to comment on it.");
     render(list, [threads, threads.map(({ key }) => captionOf(app, key)), editor.canEdit], () => threads.map(threadElement));
     return threads.flatMap(({ key, comments, isResolved }) => (isResolved ? [] : { key, kind: /** @type {const} */ ("comment"), count: comments.length }));
   }

@@ -22,6 +22,8 @@ export async function startMeeting(app) {
   const [layer, bar] = [html("div", { class: "badges" }), html("div", { class: "meeting-bar" })];
   byId("above").after(layer);
   frame.append(bar);
+  // Notices go below the bar, which has one row, two rows or none.
+  new ResizeObserver(() => frame.style.setProperty("--meeting-bar-height", `${bar.offsetHeight}px`)).observe(bar);
   const [timer, voting, comments] = [await createTimer(app, bar), createVoting(app, bar), createComments(app)];
   /** @type {Badge[]} */
   let badges = [];

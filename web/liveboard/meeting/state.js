@@ -57,7 +57,7 @@ export const stateOf = ({ id, allowance, isOpen }, open = isOpen) => ({ id, vote
 export const votesInWords = (count) => `${count} vote${count === 1 ? "" : "s"}`;
 
 /** Votes on deleted marks go back to their owners. @param {Picture} picture @param {Record<string, unknown>} fields @param {ReturnType<typeof entries>} cast */
-function counted(picture, { id, votes, open }, cast) {
+function counted(picture, { id, votes, open, total }, cast) {
   const allowance = Math.min(natural(votes), VOTES_MAX);
   /** Votes by person, then by mark. @type {Map<string, Map<string, number>>} */
   const ballots = new Map();
@@ -72,7 +72,15 @@ function counted(picture, { id, votes, open }, cast) {
   /** @type {Map<string, number>} */
   const totals = new Map();
   for (const ballot of ballots.values()) for (const [key, count] of ballot) totals.set(key, (totals.get(key) ?? 0) + count);
-  return { id: string(id), allowance, isOpen: open === true, ballots, totals };
+  return { id: string(id), allowance, isOpen: open === true, ballots, totals, totalAtEnd: typeof total === "number" ? total : null };
+}
+
+/** A sentence if votes came or went after the vote had ended, or else an empty string. @param {Poll} poll */
+export function changeOfResult({ isOpen, totals, totalAtEnd }) {
+  const now = sum(totals);
+  if (isOpen || totalAtEnd === null || totalAtEnd === now) return "";
+  const cause = now > totalAtEnd ? "Votes arrived late, or an object came back." : "Votes were withdrawn, or their object was deleted.";
+  return `The result had ${votesInWords(totalAtEnd)} when the vote ended, and now has ${now}. ${cause}`;
 }
 
 /** @param {Map<string, number>} votes */

@@ -3,7 +3,7 @@
 import { button, html, write } from "/assets/dom.js";
 import { reach } from "/assets/fetch.js";
 import { TIMER_MS_MAX, timerOf } from "./state.js";
-import { form, panel } from "./widgets.js";
+import { numberForm, panel } from "./widgets.js";
 
 const MINUTE_MS = 60_000;
 const TICK_MS = 250;
@@ -29,9 +29,9 @@ export async function createTimer(app, bar) {
   const set = (/** @type {number} */ leftMs, isRunning = true) => board.attach([], "timer", isRunning ? { endsAt: Date.now() + offset + leftMs } : { leftMs });
   const left = () => Math.max(read()?.leftMs ?? 0, 0);
 
-  const field = html("input", { id: "timer-minutes", type: "number", min: 0.01, max: TIMER_MS_MAX / MINUTE_MS, step: "any", value: 5, required: true });
-  const side = panel(app, "Timer", form("Minutes", field, "Start timer", () => {
-    set(Math.round(field.valueAsNumber * MINUTE_MS));
+  const minutesField = { label: "Minutes", id: "timer-minutes", verb: "Start timer", value: 5, min: 0.01, max: TIMER_MS_MAX / MINUTE_MS };
+  const side = panel(app, "Timer", numberForm(minutesField, (minutes) => {
+    set(Math.round(minutes * MINUTE_MS));
     side.close();
   }));
   const clock = html("b", { role: "timer" });

@@ -2,14 +2,14 @@
 
 import { button, html, write } from "/assets/dom.js";
 import { confirmed } from "../panels/confirm.js";
-import { pollOf, pollsOf, stateOf, sum, VOTES_MAX, votesInWords } from "./state.js";
-import { captionOf, currentMark, form, markLink, me, panel, randomId, render } from "./widgets.js";
+import { changeOfResult, pollOf, pollsOf, stateOf, sum, VOTES_MAX, votesInWords } from "./state.js";
+import { captionOf, currentMark, markLink, me, numberForm, panel, randomId, render } from "./widgets.js";
 
 /** @param {import("../page/commands.js").App} app @param {HTMLElement} bar shows that a vote is running */
 export function createVoting(app, bar) {
   const { editor, editor: { board } } = app;
-  const field = html("input", { id: "vote-allowance", type: "number", min: 1, max: VOTES_MAX, value: 3, required: true });
-  const starter = form("Votes per person", field, "Start vote", () => board.attach([], "poll", { id: randomId(), votes: field.valueAsNumber, open: true }));
+  const allowanceField = { label: "Votes per person", id: "vote-allowance", verb: "Start vote", value: 3, min: 1, max: VOTES_MAX };
+  const starter = numberForm(allowanceField, (votes) => board.attach([], "poll", { id: randomId(), votes, open: true }));
   const hint = html("p", { class: "small soft", role: "status" });
   const list = html("ol", { id: "votes" });
   const ender = button("End vote", async () => {
@@ -20,7 +20,7 @@ export function createVoting(app, bar) {
       : confirmed("Clear the results for everybody?", "You can bring them back under Vote.", "Clear for everybody"));
     // Somebody else may have been faster.
     const now = pollOf(editor.picture);
-    if (isSure && now?.id === poll.id && now.isOpen === poll.isOpen) board.attach([], "poll", poll.isOpen ? stateOf(poll, false) : {});
+    if (isSure && now?.id === poll.id && now.isOpen === poll.isOpen) board.attach([], "poll", poll.isOpen ? { ...stateOf(poll, false), total: sum(now.totals) } : {});
   });
   const reopener = button("Reopen vote", () => {
     const poll = pollOf(editor.picture);
@@ -30,6 +30,8 @@ export function createVoting(app, bar) {
   const side = panel(app, "Vote", hint, list, html("div", { class: "row" }, ender, reopener), earlier, starter);
   const opener = button("", open, { id: "vote-status", hidden: true });
   bar.append(opener);
+  /** What `changeOfResult` said last; null before the first update. @type {string | null} */
+  let knownChange = null;
 
   /** @returns {import("./meeting.js").Badge[]} */
   function update() {
@@ -41,6 +43,9 @@ export function createVoting(app, bar) {
     /** @type {[string, number][]} */
     const rows = poll?.isOpen ? [...new Map([...(current ? /** @type {const} */ ([[current, 0]]) : []), ...[...mine].sort()])] : [...(poll?.totals ?? [])].sort((one, other) => other[1] - one[1]);
     const voters = `Voters: ${[...(poll?.ballots.values() ?? [])].filter(({ size }) => size).length}.`;
+    const change = poll ? changeOfResult(poll) : "";
+    if (change && knownChange !== null && change !== knownChange) editor.say(change);
+    knownChange = change;
     starter.hidden = poll?.isOpen || !editor.canEdit;
     ender.hidden = !poll || !editor.canEdit;
     reopener.hidden = !poll || starter.hidden;
@@ -52,7 +57,7 @@ export function createVoting(app, bar) {
     render(earlier, others, () => others.map(({ label, state }) => button(label, () => board.attach([], "poll", state))));
     write(ender, poll?.isOpen ? "End vote" : "Clear results");
     write(opener, canVote ? `Vote: ${left} left` : poll?.isOpen ? "Vote running" : "Vote results");
-    write(hint, !poll ? "Everybody votes on objects. The totals appear when the vote ends." : canVote ? `Select an object, then add a vote. You have ${left} left. ${voters}` : voters);
+    write(hint, !poll ? "Everybody votes on objects. The totals appear when the vote ends." : canVote ? `Select an object, then add a vote. You have ${left} left. ${voters}` : `${voters} ${change}`.trim());
     render(list, [poll?.id, canVote, rows, rows.map(([key]) => captionOf(app, key))], () => rows.map(([key, count]) => {
       const step = (/** @type {number} */ by, /** @type {boolean} */ isPossible) => {
         const vote = () => isPossible && board.attach(editor.idsOf([key]), "vote", { poll: poll?.id, person: me, count: count + by });

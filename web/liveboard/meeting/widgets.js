@@ -29,6 +29,26 @@ export function form(label, field, verb, submit) {
   return element;
 }
 
+/**
+ * A form with one field for a number. It is a text field, because browsers drop a comma that is typed into a number field.
+ * @param {{label: string, id: string, verb: string, value: number, min: number, max: number}} about a `min` below 1 allows two decimals
+ * @param {(value: number) => void} submit
+ */
+export function numberForm({ label, id, verb, value, min, max }, submit) {
+  const hasDecimals = min < 1;
+  const field = html("input", { id, type: "text", inputmode: hasDecimals ? "decimal" : "numeric", value, required: true });
+  const pattern = hasDecimals ? /^\d*([.,]\d{1,2})?$/ : /^\d+$/;
+  const wanted = hasDecimals ? `a number from ${min} to ${max}, with at most two decimals` : `a whole number from ${min} to ${max}`;
+  field.oninput = () => field.setCustomValidity("");
+  return form(label, field, verb, () => {
+    const typed = field.value.normalize("NFKC").trim();
+    const number = Number(typed.replace(",", "."));
+    if (pattern.test(typed) && number >= min && number <= max) return submit(number);
+    field.setCustomValidity(`Enter ${wanted}.`);
+    field.reportValidity();
+  });
+}
+
 /** A side panel. Opening one closes the others. @param {App} app @param {string} title @param {...Node} content */
 export function panel({ frame }, title, ...content) {
   const close = () => {

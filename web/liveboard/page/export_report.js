@@ -1,9 +1,12 @@
 // Says how an exported file differs from the board.
 
-import { linkOf } from "../client/links.js";
+import { linkOf, wordsOf } from "../client/links.js";
+import { visibleThread } from "../client/threads.js";
 import { keyOf } from "../core/operations.js";
+import { isListed } from "../formats/notes_export.js";
 import { storedSizeOf } from "../formats/paper.js";
 import { coveredBy } from "../geometry/page_order.js";
+import { isOpenLine } from "../geometry/shapes.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/scene.js").Scene} Scene */
@@ -23,7 +26,7 @@ const anchorsOf = (marks) =>
  */
 export function notesOnFormat(format, { marks, polls, scene }) {
   const notes = [];
-  const hasComments = marks.some(({ features }) => features?.said.some(({ key }) => key === "comment"));
+  const hasComments = marks.some(({ features }) => visibleThread(features?.said ?? []).length > 0);
   if (format !== "json" && hasComments) notes.push("Only JSON keeps the comments.");
   if (format !== "json" && polls.some(({ current }) => !current)) notes.push("Only JSON keeps the earlier votes.");
   if (["png", "pdf"].includes(format) && marks.some(linkOf))
@@ -33,6 +36,17 @@ export function notesOnFormat(format, { marks, polls, scene }) {
     const cut = anchorsOf(marks).filter((key) => scene.get(key) && !keys.has(key)).length;
     if (cut) notes.push(`Connections to objects outside the selection are missing (${cut}).`);
   }
+  return notes;
+}
+
+/** Sentences on the words and links that a list of notes lacks. @param {"md" | "csv"} format @param {Shown[]} marks @param {Map<string, number>} totals */
+export function notesOnList(format, marks, totals) {
+  const unlisted = marks.filter((shown) => !isListed(shown, totals));
+  const labels = unlisted.filter((shown) => isOpenLine(shown) && wordsOf(shown).trim()).length;
+  const links = (format === "md" ? unlisted : marks).filter(linkOf).length;
+  const notes = [];
+  if (labels) notes.push(`Labels of arrows and lines are missing (${labels}).`);
+  if (links) notes.push(`Links are missing (${links}). JSON, Excalidraw and SVG keep them all.`);
   return notes;
 }
 

@@ -16,10 +16,10 @@ import { withBelongings } from "../geometry/page_contents.js";
 import { pagesOf } from "../geometry/page_order.js";
 import { Scene } from "../geometry/scene.js";
 import { pollsForFile, voteLabels } from "../meeting/results.js";
-import { pollOf } from "../meeting/state.js";
+import { changeOfResult, pollOf } from "../meeting/state.js";
 import { counted } from "./describe.js";
 import { ExportProgress } from "./export_progress.js";
-import { notesOnExcalidraw, notesOnFormat, notesOnOverlaps, notesOnSheets } from "./export_report.js";
+import { notesOnExcalidraw, notesOnFormat, notesOnList, notesOnOverlaps, notesOnSheets } from "./export_report.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -38,9 +38,15 @@ function contentOf(editor, isSelection) {
   const notes = [];
   if (!board.replica.isSynced) notes.push("This page is not up to date, so the latest changes may be missing.");
   const writers = [...board.others.carets].filter(([, { bytes }]) => decodeCaret(bytes)?.mark === null);
-  const names = writers.flatMap(([number]) => board.others.people.get(number)?.name ?? []).join(", ");
+  const namesOf = (/** @type {number[]} */ numbers) =>
+    numbers.flatMap((number) => board.others.people.get(number)?.name ?? []).join(", ");
+  const names = namesOf(writers.map(([number]) => number));
   const next = board.rules?.frozen ? "export after the freeze" : "export again";
   if (names) notes.push(`Unfinished texts are missing. Ask ${names} to click beside their text, then ${next}.`);
+  const waiting = namesOf([...board.others.waiting]);
+  if (waiting)
+    notes.push(`Changes by ${waiting} are missing, because they wait for the freeze to end. Export again then.`);
+  if (poll && changeOfResult(poll)) notes.push(changeOfResult(poll));
   if (poll?.isOpen) notes.push("The vote is still running, so it has no totals yet.");
   const totals = poll && !poll.isOpen ? poll.totals : new Map();
   return {
@@ -64,13 +70,17 @@ export function fileNameOf(board) {
 export async function exportNotes({ editor }, format, isSelection, isCopy) {
   const { marks, totals, notes, name } = contentOf(editor, isSelection);
   const sections = sectionsOf(marks, editor.stage.scene, totals);
-  if (!sections.length) return editor.say(`The ${isSelection ? "selection" : "board"} has no notes.`);
+  if (!sections.length)
+    return editor.say([`The ${isSelection ? "selection" : "board"} has no notes.`, ...notes].join(" "));
   const text = format === "md" ? markdownOf(sections, titleOf(editor.board)) : csvOf(sections);
   const isCopied = isCopy && (await copied("text/plain", new Blob([text], { type: "text/plain" }), notes));
   // Excel reads UTF-8 only after a byte-order mark.
   const [start, type] = format === "md" ? ["", "text/markdown"] : ["\ufeff", "text/csv"];
   if (!isCopied) save(new Blob([start, text], { type }), `${name}.${format}`);
-  notes.push(...notesOnOverlaps(pagesOf(editor.stage.scene), marks));
+  const { scene } = editor.stage;
+  notes.push(...notesOnList(format, marks, totals));
+  notes.push(...notesOnFormat(format, { marks, polls: pollsForFile(editor.picture, marks), scene }));
+  notes.push(...notesOnOverlaps(pagesOf(scene), marks));
   const count = sections.flatMap((section) => section.notes).length;
   editor.say([`${isCopied ? "Copied" : "Saved"} ${counted(count, "note")}.`, ...notes].join(" "));
 }
@@ -93,7 +103,7 @@ export async function saveAs({ editor, images, frame }, format, isSelection, isC
   const { marks, totals, notes, name } = contentOf(editor, isSelection);
   if (!marks.length && isSelection) return editor.say("Nothing is selected.");
   if (!marks.length && format !== "json" && format !== "excalidraw")
-    return editor.say("There is nothing on the board.");
+    return editor.say(["There is nothing on the board.", ...notes].join(" "));
   const drawn = [...marks, ...voteLabels(marks, totals, scene)];
   // The board may change while the file is made.
   const exported = new Scene(measure);

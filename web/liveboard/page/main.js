@@ -83,7 +83,7 @@ const toolbar = new Toolbar(frame, editor);
 const app = { ...screen, toolbar, editing, meeting, place, leave, follow: () => people.stop() };
 const commands = commandsOf(app);
 let [sayTimer, stallTimer, isWatchingText, isPostponed] = [0, 0, false, false];
-const status = { state: "connecting", isDemo, isViewer: false, waiting: 0, isWriting: false, isStalled: false, isRefused: false };
+const status = { state: "connecting", isDemo, isViewer: false, waiting: 0, isWriting: false, isStalled: false, isRefused: false, isCommenting: false };
 
 /** What is typed before its script is there goes into the field, and not to the keys of the tools. */
 function captureTyping() {
@@ -334,6 +334,7 @@ editor.addEventListener("menu", async (event) => {
   showContextMenu(app, commands, /** @type {CustomEvent} */ (event).detail);
 });
 editor.addEventListener("writing", async () => showStatus({ isWriting: (await editing()).textEditor.hasUnsavedText }));
+editor.addEventListener("commenting", (event) => showStatus({ isCommenting: /** @type {CustomEvent} */ (event).detail }));
 for (const each of [editor, board]) each.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
 // A refused edit is no fault of the page, and the board has said why.
 addEventListener("error", (event) => event.error instanceof RefusedEdit && event.preventDefault(), { capture: true });

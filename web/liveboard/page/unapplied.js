@@ -20,6 +20,7 @@ const HEADLINES = {
   locked: "Somebody locked an object while you wrote in it.",
   commented: "Somebody deleted the object that you commented on.",
   refused: "The board did not save your text.",
+  unposted: "You did not post this comment.",
   drawn: "The board did not save what you drew. Put it back once there is space.",
   undone: "Your undo or redo was too late: somebody has deleted its objects, or the board's history.",
 };
@@ -52,6 +53,8 @@ export class Unapplied extends EventTarget {
   #losses = [];
   /** The new text in this page's field. Only later pages offer it. @type {Loss} */
   #draft = { mark: `draft ${randomKey()}`, reason: "refused", text: "" };
+  /** The same for the comment in this page's field. @type {Loss} */
+  #comment = { mark: `draft ${randomKey()}`, reason: "unposted", text: "" };
   #headline = html("p", { role: "alert" });
   #text = html("blockquote", { dir: "auto", tabindex: 0, "aria-label": "Your text" });
   #putBack = button("Put back as a new note", () => this.#restore());
@@ -125,6 +128,12 @@ export class Unapplied extends EventTarget {
     this.#set(this.#losses);
   }
 
+  /** Stores a comment while it is typed. @param {string} text */
+  keepComment(text) {
+    this.#comment = { ...this.#comment, text };
+    this.#set(this.#losses);
+  }
+
   /** A text that the board has after all, as after an undo of the deletion, needs no notice. */
   #withdraw() {
     const { replica, link } = this.#editor.board;
@@ -142,7 +151,7 @@ export class Unapplied extends EventTarget {
   /** @param {Loss[]} losses */
   #set(losses) {
     this.#losses = losses;
-    const stored = this.#draft.text.trim() ? [...losses, this.#draft] : losses;
+    const stored = [...losses, ...[this.#draft, this.#comment].filter(({ text }) => text.trim())];
     remember(this.#item, stored.length ? JSON.stringify(stored) : "");
     this.#show();
   }

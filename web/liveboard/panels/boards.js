@@ -2,9 +2,10 @@
 
 import { html, one } from "/assets/dom.js";
 import { explain, inWords, Problem, requestJson } from "/assets/fetch.js";
+import { session } from "/assets/storage.js";
 import { keepsOwnerLink, rememberBoard } from "../client/my_boards.js";
 import { byId, fieldById, showSheet, showTitle } from "../page/elements.js";
-import { askBoard } from "../page/address.js";
+import { askBoard, remember } from "../page/address.js";
 import { addressFor } from "../page/address_key.js";
 import { confirmed } from "./confirm.js";
 import { listMyBoards } from "./my_boards.js";
@@ -33,7 +34,7 @@ export async function showRooms({ place: { room: here }, leave }) {
   }
 }
 
-/** Makes a board and goes there. @param {EditorState} editor @param {object} wish */
+/** Makes a board and goes there. @param {EditorState} editor @param {Record<string, unknown>} wish */
 export const makeRoom = (editor, wish) => createRoom(wish).then(enterRoom, (error) => editor.say(inWords(error)));
 
 /** Renames the board. The attachment tells other pages to fetch the new name. @param {EditorState} editor @param {string} room @param {string} wanted */
@@ -68,8 +69,13 @@ async function saveTitle(board, title, shown) {
   }
 }
 
-/** Makes a board, and returns its name and links. Throws `Problem`. @param {object} wish */
-export const createRoom = async (wish) => (await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } })).data;
+/** Makes a board, and returns its name and links. Throws `Problem`. @param {{password?: string, [field: string]: unknown}} wish */
+export async function createRoom(wish) {
+  const { data } = await requestJson("/api/liveboard/rooms", { method: "POST", body: { access: "link", ...wish } });
+  // The maker need not type the password again.
+  if (wish.password) remember(`liveboard-password-${data.room}`, wish.password, session);
+  return data;
+}
 
 /** Goes to a new board as its owner. @param {any} data from `createRoom` */
 export function enterRoom(data) {

@@ -4,6 +4,7 @@ import { recall, remember, signedIn } from "../page/address.js";
 import { byId, fieldById } from "../page/elements.js";
 
 const SKIPPED = "liveboard-name-skipped";
+const GUEST = /^Guest \d{4}$/;
 
 /** @param {import("../client/board.js").Board} board @param {boolean} isDemo a demo board does not ask by itself */
 export function offerNaming(board, isDemo) {
@@ -24,7 +25,10 @@ export function offerNaming(board, isDemo) {
       fieldById("name").value = name;
       byId("menu").hidePopover();
       close();
+      const before = board.person.name;
       board.enter({ name });
+      if (GUEST.test(before) && name !== before)
+        void import("../editor/signatures.js").then(({ signAgain }) => signAgain(board, before));
     });
   }
   byId("joining-skip").onclick = () => {
@@ -41,6 +45,6 @@ export function offerNaming(board, isDemo) {
     const { name } = board.person;
     if (!mayAsk || ![...board.others.people.values()].some((other) => other.name !== name)) return;
     mayAsk = false;
-    if (/^Guest \d{4}$/.test(name)) prompt.hidden = false;
+    if (GUEST.test(name)) prompt.hidden = false;
   });
 }

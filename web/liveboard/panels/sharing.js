@@ -5,7 +5,6 @@ import { explain, Problem, signIn } from "/assets/fetch.js";
 import { isStorageBlocked } from "/assets/storage.js";
 import { rememberBoard } from "../client/my_boards.js";
 import { askBoard, keyIn, randomKey, recallBoard, toShare } from "../page/address.js";
-import { addressKey } from "../page/address_key.js";
 import { byId, fieldById, showSheet } from "../page/elements.js";
 import { adoptLinks, recordVisit } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
@@ -16,6 +15,7 @@ import { hideQrCode, showQrCode } from "./qr_code.js";
 /** @typedef {"edit" | "view" | "owner"} Link */
 
 const LABELS = { edit: "Edit link", view: "View link", owner: "Owner link" };
+const HISTORY_STAYS = "Editors can still find earlier texts and deleted comments of the objects that are on the board.";
 
 /** @param {Board} board */
 export async function openSharing(board) {
@@ -31,7 +31,7 @@ export async function openSharing(board) {
 async function refresh(board) {
   let failure = "";
   const about = await recordVisit(board).catch((error) => {
-    failure = `${explain(error).headline}. These are the links that this page knows.`;
+    failure = `${explain(error).headline}. These are the links that this page knows, so some may be missing.`;
     return null;
   });
   if (signIn.isOut) return hideLinks();
@@ -51,11 +51,12 @@ async function refresh(board) {
   kept.onchange = () => act(board, () => askBoard(board, "/kept", { method: kept.checked ? "PUT" : "DELETE" }));
   byId("delete-history").onclick = async () => {
     const words =
-      "This makes space. The board stays as it is, but Undo and History can no longer bring back deleted objects and images.";
+      "This makes space. The board stays as it is, but Undo and History can no longer bring back deleted objects and images. " +
+      HISTORY_STAYS;
     if (!(await confirmed("Delete this board’s history?", words, "Delete history"))) return;
     await act(board, async () => {
       await askBoard(board, "/history", { method: "DELETE" });
-      byId("sharing-note").textContent = "The history is deleted.";
+      byId("sharing-note").textContent = `The history of deleted objects is deleted. ${HISTORY_STAYS}`;
     });
   };
   byId("delete-board").onclick = async () => {
@@ -79,6 +80,9 @@ function accessOf(about) {
   if (about.shared) return "This board is public. Visitors of Liveboard’s page draw on it together.";
   if (about.demo && about.room !== "lobby")
     return "This board is in no list. Anybody who knows its address can edit it.";
+  if (about.has_password && about.access === "open")
+    return "This board has a password, so it is in no list. Anybody who knows its address and the password can edit it.";
+  if (about.has_password) return "Only people with a link and the password can open this board.";
   return about.access === "open"
     ? "This board is public. Anybody can find and edit it."
     : "Only people with a link can open this board.";
@@ -93,22 +97,34 @@ function expiryOf({ expires_at, owned_by, demo }) {
   return owned_by ? words : `${words} It has no owner, so nobody can keep or delete it.`;
 }
 
+/**
+ * A link is offered only if the server has said what its key grants. The key that opened this page may be the owner's.
+ * @param {Board} board @param {any} about @returns {{edit?: string | undefined, view?: string | undefined}}
+ */
+function linksToShare({ room, role, person }, about) {
+  const address = `/liveboard/${room}`;
+  const isViewer = about ? about.role === "view" : role === 0;
+  if (isViewer) return { view: `${address}#key=${person.key}` };
+  if (about) return { edit: about.edit_url, view: about.view_url };
+  const known = recallBoard(room);
+  return { edit: known.edit ?? (person.key ? undefined : address), view: known.view };
+}
+
 /** @param {Board} board @param {any} about */
 function showLinks(board, about) {
-  const key = addressKey(board.room);
-  const here = `/liveboard/${board.room}${key && `#key=${key}`}`;
-  const known = recallBoard(board.room);
-  const links =
-    board.role === 0
-      ? { view: here }
-      : { edit: about?.edit_url ?? known.edit ?? here, view: about?.view_url ?? known.view };
+  const links = linksToShare(board, about);
   const rows = /** @type {const} */ (["edit", "view"]).flatMap((link) => {
     // A public board needs no key, so a new edit link would lock nobody out.
     if (about?.role === "owner" && (link === "view" || about.access === "link")) return ownedRow(board, about, link);
     return links[link] ? linkRow(LABELS[link], location.origin + toShare(links[link])) : [];
   });
-  if (document.querySelector("[data-embeddable]")) {
-    const src = `${location.origin}/liveboard/-/embed/${board.room}${new URL(links.view ?? here, location.href).hash}`;
+  const isEmbeddable = document.querySelector("[data-embeddable]") !== null;
+  if (isEmbeddable && !links.view) {
+    rows.push(
+      html("p", { class: "small soft" }, "The HTML for embedding needs the view link. Open Share again later."),
+    );
+  } else if (isEmbeddable) {
+    const src = `${location.origin}/liveboard/-/embed/${board.room}${new URL(String(links.view), location.href).hash}`;
     const frame = html("iframe", {
       title: board.title,
       width: 960,
@@ -116,7 +132,7 @@ function showLinks(board, about) {
       allow: "fullscreen; clipboard-write",
       src,
     });
-    rows.push(linkRow(links.view ? "Embed (view only)" : "Embed (editable)", frame.outerHTML));
+    rows.push(linkRow("Embed (view only)", frame.outerHTML));
   }
   byId("sharing-links").replaceChildren(...rows);
   const shared = Object.entries(links).flatMap(([link, path]) =>

@@ -30,5 +30,6 @@ export function reportUnread(records, lose, unknown) {
     if (props.textFirstEditedBy) lose("authors of notes");
     if (shape.type === "frame" && (props.color ?? "black") !== "black") lose("colours of frames");
     if (JSON.stringify(props.richText)?.includes('"type":"link"')) lose("links inside texts");
+    if (JSON.stringify(props.richText)?.includes('"type":"strike"')) lose("lines through text");
   }
 }

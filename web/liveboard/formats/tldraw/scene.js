@@ -92,10 +92,12 @@ function sizeOf({ type, props }) {
 /** @param {any} props */
 const textOf = ({ text, richText }) => (richText ? plainText(richText) : String(text ?? ""));
 
-/** @param {any} node of a ProseMirror document @returns {string} */
-function plainText({ type, text, content = [] }) {
+/** @param {any} node of a ProseMirror document @param {string} [bullet] what begins an item of a list @returns {string} */
+function plainText({ type, text, attrs, content = [] }, bullet = "•") {
   if (type === "hardBreak") return "\n";
-  return text ?? (type === "listItem" ? "• " : "") + content.map(plainText).join(["paragraph", "heading"].includes(type) ? "" : "\n");
+  const first = Number(attrs?.start ?? 1);
+  const parts = content.map((/** @type {any} */ child, /** @type {number} */ at) => plainText(child, type === "orderedList" ? `${first + at}.` : undefined));
+  return text ?? (type === "listItem" ? `${bullet} ` : "") + parts.join(["paragraph", "heading"].includes(type) ? "" : "\n");
 }
 
 /** @param {any} shape @param {Context} context @returns {any[]} */
