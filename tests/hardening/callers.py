@@ -55,7 +55,7 @@ GET /api/liveboard/figures
 GET /api/liveboard/my-boards
 GET /api/liveboard/rooms
 GET /api/raft/events
-GET /api/raft/kv/{key}
+GET /api/raft/kv/{key:path}
 GET /api/raft/permissions
 GET /api/raft/recordings
 GET /api/raft/recordings/{id}
@@ -250,7 +250,7 @@ DELETE /api/frontrow/subscriptions/{subscription_id}
 DELETE /api/gateway/prices
 DELETE /api/gateway/teams/{name}
 DELETE /api/liveboard/storage/{room}
-DELETE /api/raft/kv/{key}
+DELETE /api/raft/kv/{key:path}
 GET /-/admin
 GET /-/people.json
 GET /api/frontrow/operations
@@ -287,7 +287,7 @@ PUT /api/frontrow/events/{event_id}/sale
 PUT /api/gateway/prices
 PUT /api/gateway/teams/{name}
 PATCH /api/gateway/teams/{name}
-PUT /api/raft/kv/{key}
+PUT /api/raft/kv/{key:path}
 """
 
 WITHOUT_PERSON: Final = """

@@ -145,7 +145,8 @@ async def test_every_route_of_the_site_refuses_by_name_what_it_would_drop(routes
     assert missed == []
     assert {str(route) for route in walked} > OWN_BODIES
     documented = [Route(path, method.upper()) for path, item in document["paths"].items() for method in item]
-    outside_routers = set(changing(documented)) - set(walked)
+    as_documented = {Route(route.template.replace(":path}", "}"), route.method) for route in walked}
+    outside_routers = set(changing(documented)) - as_documented
     assert {route.template.split("/")[1] for route in outside_routers} == {"v2", "openai"}
 
 
