@@ -102,7 +102,8 @@ async def test_every_route_is_in_one_table(host: RunningHost, recorded: Recorded
     documented -= {(method, path.replace(":path}", "}")) for method, path in served if ":path}" in path}
     assert served | documented | pages == set(listed)
     marked = {(m.upper(), path) for path, item in document["paths"].items() for m in item if "security" in item[m]}
-    assert marked == set(callers.routes(callers.ADMINISTRATOR + callers.TEAM))
+    guarded = callers.routes(callers.ADMINISTRATOR + callers.TEAM)
+    assert marked == {(method, path.replace(":path}", "}")) for method, path in guarded}
 
 
 @pytest.mark.timeout(600)
