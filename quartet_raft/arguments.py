@@ -94,10 +94,10 @@ def options_of(
 
 
 def _check_secret(secret: bytes) -> None:
-    """A short secret only gets a warning, because a running group may depend on it."""
+    """An empty or short secret only gets a warning, because a running group may depend on it."""
     if not secret:
-        raise ValueError("secret is empty, so any node could join: give a secret, or leave the option out")
-    if len(secret) < SECRET_BYTES_MIN:
+        _log.warning("the secret is empty and is ignored, so any node can join: give a secret, or leave the option out")
+    elif len(secret) < SECRET_BYTES_MIN:
         _log.warning("the secret is easy to guess: use at least %d random bytes", SECRET_BYTES_MIN)
 
 

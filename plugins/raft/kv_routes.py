@@ -4,6 +4,7 @@ Reads are linearizable unless `?stale=1`. A session (`Raft-Session`, `Raft-Seque
 commands of a session from 1, one under way at a time, and send one whose outcome is unknown again with its number.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final, Protocol
 from urllib.parse import quote, unquote_to_bytes
@@ -48,6 +49,7 @@ class KeyAnswer(BaseModel):
     node: int
     ms: float
     is_retry_index: bool = Field(False, description="The write was applied earlier than `index`, which is the retry's.")
+    ignored: list[str] = Field([], description="The members of the request that had no effect.")
 
 
 class SessionAnswer(BaseModel):
@@ -132,14 +134,12 @@ class KvRoutes:
         refuse_preconditions(request)
         key = require_name(self.key_of(request))
         wish = await request.json(PutRequest, 16 * 1024)
-        if expects_null(wish):
-            raise HttpProblem(422, 'expected cannot be null in the lab: write "" for a missing key, or leave it out')
         if wish.expected is None:
             operation = kv.Operation("put", key, wish.value.encode())
         else:
             operation = kv.Operation("swap", key, wish.value.encode(), wish.expected.encode())
         answer = await self._store.write(operation, session_of(request), node_of(request))
-        return answer_of(key, answer, wish.value)
+        return answer_of(key, answer, wish.value, ignored_members(wish))
 
     @Operation(
         "DELETE",
@@ -178,19 +178,23 @@ class KvRoutes:
             self._admit(request)
 
 
-def answer_of(key: bytes, answer: Answer, value: str | None = None) -> Response:
+def answer_of(key: bytes, answer: Answer, value: str | None = None, ignored: Sequence[str] = ()) -> Response:
     if kv_client.is_mismatch(answer):
         raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
     if kv_client.is_missing(answer):
         raise HttpProblem(404, f"there is no key {key.decode()!r}, as of entry {answer.index}", index=answer.index)
     if value is None and answer.value is not None:
         value = answer.value.decode("utf-8", "replace")
-    return json_response({"key": key.decode(), "value": value, **answer.place()})
+    document = {"key": key.decode(), "value": value, **answer.place()}
+    if ignored:
+        document["ignored"] = list(ignored)
+    return json_response(document)
 
 
-def expects_null(body: BaseModel) -> bool:
-    """Whether the body of a PUT has `"expected": null`, which differs from a body without that member."""
-    return "expected" in body.model_fields_set and vars(body)["expected"] is None
+def ignored_members(body: BaseModel) -> list[str]:
+    """`"expected": null` in a PUT sets no condition. Some clients mean that, but others mean a missing key."""
+    is_null = "expected" in body.model_fields_set and vars(body)["expected"] is None
+    return ["expected"] if is_null else []
 
 
 def refuse_preconditions(request: Request) -> None:

@@ -24,7 +24,7 @@ from plugins.raft.kv_routes import (
     KvRoutes,
     answer_of,
     check_key,
-    expects_null,
+    ignored_members,
     node_of,
     refuse_preconditions,
     require_name,
@@ -54,7 +54,7 @@ class _Body(BaseModel):
 
 
 class PutBody(_Body):
-    """A value to write. If given, `expected` must match the current value. null and "" match a missing key."""
+    """A value to write. If given, `expected` must match the current value ("" also matches a missing key)."""
 
     value: str
     expected: str | None = None
@@ -162,9 +162,7 @@ class StoreRoutes(KvRoutes):
         key = require_name(self.key_of(request))
         body = await request.json(PutBody, BODY_BYTES_MAX)
         value = _value(body.value)
-        if expects_null(body):
-            command = await self._changes(Changes(((key, None),), (Write(key, value, _ttl_ms(body.ttl_s)),)))
-        elif body.ttl_s is None:
+        if body.ttl_s is None:
             expected = None if body.expected is None else _value(body.expected)
             kind: kv.Kind = "put" if expected is None else "swap"
             command = kv.encode_operation(kv.Operation(kind, key, value, expected or b""))
@@ -172,7 +170,7 @@ class StoreRoutes(KvRoutes):
             conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
             command = await self._changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)))
         answer = await self._process.change(command, self.path_of(key), session_of(request), node_of(request))
-        return answer_of(key, answer, body.value)
+        return answer_of(key, answer, body.value, ignored_members(body))
 
     @Operation("POST", "/changes", "Write several keys, all or none", request=ChangesBody)
     async def change(self, request: Request) -> Response:
@@ -200,7 +198,7 @@ class StoreRoutes(KvRoutes):
         if self._machine.is_upgraded:
             return encode_changes(changes, TIMED_CHANGES)
         if not self._all_upgraded():
-            text = "ttl_s, expected null and /changes need every member upgraded and connected once: check /members"
+            text = "ttl_s and /changes need every member upgraded and connected at least once: check /members"
             raise HttpProblem(503, text, type="upgrade")
         # Older members know only lifetimes that end by a wall clock.
         now_ms = wall_clock_ms()

@@ -101,10 +101,11 @@ def test_wrong_argument_of_a_call_is_named_and_changes_nothing(tmp_path):
         assert replica.read(b"", 60) == b"0"
 
 
-def test_empty_secret_is_refused_and_a_short_one_gets_a_warning(tmp_path, caplog):
+def test_empty_secret_and_a_short_one_get_a_warning(tmp_path, caplog):
     for empty in ("", b""):
-        with pytest.raises(ValueError, match="secret is empty"), opened(tmp_path, secret=empty):
-            pass
+        caplog.clear()
+        with opened(tmp_path, secret=empty):
+            assert "secret is empty and is ignored" in caplog.text
     for secret, is_weak in (("x" * 16, False), ("x", True)):
         with opened(tmp_path, secret=secret):
             assert ("easy to guess" in caplog.text) == is_weak
