@@ -160,10 +160,11 @@ def test_every_way_off_the_shared_demo_asks_and_back_returns_to_it(
     press(page, "Create board")
     with page.expect_navigation():
         page.locator("#keeping-yes").click()
-    page.locator("dialog[open] [type=password]").fill("sesame")
-    page.keyboard.press("Enter")
     expect_revision(page, 1)
     expect(page).to_have_title("Secret · Liveboard")
+    room, _, key = page.url.rpartition("/")[2].partition("#key=")
+    without_password = page.request.get(f"/api/liveboard/rooms/{room}", headers={"x-liveboard-key": key})
+    assert "password" in without_password.json()["detail"]
 
     page.go_back()
     press(page, "Open the new board")
