@@ -68,6 +68,7 @@ from host.base.other_workers import Siblings as Siblings
 from host.base.passwords import PasswordHasher as PasswordHasher
 from host.base.passwords import hash_password as hash_password
 from host.base.passwords import is_password as is_password
+from host.base.passwords import password_spellings as password_spellings
 from host.base.person import Person as Person
 from host.base.person import is_jwt as is_jwt
 from host.base.person import is_stranger as is_stranger

@@ -7,6 +7,7 @@ of these would make every stored password wrong. One hash takes 30 to 50 ms and 
 import hashlib
 import hmac
 import secrets
+import unicodedata
 from collections.abc import Callable
 from typing import Final, TypeVar
 
@@ -27,7 +28,18 @@ def hash_password(password: str) -> bytes:
 
 def is_password(password: str, kept: bytes) -> bool:
     """Whether `kept` is a hash of the password. This blocks, so async code uses a `PasswordHasher`."""
-    return hmac.compare_digest(_salted(kept[:_SALT_BYTES], password), kept)
+    salt = kept[:_SALT_BYTES]
+    return any(hmac.compare_digest(_salted(salt, spelling), kept) for spelling in password_spellings(password))
+
+
+def password_spellings(password: str) -> list[str]:
+    """The forms of a password that a check tries, at one hash each. Devices send "ü" as one character or as two.
+
+    A stored hash is of the form that was sent, because hosts of earlier releases try no other form.
+    """
+    composed = unicodedata.normalize("NFC", password)
+    decomposed = unicodedata.normalize("NFD", password)
+    return list(dict.fromkeys([password, composed, decomposed]))
 
 
 class PasswordHasher:

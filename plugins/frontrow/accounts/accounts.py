@@ -145,7 +145,11 @@ class Accounts:
         Raises:
             HttpProblem: 429 after too many wrong passwords from one address, for one name.
         """
-        thing, account_id, kept = await self._postgres.fetch_one(_NAMED, [name]) or (name, None, None)
+        known = await self.find(name)
+        asked = known.name if known else name
+        compared, account_id, kept = await self._postgres.fetch_one(_NAMED, [asked]) or (asked, None, None)
+        # The spellings of an unknown name share one count too, so the limit does not show which accounts exist.
+        thing = unicodedata.normalize("NFC", compared)
         is_right = await self._guesses.attempt(scope, thing, partial(self._passwords.matches, password, kept))
         if not is_right or account_id is None:
             return None

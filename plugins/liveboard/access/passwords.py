@@ -7,13 +7,12 @@ as a keyed digest, so loading images needs no further hashing. A visitor hashes 
 
 import hmac
 import secrets
-import unicodedata
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from cachetools import LRUCache
 
-from host.api import GuessLimiter, PasswordHasher, Request, Scope
+from host.api import GuessLimiter, PasswordHasher, Request, Scope, password_spellings
 from plugins.liveboard.access import permissions
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.frames import EDIT
@@ -65,15 +64,9 @@ class BoardPasswords:
         if self._right.get(digest):
             return True
         async with self._visitors.line(scope, "hash"):
-            for spelling in _spellings(shown):
+            for _ in password_spellings(shown):
                 self._visitors.hashes.take(scope)
-                if await self._hasher.matches(spelling, kept):
-                    self._right[digest] = True
-                    return True
-        return False
-
-
-def _spellings(password: str) -> list[str]:
-    """Devices send "ü" as one character or as two. A stored hash is of the form that the board's maker sent."""
-    normalised = [unicodedata.normalize("NFC", password), unicodedata.normalize("NFD", password)]
-    return list(dict.fromkeys([password, *normalised]))
+            is_right = await self._hasher.matches(shown, kept)
+        if is_right:
+            self._right[digest] = True
+        return is_right

@@ -1,6 +1,7 @@
 """Passwords verify against new hashes and against those that releases have stored."""
 
 import threading
+import unicodedata
 
 import pytest
 import trio
@@ -24,6 +25,15 @@ async def test_a_hash_of_a_release_still_verifies(plugin: str) -> None:
     kept = bytes.fromhex(RELEASED[plugin])
     assert await PasswordHasher().matches(PASSWORD, kept)
     assert not is_password("grune Wiese", kept)
+
+
+def test_a_password_is_stored_as_sent_and_matches_in_both_spellings() -> None:
+    decomposed = unicodedata.normalize("NFD", PASSWORD)
+    assert is_password(decomposed, bytes.fromhex(RELEASED["frontrow"]))
+    kept = hash_password(decomposed)
+    assert is_password(PASSWORD, kept)
+    # Earlier releases try only the form that was sent.
+    assert kept == passwords._salted(kept[:16], decomposed)
 
 
 async def test_each_hash_has_its_own_salt() -> None:

@@ -182,6 +182,15 @@ async def test_another_phone_takes_the_list_over(shop, door):
     assert (news.is_keeper, news.keeper_door) == (False, "Side")
 
 
+async def test_account_signs_in_with_both_spellings_of_its_accents(shop):
+    accounts = shop.front_row.office.accounts
+    scope = {"client": ("127.0.0.1", 1), "headers": []}
+    await accounts.add("J\u00fcrgen", "eine gr\u00fcne Wiese", "door")
+    assert await accounts.sign_in(scope, "J\u00fcrgen", "eine gru\u0308ne Wiese")
+    assert await accounts.sign_in(scope, "Ju\u0308rgen", "eine gr\u00fcne Wiese")
+    assert not await accounts.sign_in(scope, "Ju\u0308rgen", "eine grune Wiese")
+
+
 async def test_door_is_for_accounts_that_may_be_there(shop):
     accounts = shop.front_row.office.accounts
     await accounts.add("Dora", "a long password", "door")
