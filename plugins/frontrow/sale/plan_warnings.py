@@ -7,8 +7,10 @@ from math import floor, hypot
 from statistics import median
 from typing import Final
 
+from babel.numbers import list_currencies
+
 from plugins.frontrow.core.seating import Place, Seating
-from plugins.frontrow.sale.venue_plan import VenuePlan
+from plugins.frontrow.sale.venue_plan import TierPlan, VenuePlan
 
 WARNINGS_MAX: Final = 20
 SEAT_M: Final = 0.2
@@ -23,10 +25,29 @@ def plan_warnings(plan: VenuePlan) -> list[str]:
     rows: dict[tuple[str, str], list[Place]] = defaultdict(list)
     for place in places:
         rows[place.section, place.row].append(place)
-    found = [*_wrong_unit(places), *_on_one_spot(places), *_companions_alone(rows.values())]
+    found = [
+        *_unknown_currency(plan.currency),
+        *_shared_names(plan.tiers),
+        *_wrong_unit(places),
+        *_on_one_spot(places),
+        *_companions_alone(rows.values()),
+    ]
     if len(found) > WARNINGS_MAX:
         found = [*found[: WARNINGS_MAX - 1], f"And {len(found) - WARNINGS_MAX + 1} more."]
     return found
+
+
+def _unknown_currency(currency: str) -> Iterator[str]:
+    if currency not in list_currencies():
+        yield f"There is no currency with the code {currency}. Correct it before you sell."
+
+
+def _shared_names(tiers: Sequence[TierPlan]) -> Iterator[str]:
+    first_by_name: dict[str, TierPlan] = {}
+    for tier in tiers:
+        first = first_by_name.setdefault(tier.name.casefold(), tier)
+        if first is not tier:
+            yield f'The categories {first.code} and {tier.code} are both named "{tier.name}". Rename one of them.'
 
 
 def _wrong_unit(places: Sequence[Place]) -> Iterator[str]:

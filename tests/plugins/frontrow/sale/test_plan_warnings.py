@@ -47,3 +47,12 @@ def test_warnings_have_an_end():
 def test_each_seat_on_a_crowded_spot_counts_once():
     pile = {"label": "Z", "line": {"count": 500, "start": {"y": 900}, "end": {"y": 900}}}
     assert warnings(lambda rows: rows.append(pile))[-1] == "And 480 more."
+
+
+def test_unknown_currency_and_categories_of_one_name_are_named():
+    twins = [{"code": "left", "name": "Box", "price": 100}, {"code": "right", "name": "box", "price": 200}]
+    plan = VenuePlan.model_validate(PLAN | {"currency": "EUO", "tiers": [*PLAN["tiers"], *twins]})
+    assert plan_warnings(plan) == [
+        "There is no currency with the code EUO. Correct it before you sell.",
+        'The categories left and right are both named "box". Rename one of them.',
+    ]
