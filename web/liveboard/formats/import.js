@@ -8,6 +8,7 @@ import { sceneOf, textInPicture } from "./excalidraw/scene.js";
 import { LIVEBOARD, UnknownFields } from "./known_fields.js";
 import { backdropOf, fitToFile } from "./placement.js";
 import { checkBallots, checkConnections, checkGroups } from "./relations.js";
+import { ImageSizes } from "./svg/images.js";
 import { sceneOfSvg, withSvgImages } from "./svg/scene.js";
 import { sceneOfTldraw } from "./tldraw/scene.js";
 
@@ -16,13 +17,25 @@ export { textInPicture };
 const SVG_START = /^\s*<((\w+:)?svg|\?xml|!--|!DOCTYPE svg)/;
 
 /**
+ * Like `importAny`, and the images of an SVG keep their proportions.
+ * @param {string} text
+ * @param {import("../geometry/text_layout.js").Measure} measure
+ */
+export async function importWithImageSizes(text, measure) {
+  const sizes = new ImageSizes();
+  const first = importAny(text, measure, sizes);
+  return (await sizes.measure()) ? importAny(text, measure, sizes) : first;
+}
+
+/**
  * Like `importBoard`; `skipped` also names what of a mark is not kept. `isLoose`: the marks have no place of their own.
  * @param {string} text
  * @param {import("../geometry/text_layout.js").Measure} measure
+ * @param {ImageSizes} [sizes]
  * @returns {ReturnType<typeof importParsed> & {isLoose: boolean, polls?: unknown}}
  * @throws {import("../client/board_file.js").ImportError}
  */
-export function importAny(text, measure) {
+export function importAny(text, measure, sizes = new ImageSizes()) {
   /** @type {Map<string, number>} */
   const lost = new Map();
   const lose = (/** @type {string} */ what) => void lost.set(what, (lost.get(what) ?? 0) + 1);
@@ -31,12 +44,12 @@ export function importAny(text, measure) {
   const file = SVG_START.test(text) && text.length <= FILE_CHARACTERS_MAX ? fileInSvg(text, lose) : parsed(text);
   try {
     // A copied selection is in both formats.
-    const scene = file?.format === FORMAT ? null : file ? (sceneOf(file, lose, unknown) ?? sceneOfTldraw(file, lose, unknown)) : sceneOfSvg(text, lose);
+    const scene = file?.format === FORMAT ? null : file ? (sceneOf(file, lose, unknown) ?? sceneOfTldraw(file, lose, unknown)) : sceneOfSvg(text, lose, sizes);
     if (!scene) {
       const own = importOwn(file ?? {}, lose, unknown);
       return { ...own, skipped: [...own.skipped, ...losses()], isLoose: false, polls: file?.polls };
     }
-    const { marks, images, hints } = marksOfScene(withSvgImages(scene, lose), measure, lose);
+    const { marks, images, hints } = marksOfScene(withSvgImages(scene, lose, sizes), measure, lose);
     const bodies = bodiesOf(marks, lose);
     fitToFile(bodies, hints, measure, lose);
     checkConnections(bodies, lose);

@@ -2,7 +2,7 @@
 
 import { explain, Problem } from "/assets/fetch.js";
 import { ImportError, TEXT_CHARACTERS_MAX } from "../client/board_file.js";
-import { importAny } from "../formats/import.js";
+import { importWithImageSizes } from "../formats/import.js";
 import { add, centred } from "../editor/clipboard.js";
 import { readableColor } from "../editor/contrast.js";
 import { clipboardFields } from "../editor/copy_lacks.js";
@@ -28,7 +28,7 @@ const LINE_SHARE_MAX = 0.6;
  * @throws {ImportError}
  */
 export async function marksIn(app, text, isPasted = false) {
-  const { bodies, skipped, images, isLoose, polls } = importAny(text, app.editor.stage.measure);
+  const { bodies, skipped, images, isLoose, polls } = await importWithImageSizes(text, app.editor.stage.measure);
   /** @type {Set<string>} */
   const reasons = new Set();
   const { here, reduced } = await settled(bodies, images, await app.images(), reasons);

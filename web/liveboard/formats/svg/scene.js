@@ -6,25 +6,26 @@ import { ImportError } from "../../client/board_file.js";
 import { hexOf } from "../../render/colours.js";
 import { paperOf } from "../excalidraw/scene.js";
 import { removeHiddenLetters, reportDashes, reportInnerClipping, reportLetters, reportObjectsOutside } from "./differences.js";
+import { fittedImage } from "./images.js";
 import { subpathsOf } from "./path.js";
 import { safeCopy } from "./safe_copy.js";
 import { allowed } from "./xml.js";
 
 /** @typedef {import("./path.js").Point} Point */
-/** @typedef {{source: Document, canvas: OffscreenCanvasRenderingContext2D, files: Record<string, any>, lose: (what: string) => void}} Context */
+/** @typedef {{source: Document, canvas: OffscreenCanvasRenderingContext2D, files: Record<string, any>, sizes: import("./images.js").ImageSizes, lose: (what: string) => void}} Context */
 
 /** A drawing without a size of its own is at least this wide, in pixels. */
 const WIDTH_MIN = 240;
 const POSITIONED = "[x], [y], [dy]";
 
-/** A scene with shapes in place of its SVG images. @param {import("../excalidraw/scene.js").Scene} scene @param {Context["lose"]} lose */
-export function withSvgImages(scene, lose) {
+/** A scene with shapes in place of its SVG images. @param {import("../excalidraw/scene.js").Scene} scene @param {Context["lose"]} lose @param {Context["sizes"]} sizes */
+export function withSvgImages(scene, lose, sizes) {
   const files = { ...scene.files };
   const elements = scene.elements.flatMap((image, at) => {
     const [, base64] = (image?.type === "image" && !image.isDeleted && /^data:image\/svg\+xml;base64,(.*)/s.exec(files[image.fileId]?.dataURL)) || [];
     if (!base64 || !globalThis.document) return [image];
     try {
-      const inner = sceneOfSvg(new TextDecoder().decode(Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0))), lose, image);
+      const inner = sceneOfSvg(new TextDecoder().decode(Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0))), lose, sizes, image);
       if (image.crop) lose("crops of SVG images");
       for (const [id, file] of Object.entries(inner.files)) files[`${at} ${id}`] = file;
       const groupIds = [image.groupIds?.at(-1) ?? `image ${at}`];
@@ -39,8 +40,8 @@ export function withSvgImages(scene, lose) {
   return { ...scene, elements, files };
 }
 
-/** @param {string} text @param {Context["lose"]} lose @param {any} [image] an element whose place the drawing takes @returns {import("../excalidraw/scene.js").Scene} */
-export function sceneOfSvg(text, lose, image) {
+/** @param {string} text @param {Context["lose"]} lose @param {Context["sizes"]} sizes @param {any} [image] an element whose place the drawing takes @returns {import("../excalidraw/scene.js").Scene} */
+export function sceneOfSvg(text, lose, sizes, image) {
   const { root, sheet, source } = safeCopy(text, lose);
   const holder = html("div");
   holder.style.cssText = `all: initial; position: fixed; top: 0; left: 0; opacity: 0; color-scheme: only light; forced-color-adjust: none; color: #000; font-family: "Quartet Board"`;
@@ -51,7 +52,7 @@ export function sceneOfSvg(text, lose, image) {
   document.body.append(holder);
   try {
     const canvas = /** @type {OffscreenCanvasRenderingContext2D} */ (new OffscreenCanvas(1, 1).getContext("2d", { willReadFrequently: true }));
-    const context = { source, canvas, files: {}, lose };
+    const context = { source, canvas, files: {}, sizes, lose };
     if (image) {
       if (!root.viewBox.baseVal?.width) root.setAttribute("viewBox", `0 0 ${root.width.baseVal.value} ${root.height.baseVal.value}`);
       root.style.cssText += "; display: block; max-width: none; width: 100%; height: 100%";
@@ -116,8 +117,9 @@ function elementsOf(node, inherited, context) {
   if (node instanceof SVGImageElement) {
     const fileId = Object.keys(context.files).length;
     context.files[fileId] = { dataURL: node.dataset.href };
-    const [x = 0, y = 0, width = 0, height = 0] = [node.x, node.y, node.width, node.height].map(({ baseVal }) => baseVal.value);
-    return [{ ...base, ...boxOf({ x, y, width, height }), type: "image", fileId }];
+    const { box, crop } = fittedImage(node, context.sizes);
+    const isMirrored = a * d < b * c;
+    return [{ ...base, ...boxOf(box), type: "image", fileId, crop, scale: [1, isMirrored ? -1 : 1] }];
   }
   if (!fill.alpha && !stroke.alpha) return [];
   reportDashes(node, context.lose);
