@@ -94,7 +94,8 @@ def test_container_sets_keys_that_exist() -> None:
 
 
 def test_the_manual_sets_the_token_and_the_data_folder_before_it_starts_the_service():
-    before = (ROOT / "docs/operating/install.md").read_text().partition("systemctl enable --now quartet\n")[0]
+    section = (ROOT / "docs/operating/install.md").read_text().partition("## systemd\n")[2]
+    before = section.partition("systemctl enable --now quartet\n")[0]
     keys = tomllib.loads(re.search(r"```toml\n(.*?)```", before, re.DOTALL)[1])
     assert f"{keys['admin']['token']['env']}=" in before
     assert keys["data"]["dir"].startswith("/var/lib/quartet/")

@@ -16,6 +16,7 @@ LEFT_OUT = {
         "systemctl": "needs a running systemd",
         "podman": "needs a container engine",
     },
+    "operating/monitoring.md": {"quartet run": "starts a host, and the test's host already has the data folder"},
     "operating/backups.md": {"quartet restore": "needs a stopped host; tests/host/commands has the tests of restore"},
     "operating/upgrades.md": {
         "pipx install": "replaces an installation of pipx",

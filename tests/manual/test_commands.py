@@ -85,14 +85,16 @@ def test_frontrow(reader: Reader, api: httpx.Client) -> None:
 
 def test_raft(reader: Reader, api: httpx.Client) -> None:
     needed("openssl", "apt install openssl")
-    recording = api.post("/raft/recordings", json={}).json()["id"]
-    (reader.folder / "FILE").write_bytes(api.get(f"/raft/recordings/{recording}/file").content)
+    recording = api.post("/raft/recordings", json={}).json()
+    (reader.folder / "FILE").write_bytes(api.get(f"/raft/recordings/{recording['id']}/file").content)
     machines = Machines(reader)
     for command in reader.follow("raft"):
         if new := re.search(r"member (?:add|replace) (\d) 10\.0\.0\.(\d)", command):
             machines.join(int(new[1]), int(new[2]))
         elif command.startswith("quartet raft recover"):
             reader.kill_started()
+        elif "branch ID" in command:
+            reader.values |= {"ID": recording["id"], "STEP": recording["steps"] - 1}
         elif "PASSWORD" in command:
             reader.values["PASSWORD"] = (reader.folder / "users").read_text().strip().partition(":")[2]
 
@@ -119,7 +121,7 @@ def test_liveboard(reader: Reader, api: httpx.Client) -> None:
 
 
 def test_gateway(reader: Reader) -> None:
-    [prices] = blocks("json", read("gateway/prices.md"))
+    [prices] = (block for block in blocks("json", read("gateway/prices.md")) if '"models"' in block)
     (reader.folder / "prices.json").write_text(prices)
     keys: list[str] = []
     for command in reader.follow("gateway"):
