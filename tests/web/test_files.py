@@ -16,7 +16,8 @@ INLINE = {
     "a style attribute": re.compile(r"<[^>]*\sstyle=", re.IGNORECASE),
     "a handler": re.compile(r"<[^>]*\son\w+=", re.IGNORECASE),
 }
-ELSEWHERE = re.compile(r"""(?:src|href)=["'](?:https?:)?//|@import|url\(\s*["']?https?:|from ["']https?:""")
+# The import of SVG files looks for the string "@import", and loads nothing.
+ELSEWHERE = re.compile(r"""(?:src|href)=["'](?:https?:)?//|(?<!")@import|url\(\s*["']?https?:|from ["']https?:""")
 
 # Where a visitor may go by a click is not loaded.
 LINK = re.compile(r"<a\s[^>]*>")
