@@ -94,6 +94,12 @@ def test_html_in_a_file_stays_text_apart_from_line_breaks_and_comments(tmp_path)
     assert "style=" not in html
 
 
+def test_html_in_a_pages_code_stays_text_in_a_result(tmp_path):
+    library = library_of(tmp_path, one="# One\n\nEmbed the board with `<iframe>`.")
+    (result,) = library.search("board").results
+    assert result.excerpt == "Embed the <mark>board</mark> with &lt;iframe&gt;."
+
+
 def test_question_stays_text_and_an_unknown_word_is_named(http):
     page = http.get("/-/manual/search", params={"q": 'backup "<i>xyzzy</i>"'}, headers=BROWSER).text
     assert "<i>" not in page
