@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar, cast
 import trio
 
 from host.base.asgi_types import Scope
-from host.base.errors import HostError, HttpProblem, PluginError
+from host.base.authorization import is_authorized
+from host.base.errors import HostError, PluginError
 from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
 
@@ -131,11 +132,7 @@ class PluginContext:
 
     def is_admin(self, scope: Scope) -> bool:
         """Whether `require_admin` would let the request pass. Everybody else is a visitor."""
-        try:
-            self.authorize(scope)
-        except HttpProblem:
-            return False
-        return True
+        return is_authorized(self.authorize, scope)
 
     @contextmanager
     def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:

@@ -10,6 +10,7 @@ import trio
 from host.asgi import EventStream, Handler, Request, Response, Router, empty_response, json_response, text_response
 from host.asgi.parameters import read_flag
 from host.asgi.router import operations_of
+from host.base.authorization import is_authorized
 from host.base.errors import HttpProblem
 from host.base.person import PERSON, REFUSAL
 from host.descriptors import Mount, Operation, Page, Scope
@@ -156,11 +157,7 @@ class _SystemRoutes:
         return as_seen({"host": await self._whole.host(), "is_admin": is_admin, "has_sign_in": has_sign_in}, is_admin)
 
     def _is_admin(self, request: Request) -> bool:
-        try:
-            self._authorize(request.scope)
-        except HttpProblem:
-            return False
-        return True
+        return is_authorized(self._authorize, request.scope)
 
 
 def system_routes(

@@ -10,6 +10,7 @@ from pydantic import BaseModel, Field
 
 from host.asgi import Request, Response, Router
 from host.asgi.router import operations_of
+from host.base.authorization import is_authorized
 from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, Page, RateLimit, Scope
 from host.http.guards.turns import Turns
@@ -77,11 +78,7 @@ class ManualRoutes:
         return Response(200, content, [(b"content-type", b"text/plain; charset=utf-8")])
 
     def _is_admin(self, scope: Scope) -> bool:
-        try:
-            self._authorize(scope)
-        except HttpProblem:
-            return False
-        return True
+        return is_authorized(self._authorize, scope)
 
     async def _chapters(self) -> list[dict[str, Any]]:
         index = await self._ask(lambda library: library.document(MANUAL))

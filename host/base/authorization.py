@@ -1,0 +1,15 @@
+"""Turns the guard of the administrators' routes into a question."""
+
+from collections.abc import Callable
+
+from host.base.asgi_types import Scope
+from host.base.errors import HttpProblem
+
+
+def is_authorized(authorize: Callable[[Scope], None], scope: Scope) -> bool:
+    """Whether `authorize`, which raises for anybody but an administrator, lets the request pass."""
+    try:
+        authorize(scope)
+    except HttpProblem:
+        return False
+    return True
