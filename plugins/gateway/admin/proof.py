@@ -11,10 +11,11 @@ from dataclasses import dataclass, field
 from typing import Annotated, Any, Final
 
 import trio
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from host.api import ASGIApp, HttpProblem
 from plugins.gateway.api.inner_client import InnerClient
+from plugins.gateway.config.part import refuse_truth_value
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
 
@@ -32,7 +33,7 @@ class ProofRequest(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
     rate: Annotated[int, Field(ge=10, le=500)] = 200
-    seconds: Annotated[float, Field(ge=1, le=60)] = 3.0
+    seconds: Annotated[float, Field(ge=1, le=60), BeforeValidator(refuse_truth_value)] = 3.0
 
 
 @dataclass(slots=True)

@@ -2,9 +2,10 @@
 
 from typing import Annotated, Final, Literal
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from host.api import Duration
+from plugins.gateway.config.part import refuse_truth_value
 
 FaultKind = Literal[
     "none",
@@ -50,6 +51,8 @@ class Fault(BaseModel):
     share: Annotated[float, Field(gt=0, le=1)] = 1.0
     cut_bytes: Annotated[int | None, Field(ge=0)] = None
     """Cut off the body after this many bytes instead of after a number of tokens."""
+
+    _numbers = field_validator("after_tokens", "share", "cut_bytes", mode="before")(refuse_truth_value)
 
 
 HEALTHY: Final = Fault()

@@ -23,8 +23,10 @@ async def test_true_is_no_number(house):
         await house.http.patch(f"{API}/keys/ann", json={"requests_per_minute": True}),
         await house.http.put(f"{API}/teams/all", json={"budget_usd": False}),
         await house.http.post(f"{API}/keys/ann/settle", json={"usd": True}),
+        await house.http.post(f"{API}/simulated/simulated/fault", json={"kind": "refuse", "share": True}),
+        await house.http.post(f"{API}/proof", json={"seconds": True}),
     ]
-    assert [(answer.status_code, "not true or false" in answer.text) for answer in answers] == [(422, True)] * 4
+    assert [(answer.status_code, "not true or false" in answer.text) for answer in answers] == [(422, True)] * 6
 
 
 async def test_a_key_that_cannot_work_comes_with_a_warning(house):
