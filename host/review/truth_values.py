@@ -1,7 +1,7 @@
 """Finds a `true` or `false` in a plugin's section that the plugin's model has read as a number."""
 
 from collections.abc import Iterator, Mapping
-from numbers import Number
+from decimal import Decimal
 
 from pydantic import BaseModel
 
@@ -16,7 +16,7 @@ def read_as_numbers(written: object, read: object, key: tuple[str | int, ...] = 
     if isinstance(read, BaseModel):
         read = _by_written_name(read)
     if isinstance(written, bool):
-        if isinstance(read, Number) and not isinstance(read, bool) and read == written:
+        if type(read) in (int, float, Decimal) and read == written:
             yield Remark(key, f"{str(written).lower()} is read as the number {int(written)} — write a number")
     elif isinstance(written, Mapping) and isinstance(read, Mapping):
         for name, inner in written.items():
