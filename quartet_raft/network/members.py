@@ -68,6 +68,8 @@ class Members:
 
     async def run(self) -> None:
         """Maintain the required connections and, while this node leads, complete pending changes."""
+        # A task starts even if the node has just been stopped, and the transport may have ended by then.
+        await trio.lowlevel.checkpoint_if_cancelled()
         while True:
             if self._is_removed():
                 self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
