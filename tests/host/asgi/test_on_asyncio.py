@@ -45,6 +45,7 @@ def quartet_routes():
         async def parts():
             try:
                 yield "first\n"
+                STEPS.append("waiting")
                 await asyncio.Future()
             finally:
                 STEPS.append("left")
@@ -69,11 +70,13 @@ async def test_an_app_has_its_lifespan_bodies_streams_and_sockets(tmp_path):
             assert (await host.http.post("/app/echo", content=bytes(500_000))).json() == [500_000, True]
             async with host.http.stream("GET", "/app/endless") as stream:
                 assert stream.status_code == 200
-            await eventually(lambda: steps)
+                # Starlette leaves a generator that it cancels at a yield to the garbage collector.
+                await eventually(lambda: steps)
+            await eventually(lambda: "left" in steps)
             async with open_websocket_url(f"ws{host.url[4:]}/app/socket") as socket:
                 await socket.send_message("hello")
                 assert await socket.get_message() == "hello"
-    assert steps == ["left", "shut down"]
+    assert steps == ["waiting", "left", "shut down"]
     assert "on_asyncio=True" in str(lines)
     assert [line for line in lines if line["log_level"] == "error"] == []
 
