@@ -15,7 +15,7 @@ from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from host.api import ASGIApp, HttpProblem
 from plugins.gateway.api.inner_client import InnerClient
-from plugins.gateway.config.part import refuse_truth_value
+from plugins.gateway.core.truth_values import refuse_truth_value
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
 

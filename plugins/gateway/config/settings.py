@@ -9,7 +9,6 @@ from pydantic import Field, field_validator, model_validator
 from host.api import Duration, Secret, Size
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.part import Part as Part
-from plugins.gateway.config.part import refuse_truth_value
 from plugins.gateway.config.prices import PriceSettings as PriceSettings
 from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.config.providers import Group as Group
@@ -20,6 +19,7 @@ from plugins.gateway.config.providers import access_to_bedrock as access_to_bedr
 from plugins.gateway.config.providers import known_environment as known_environment
 from plugins.gateway.config.secret_values import Header, Url, UrlSecret
 from plugins.gateway.config.vertex import access_to_vertex
+from plugins.gateway.core.truth_values import refuse_truth_value
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")]
 ToolServerName = Annotated[str, Field(pattern=r"^[A-Za-z0-9-]{1,32}$")]
