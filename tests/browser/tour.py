@@ -70,7 +70,7 @@ def ready(page: Page) -> None:
 
 def is_a_real_board(page: Page) -> bool:
     """Whether this is a board without the site's header."""
-    return "/liveboard/" in page.url
+    return "/liveboard/" in page.url and "/-/manual/" not in page.url
 
 
 def is_in_the_shop(page: Page) -> bool:
