@@ -143,6 +143,37 @@ def test_two_phones_go_on_while_one_is_offline_and_the_office_sees_the_double(br
         let_in(front, tickets[2]["number"], "This ticket was given back")
 
 
+CLOCK_JUMPS_IN_FIRST_LOAD = """{
+  const [now, request] = [Date.now, fetch];
+  globalThis.fetch = (url, ...more) => {
+    if (String(url.url ?? url).endsWith("/tickets")) Date.now = () => now() + %d;
+    return request(url, ...more);
+  };
+}"""
+
+
+@pytest.mark.parametrize("jump_ms", [3_600_000, -3_600_000], ids=["it sleeps", "its clock is set back"])
+def test_list_stays_current_when_the_phones_time_jumps(open_page: Open, host_url: str, jump_ms: int) -> None:
+    event, _ = buy(host_url, 1)
+    page = open_page("/frontrow/office/sign-in", allowed=("device not found",)).page
+    sign_in(page.context, host_url)
+    if jump_ms > 0:
+        page.add_init_script(CLOCK_JUMPS_IN_FIRST_LOAD % jump_ms)
+    page.goto("/frontrow/door")
+    page.get_by_label("Performance").select_option(str(event))
+    page.get_by_role("button", name="Start scanning").click()
+    expect(page.locator("#state")).to_have_text("0 of 1 are in. Connected.")
+    if jump_ms < 0:
+        page.evaluate("(jump_ms) => { const now = Date.now; Date.now = () => now() + jump_ms; }", jump_ms)
+
+    with httpx.Client(base_url=f"{host_url}/api/frontrow", timeout=30) as client:
+        seat = client.get(f"/events/{event}/seats").json()["seats"][1]["id"]
+        token = client.post("/holds", json={"event_id": event, "seats": [seat]}).json()["token"]
+        order = client.post("/orders", json={"token": token}).json()["id"]
+        client.post(f"/orders/{order}/payment", json={"card": "ok"}).raise_for_status()
+    expect(page.locator("#state")).to_have_text("0 of 2 are in. Connected.")
+
+
 def test_phone_without_a_network_refuses_an_ended_code_and_an_unpaid_guest(open_page: Open, host_url: str) -> None:
     event, (refunded, moved) = buy(host_url, 2)
     page = open_page("/frontrow/office/sign-in", allowed=("device not found", "ERR_")).page

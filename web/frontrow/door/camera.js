@@ -31,9 +31,9 @@ export async function readCodes(video, onCode) {
     isReading = true;
     const code = await read(video).catch(() => "");
     isReading = false;
-    if (code === "") return void (missedAt = Date.now());
-    const isNew = code !== last.code || (missedAt > last.at && Date.now() - last.at > GONE_MS);
-    last = { code, at: Date.now() };
+    if (code === "") return void (missedAt = performance.now());
+    const isNew = code !== last.code || (missedAt > last.at && performance.now() - last.at > GONE_MS);
+    last = { code, at: performance.now() };
     if (isNew) onCode(code);
   }, EVERY_MS);
   const end = () => {
@@ -56,7 +56,7 @@ async function browserReader() {
 function ownReader() {
   const canvas = document.createElement("canvas");
   const ink = /** @type {CanvasRenderingContext2D} */ (canvas.getContext("2d", { willReadFrequently: true }));
-  let [fromHost, askedAt] = ["", 0];
+  let [fromHost, askedAt] = ["", -Infinity];
   return async (video) => {
     const scale = Math.min(1, SIDE_PX / Math.max(video.videoWidth, video.videoHeight));
     canvas.width = Math.round(video.videoWidth * scale);
@@ -66,8 +66,8 @@ function ownReader() {
     const green = new Uint8Array(data.length / 4).map((_, pixel) => data[4 * pixel + 1] ?? 0);
     const code = readTicket(green, canvas.width) || fromHost;
     fromHost = "";
-    if (code === "" && navigator.onLine && Date.now() - askedAt > HOST_EVERY_MS) {
-      askedAt = Date.now();
+    if (code === "" && navigator.onLine && performance.now() - askedAt > HOST_EVERY_MS) {
+      askedAt = performance.now();
       void readAtHost(canvas).catch(() => "").then((found) => (fromHost = found));
     }
     return code;

@@ -12,7 +12,7 @@ const REPEAT_MS = 60_000;
 const CHECKS_AT_ONCE = 4;
 const AGAIN_MS = 2000;
 const TICKETS_EVERY_MS = 30_000;
-/** A list that keeps changing is loaded at most this share of the time. */
+/** A list that keeps changing is loaded at most this share of the time, unless `TICKETS_EVERY_MS` has passed. */
 const LOADING_SHARE_MAX = 0.1;
 /** Seats are named in the language of the page. */
 const HEADERS = { "accept-language": document.documentElement.lang };
@@ -175,8 +175,10 @@ export class HostLink {
 
   #needsTickets() {
     const age_ms = Date.now() - this.#loaded.at;
+    // The phone's clock may have been set back, or the phone may have slept during the last load.
+    if (age_ms < 0 || age_ms > TICKETS_EVERY_MS) return true;
     const hasChanged = this.#loaded.version !== this.#version;
-    return age_ms > (hasChanged ? this.#loaded.took_ms / LOADING_SHARE_MAX : TICKETS_EVERY_MS);
+    return hasChanged && age_ms > this.#loaded.took_ms / LOADING_SHARE_MAX;
   }
 
   async #loadTickets() {
@@ -184,7 +186,7 @@ export class HostLink {
     const { data } = await requestJson(`${this.#url}/tickets`, { headers: HEADERS });
     this.#list.replace(data);
     if (data.slot) this.onSlot(data.slot, began / 1000);
-    this.#loaded = { version: this.#version, at: Date.now(), took_ms: Date.now() - began };
+    this.#loaded = { version: this.#version, at: began, took_ms: Date.now() - began };
   }
 
   async #sync() {

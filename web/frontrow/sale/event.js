@@ -132,7 +132,7 @@ async function start() {
   }
 
   function follow() {
-    let namedAt = 0;
+    let namedAt = -Infinity;
     new Stream(`/api/frontrow/events/${eventId}/changes`, {
       staleAfter_ms: SILENCE_MS,
       onEvent: ({ type, data: text }) => {
@@ -142,8 +142,8 @@ async function start() {
         panel?.lose(lost);
         stand();
         redraw();
-        if (Date.now() - namedAt > LIST_EVERY_MS) {
-          namedAt = Date.now();
+        if (performance.now() - namedAt > LIST_EVERY_MS) {
+          namedAt = performance.now();
           list?.refreshSections();
         }
         page.dataset.ready = "yes";
