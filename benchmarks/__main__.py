@@ -18,7 +18,7 @@ from pathlib import Path
 
 from benchmarks.catalogue import CATALOGUE, Entry
 from benchmarks.catalogue.entry import headlines_of
-from benchmarks.machine import README, REPORTS, ROOT, machine, versions
+from benchmarks.machine import README, REPORTS, ROOT, SEPARATE_PEERS, machine, versions
 from benchmarks.reading import results_of
 from benchmarks.report import machine_text, markdown
 from benchmarks.running import LOGS, run
@@ -70,12 +70,20 @@ def kept(known: Measurements, now: Measurements) -> Iterator[Benchmark]:
     """The earlier records for a file that names the machine and versions of `now`. Each notes where its own differ."""
     changed = {name: then for name, then in known.versions.items() if now.versions.get(name, then) != then}
     for benchmark in known.benchmarks:
+        used = {name: then for name, then in changed.items() if _has_used(benchmark, name)}
         notes = benchmark.elsewhere.split("; ") if benchmark.elsewhere else []
-        if not notes and (changed or known.machine != now.machine):
+        if not notes and (used or known.machine != now.machine):
             notes = [machine_text(known.machine)]
         noted = {note.partition(" ")[0] for note in notes}
-        notes += [f"{name} {then}" for name, then in changed.items() if name not in noted]
+        notes += [f"{name} {then}" for name, then in used.items() if name not in noted]
         yield benchmark.model_copy(update={"elsewhere": "; ".join(notes)})
+
+
+def _has_used(benchmark: Benchmark, program: str) -> bool:
+    """Whether the program's version matters. A separate peer matters only where a figure is compared with it."""
+    if program not in SEPARATE_PEERS:
+        return True
+    return any(other.name == program for result in benchmark.results for other in result.against)
 
 
 def reread(known: Measurements) -> Measurements:

@@ -26,6 +26,8 @@ PACKAGES: Final = (
 )
 """Ours first, then the peers that come with the development environment."""
 PROGRAMS: Final = ("wrk", "node", "chromium")
+SEPARATE_PEERS: Final = ("etcd", "Hocuspocus", "Portkey", "LiteLLM", "pretix", "smg")
+"""These are installed apart from the development environment, so a run may find some of them missing."""
 README: Final = "README.md"
 REPORTS: Final = ("docs/reports/benchmarks.md", "web/benchmarks/latest.json")
 """A run writes these and a section of the README, so their changes do not mark the commit as changed."""

@@ -136,8 +136,8 @@ GATEWAY: Final = (
         "Streams of 400 chunks, 50 per second, from a simulated provider. The full load is as many as take 60 % of a "
         "core in nginx. Its figures are for the one of five kinds of stream that is furthest behind nginx. The "
         "gateway sends in batches only while it is short of processor time. Only the rows that say so use TLS. "
-        "The first streams begin at 300 per second. The gateway's TLS handshakes fall behind that rate, so its streams "
-        "start in groups, and the provider then sends their chunks in larger bursts than it sends to nginx. A burst "
+        "The first streams begin at 300 per second. If a relay's TLS handshakes fall behind that rate, its streams "
+        "start in groups, and the provider then sends their chunks in larger bursts. A burst "
         "is the number of chunks within one millisecond. A staggered start has 60 streams per second.",
         (
             Measure("streams of the full load", "streams"),

@@ -135,6 +135,17 @@ def test_a_kept_benchmark_names_its_own_versions_through_several_upgrades() -> N
     assert notes == ["", "; Python 3.11", "; Python 3.11; trio 1"]
 
 
+@pytest.mark.parametrize(
+    ("peer", "note"), [("LiteLLM", "A processor, 2 cores, 23.5 GiB, Linux 6; LiteLLM 1"), ("smg", "")]
+)
+def test_a_kept_benchmark_names_the_old_version_of_a_peer_only_if_it_was_compared_with_it(peer, note):
+    found = measured(printed())
+    text = found.model_dump_json().replace("a peer", peer)
+    found = Measurements.model_validate_json(text).model_copy(update={"versions": {"LiteLLM": "1"}})
+    (benchmark,) = command.kept(found, found.model_copy(update={"versions": {"LiteLLM": "2"}}))
+    assert benchmark.elsewhere == note
+
+
 def test_a_run_is_read_again_by_the_catalogue_of_today(monkeypatch: pytest.MonkeyPatch) -> None:
     known = measured(printed())
     gone = known.benchmarks[0].model_copy(update={"name": "gone"})
