@@ -43,8 +43,8 @@ _METHOD: Final = f"""## Method
   {DISAGREEMENT_MAX - 1:.0%}. Such a comparison meets no target. If both the ratio and the figures miss the target, the
   target counts as missed.
 - The same code on both sides has given ratios as low as 0.87, so measure a narrow miss again.
-- The load generator runs on the same machine, so measure absolute figures on your own hardware. Ratios to nginx also
-  depend on the machine and on how Python was built.
+- The load generator runs on the same machine, so measure absolute figures on your own hardware. The ratios also
+  depend on the machine and on how Python was built, so another machine may miss more targets.
 - In `latest.json`, the `ratio` of a cost to a floor is the inverse of the ratio here.
 
 A run replaces the figures that it measures. The other figures keep their date, commit and machine.
