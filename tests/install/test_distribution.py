@@ -278,6 +278,12 @@ def our_modules(source: Path) -> list[Path]:
     return [path for top in ("host", "plugins", "quartet", "quartet_raft") for path in (source / top).rglob("*.py")]
 
 
+def test_wheel_says_that_quartet_is_a_beta(built: Built) -> None:
+    (wheel,) = metadata.distributions(path=[str(built.wheel)])
+    assert "Development Status :: 4 - Beta" in wheel.metadata.get_all("Classifier", [])
+    assert "**Quartet is a beta.** We know of no use in production." in wheel.metadata["Description"]
+
+
 def test_sdist_and_wheel_are_whole_and_hold_nothing_that_was_left_lying_about(built: Built) -> None:
     tops = {path.name for path in built.source.iterdir()}
     assert {"LICENSE", "README.md", "config.toml", "examples", "tests"} <= tops
