@@ -153,7 +153,7 @@ format: setup
 	@$(BIN)/ruff check --quiet --select I --fix .
 	@$(BIN)/ruff format .
 	@if command -v npm >/dev/null; then npm run --silent format; \
-	else echo "NOT RUN: the scripts are not formatted, because there is no npm here"; fi
+	else echo "COULD NOT RUN: the scripts are not formatted, because there is no npm here"; fi
 
 ## lint: format, lint, types, import rules, and what the oldest supported browsers lack
 lint: setup
@@ -163,7 +163,7 @@ lint: setup
 	@$(BIN)/lint-imports
 	@if command -v npm >/dev/null; then \
 	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint && npm run --silent browsers; \
-	else echo "NOT RUN: the types, lint and format of the scripts and their fit to the oldest browsers are not checked, for there is no npm here"; fi
+	else echo "COULD NOT RUN: the types, lint and format of the scripts and their fit to the oldest browsers are not checked, for there is no npm here"; fi
 
 ## audit: whether pins fit, licences are allowed and nothing installed has a known vulnerability
 audit: setup

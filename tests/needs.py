@@ -6,6 +6,8 @@ from typing import NoReturn
 
 import pytest
 
+from tests.not_run import COULD_NOT_RUN
+
 
 def needed(program: str, how: str) -> None:
     """The program is on this machine; `how` says what installs it."""
@@ -17,4 +19,4 @@ def missing(reason: str) -> NoReturn:
     """End the test, for what `reason` names is not there."""
     if os.environ.get("CI"):
         pytest.fail(reason)
-    pytest.skip(f"NOT RUN: {reason}")
+    pytest.skip(COULD_NOT_RUN + reason)

@@ -1,8 +1,17 @@
-"""A pytest plugin that sums up the skipped tests, one line per reason. `pytest -rs` shows where each was skipped."""
+"""The two kinds of line with which a check says what it did not do. `.ci/list-not-run` and the release check read them.
+
+This module is also a pytest plugin that sums up the skipped tests in such lines, one per reason.
+`pytest -rs` shows where each test was skipped.
+"""
 
 from collections import Counter
 
 import pytest
+
+NOT_RUN = "NOT RUN: "
+"""Begins a line about a part that the check leaves out by design. The check can still pass."""
+COULD_NOT_RUN = "COULD NOT RUN: "
+"""Begins a line about a program, a server or data that the check needs and lacks. The check has then not passed."""
 
 
 @pytest.hookimpl(wrapper=True)
@@ -20,8 +29,9 @@ def pytest_runtest_call():
 
 
 def pytest_terminal_summary(terminalreporter):
-    """`.ci/list-not-run` collects these lines."""
     skipped = terminalreporter.stats.get("skipped", [])
-    reasons = Counter(report.longrepr[2].removeprefix("Skipped: ").removeprefix("NOT RUN: ") for report in skipped)
+    reasons = Counter(report.longrepr[2].removeprefix("Skipped: ") for report in skipped)
     for reason, count in reasons.most_common():
-        terminalreporter.write_line(f"NOT RUN: {count} {'test' if count == 1 else 'tests'}: {reason}", yellow=True)
+        kind = COULD_NOT_RUN if reason.startswith(COULD_NOT_RUN) else NOT_RUN
+        tests = "1 test" if count == 1 else f"{count} tests"
+        terminalreporter.write_line(f"{kind}{tests}: {reason.removeprefix(kind)}", yellow=True)

@@ -2,7 +2,7 @@
 
 A step is the arguments of one call of make. A failed step does not stop the others. Shared steps run first, three at a
 time, and the others run alone. `.cache/release-check` has each step's output, and `docs/reports/release-check.md` has
-the results.
+the results. A step that prints a line "COULD NOT RUN: ..." and does not fail counts as not run.
 
 A NAME is a whole step, such as 'test-all PART=rest', or a target of make, which stands for all its steps.
 The exit code is 0 if all steps have passed. With --only or --repeat, only the named steps count.
@@ -25,15 +25,14 @@ from typing import NamedTuple
 
 from pydantic import ValidationError
 
+from tests.not_run import COULD_NOT_RUN, NOT_RUN
 from tests.release_record import RECORD, REPORT, Outcome, Record, save
 
 FOLDER = Path(".cache/release-check")
 WRITTEN_BY_CHECKS = ("docs/reports/", "tests/durations.json")
 TESTED_FILES = ("--", ".", *(f":(exclude){path}" for path in WRITTEN_BY_CHECKS))
 """For git: all files but those that the steps write."""
-NOT_RUN = "NOT RUN: "
 SHARED_AT_ONCE = 3
-OF_RECORDINGS = "test-recordings"
 
 
 class Ended(NamedTuple):
@@ -59,11 +58,11 @@ def _log_of(step: str) -> Path:
     return FOLDER / (re.sub(r"[^\w.]+", "-", step) + ".log")
 
 
-def _left_out_by(step: str) -> tuple[str, ...]:
-    """The parts that a step's output names as not run. Paths become relative, because the record is committed."""
+def _lines_of(step: str, kind: str) -> tuple[str, ...]:
+    """The step's lines of output that begin with `kind`. Paths become relative, because the record is committed."""
     output = _log_of(step).read_text(errors="replace")
     output = output.replace(f"{Path.cwd()}/", "./").replace(f"{Path.cwd().parent}/", "../")
-    parts = [line.removeprefix(NOT_RUN) for line in output.splitlines() if line.startswith(NOT_RUN)]
+    parts = [line.removeprefix(kind) for line in output.splitlines() if line.startswith(kind)]
     return tuple(dict.fromkeys(parts))
 
 
@@ -77,14 +76,15 @@ def _run(step: str) -> Ended:
         command = ["make", "--no-print-directory", *shlex.split(step)]
         done = subprocess.run(command, stdout=log, stderr=subprocess.STDOUT, check=False)
     outcome = Outcome(
-        has_passed=done.returncode == 0,
+        has_failed=done.returncode != 0,
         commit=commit,
         files_digest=files_digest,
         had_uncommitted_files=bool(uncommitted),
         files_changed_meanwhile=_files_digest() != files_digest,
         day=datetime.now(UTC).date(),
         minutes=round((time.monotonic() - began) / 60, 1),
-        not_run=_left_out_by(step),
+        obstacles=_lines_of(step, COULD_NOT_RUN),
+        not_run=_lines_of(step, NOT_RUN),
     )
     return Ended(step, outcome)
 
@@ -101,8 +101,9 @@ def _run_together(steps: list[str]) -> Iterator[Ended]:
 
 
 def _print_outcome(step: str, outcome: Outcome) -> None:
-    result = "passed" if outcome.has_passed else "FAILED"
+    result = "FAILED" if outcome.has_failed else outcome.result
     lines = [f"make {step}: {result} on {outcome.checkout} in {outcome.minutes} min"]
+    lines += [COULD_NOT_RUN + obstacle for obstacle in outcome.obstacles]
     lines += [NOT_RUN + part for part in outcome.not_run]
     print("\n".join(lines) + "\n", end="", flush=True)
 
@@ -118,9 +119,9 @@ def _print_summary(record: Record) -> None:
         print("Run .ci/run on the files that you release.")
     if record.failed:
         print(f"Failed: {', '.join(record.failed)}.")
-    for step in record.waiting:
+    for step in record.not_run:
         print(f"{NOT_RUN}make {step}")
-    if record.failed or record.waiting:
+    if record.failed or record.not_run:
         print("Call make release-check again to run only the steps that have not passed.")
 
 
@@ -149,13 +150,6 @@ def _steps_named(names: list[str], steps: list[str]) -> list[str]:
     return named
 
 
-def _is_due(step: str, record: Record) -> bool:
-    if step not in record.passed:
-        return True
-    # The recordings are no files of the project, and may have arrived since.
-    return step == OF_RECORDINGS and bool(record.outcomes[step].not_run)
-
-
 def _parse(arguments: tuple[str, ...]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("alone", nargs="*", metavar="STEP")
@@ -179,7 +173,7 @@ def main(*arguments: str) -> int:
     repeated = _steps_named(options.repeat, steps)
     chosen = [*_steps_named(options.only, steps), *repeated] or steps
     record = _open_record(steps, afresh=options.afresh)
-    due = [] if options.status else [step for step in chosen if step in repeated or _is_due(step, record)]
+    due = [] if options.status else [step for step in chosen if step in repeated or step not in record.passed]
 
     # A repeated step loses its pass now, because it may hang or be interrupted.
     for step in set(due) & set(record.passed):

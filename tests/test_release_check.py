@@ -11,8 +11,10 @@ from tests.release_record import RECORD, REPORT, Record, markdown
 
 ROOT = Path(__file__).parents[1]
 MAKEFILE = """
-first second third test-recordings:
+first second third:
 \t@echo $@$(WORD) >> .cache/ran; echo "NOT RUN: a part of $@"; test ! -e .cache/fail-$@
+audit:
+\t@echo $@ >> .cache/ran; test -e .cache/server || echo "COULD NOT RUN: no server"; test ! -e .cache/fail-$@
 report:
 \t@echo $@ >> .cache/ran; echo new >> docs/reports/soak.md
 left right:
@@ -71,9 +73,27 @@ def test_steps_that_were_not_chosen_are_listed_as_not_run(check, capsys):
     assert "\nNOT RUN: make second\n" in capsys.readouterr().out
 
 
-def test_second_call_looks_again_for_recordings_that_were_missing(check):
-    check("first", "test-recordings")
-    assert check("first", "test-recordings") == (0, ["test-recordings"])
+def test_step_that_could_not_do_its_job_counts_as_not_run_until_it_can(check, first_commit, capsys):
+    assert check("first", "audit") == (1, ["first", "audit"])
+    verdict = "The check of 1.0 is not complete. Of its 2 steps: 1 passed, 0 failed, 1 not run."
+    printed = capsys.readouterr().out
+    assert verdict in printed
+    assert f"make audit: not run on {first_commit}" in printed
+    assert "\nNOT RUN: make audit\n" in printed
+    assert verdict in REPORT.read_text()
+    assert f"| `make audit` | **not run** | {first_commit} |" in REPORT.read_text()
+    assert "\nmake audit: no server\n" in REPORT.read_text()
+    assert check("first", "audit", "--status") == (1, [])
+
+    Path(".cache/server").touch()
+    assert check("first", "audit") == (0, ["audit"])
+    assert "no server" not in REPORT.read_text()
+
+
+def test_step_that_finds_a_fault_has_failed_even_if_a_part_could_not_run(check):
+    Path(".cache/fail-audit").touch()
+    check("audit")
+    assert "0 passed, 1 failed, 0 not run" in REPORT.read_text()
 
 
 def test_shared_steps_run_at_the_same_time_and_before_the_others(check):

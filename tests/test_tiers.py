@@ -27,6 +27,7 @@ def test_a(): pytest.skip("NOT RUN: no browser")
 async def test_b(): pytest.skip("NOT RUN: no browser")
 @pytest.mark.skip(reason="needs root")
 def test_c(): pass
+def test_d(): pytest.skip("COULD NOT RUN: no Kafka")
 """
 
 
@@ -63,7 +64,8 @@ def test_skipped_tests_get_one_line_per_reason(tmp_path):
     shutil.copy(TESTS / "not_run.py", tmp_path / "conftest.py")
     (tmp_path / "test_skips.py").write_text(SKIPS)
     output = run_pytest(tmp_path, "-p", "pytest_trio.plugin", "-o", "trio_mode=true")
-    assert re.findall("NOT RUN: (.*)", output) == ["2 tests: no browser", "1 test: needs root"]
+    assert re.findall("^NOT RUN: (.*)", output, re.M) == ["2 tests: no browser", "1 test: needs root"]
+    assert re.findall("^COULD NOT RUN: (.*)", output, re.M) == ["1 test: no Kafka"]
 
 
 @pytest.mark.slow
@@ -83,7 +85,7 @@ def test_whole_run_records_what_each_file_costs_beyond_the_first_tier(tmp_path):
 @pytest.mark.parametrize(("failing", "left_out"), [("", []), ("audit", ["test", "test-nearest"]), ("test-nearest", [])])
 def test_ci_ends_with_one_list_and_fails_if_a_check_fails(tmp_path, failing, left_out):
     (tmp_path / "Makefile").write_text(
-        f"setup lint audit test test-nearest:\n\t@echo 'NOT RUN: no browser'; test $@ != '{failing}'\n"
+        f"setup lint audit test test-nearest:\n\t@echo 'COULD NOT RUN: no browser'; test $@ != '{failing}'\n"
         f"list-release-only:\n\t@make -C '{ROOT}' $@\n"
     )
     done = subprocess.run(

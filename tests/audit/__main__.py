@@ -2,8 +2,8 @@
 
     python -m tests.audit
 
-The first two need no network. The third asks osv.dev by pip-audit, installed into a folder of its own; where it does
-not answer, that is said, and is no failure. Exit code 1: something is wrong.
+The first two need no network. The third asks osv.dev by pip-audit, installed into a folder of its own; if it does
+not answer, the audit says that it could not run, and the release check counts it so. Exit code 1: something is wrong.
 """
 
 import json
@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.audit import licences
+from tests.not_run import COULD_NOT_RUN
 
 SERVICE = "api.osv.dev"
 AUDITOR = "pip-audit>=2.10,<3"
@@ -30,7 +31,7 @@ def main() -> None:
     print(f"pins and licences: {'in order' if not found else f'{len(found)} problems'}")
     vulnerable, not_run = _vulnerabilities()
     if not_run:
-        print(f"NOT RUN: known vulnerabilities were NOT looked for: {not_run}")
+        print(f"{COULD_NOT_RUN}the audit looked for no known vulnerability: {not_run}")
     else:
         print(f"known vulnerabilities: {len(vulnerable)}")
     for problem in (*found, *vulnerable):

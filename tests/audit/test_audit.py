@@ -8,6 +8,7 @@ import pytest
 
 from tests.audit import __main__ as audit
 from tests.audit import licences
+from tests.not_run import COULD_NOT_RUN
 
 
 def installed(folder: Path, *headers: str) -> Distribution:
@@ -91,4 +92,4 @@ def test_a_service_that_does_not_answer_is_said_loudly_and_fails_nothing(
     with pytest.raises(SystemExit) as ended:
         audit.main()
     assert ended.value.code == 0
-    assert "NOT RUN: known vulnerabilities were NOT looked for" in capsys.readouterr().out
+    assert f"\n{COULD_NOT_RUN}the audit looked for no known vulnerability" in capsys.readouterr().out

@@ -15,6 +15,8 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
+from tests.not_run import COULD_NOT_RUN
+
 ROOT = Path(__file__).parents[2]
 CACHE = ROOT / ".cache" / "autobahn"
 SUMMARY = ROOT / "docs/reports/autobahn.md"
@@ -43,24 +45,26 @@ PASSED = ("OK", "NON-STRICT", "INFORMATIONAL")
 
 
 def python27() -> str:
-    """A CPython 2.7, or the end with a hint."""
+    """A CPython 2.7. Without one, the program says that it could not run, and ends."""
     # Pyenv's shim of that name works only where 2.7 is the chosen version.
     pyenv = [str(path) for path in sorted(Path.home().glob(".pyenv/versions/2.7.*/bin/python2.7"))]
     for found in (os.environ.get("PYTHON27"), *pyenv, shutil.which("python2.7")):
         if found:
             return found
-    sys.exit("Autobahn's test suite needs CPython 2.7: pyenv install 2.7.18, or set PYTHON27")
+    print(f"{COULD_NOT_RUN}Autobahn's test suite needs CPython 2.7: pyenv install 2.7.18, or set PYTHON27")
+    sys.exit(0)
 
 
 def install() -> Path:
     """Autobahn's `wstest`, installed when it is not there."""
     wstest = CACHE / "env" / "bin" / "wstest"
     if not wstest.exists():
+        python = python27()
         CACHE.mkdir(parents=True, exist_ok=True)
         tool = CACHE / "tool"
         subprocess.run([sys.executable, "-m", "venv", str(tool)], check=True)
         subprocess.run([str(tool / "bin" / "pip"), "install", "-q", "virtualenv<20.16"], check=True)
-        subprocess.run([str(tool / "bin" / "virtualenv"), "-q", "-p", python27(), str(CACHE / "env")], check=True)
+        subprocess.run([str(tool / "bin" / "virtualenv"), "-q", "-p", python, str(CACHE / "env")], check=True)
         subprocess.run([str(CACHE / "env" / "bin" / "pip"), "install", "-q", "autobahntestsuite==0.8.2"], check=True)
     return wstest
 

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import trio
 
+from tests.not_run import COULD_NOT_RUN
 from tests.servers import pgbouncer
 from tests.soak.cluster.deployment import nginx_program
 from tests.soak.cluster.faults import CONTROL, NAMES
@@ -34,7 +35,8 @@ def main() -> None:
     parser.add_argument("--logs", type=Path, metavar="FOLDER", help="keep the logs of the hosts, nginx and PgBouncer")
     options = parser.parse_args()
     if nginx_program() is None or pgbouncer.program() is None:
-        parser.error("this soak needs nginx and PgBouncer: apt install nginx pgbouncer")
+        print(f"{COULD_NOT_RUN}this soak needs nginx and PgBouncer: apt install nginx pgbouncer")
+        return
     # Frozen processes would stay behind if SIGTERM ended this one at once.
     signal.signal(signal.SIGTERM, lambda *_: signal.raise_signal(signal.SIGINT))
     say = partial(print, file=sys.stderr, flush=True)

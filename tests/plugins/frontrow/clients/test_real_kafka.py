@@ -11,6 +11,7 @@ from plugins.frontrow.office.app.advice import advice_for
 from plugins.frontrow.office.attention import AREAS, mend, read_attention
 from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.service import Plugin
+from tests.not_run import COULD_NOT_RUN
 from tests.plugins.frontrow.clients.broker import JARS, PASSWORD, WITHIN_S, Broker
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.outbox.kit import WRITE, living_producers
@@ -23,7 +24,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(3 * WITHIN_S)]
 @pytest.fixture(scope="module")
 def broker(tmp_path_factory):
     if not JARS.exists():
-        pytest.skip("NOT RUN: Kafka is not installed: make test-clients-frontrow")
+        pytest.skip(f"{COULD_NOT_RUN}Kafka is not installed: make test-clients-frontrow")
     broker = Broker(tmp_path_factory.mktemp("kafka"))
     try:
         broker.start()

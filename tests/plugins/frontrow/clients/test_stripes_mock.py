@@ -7,6 +7,7 @@ import pytest
 
 from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.objects import dispute_of, payment_of, payment_of_session, refund_of
+from tests.not_run import COULD_NOT_RUN
 from tests.plugins.frontrow.clients.stripes_mock import PROGRAM
 from tests.plugins.frontrow.orders.stripe.conftest import shop as shop
 from tests.plugins.frontrow.orders.stripe.conftest import stripe as stripe
@@ -26,7 +27,7 @@ NEVER_SENT = {"get_refund", "get_dispute"}
 async def judge():
     """A client of stripe-mock, which also refuses any other API version than its own."""
     if not PROGRAM.exists():
-        pytest.skip("NOT RUN: stripe-mock is not installed: make test-clients-frontrow")
+        pytest.skip(f"{COULD_NOT_RUN}stripe-mock is not installed: make test-clients-frontrow")
     address = f"127.0.0.1:{free_port()}"
     command = [PROGRAM, "-http-addr", address, "-strict-version-check"]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process:  # noqa: ASYNC220

@@ -14,6 +14,8 @@ import venv
 from pathlib import Path
 from typing import Final
 
+from tests.not_run import COULD_NOT_RUN
+
 FOLDER: Final = Path(__file__).parents[4] / ".cache" / "clients"
 NODE: Final = FOLDER / "node"
 PYTHON: Final = {"llm": "llm==0.36", "aider": "aider-chat==0.86.2", "crewai": "crewai==1.15.44"}
@@ -42,7 +44,7 @@ GO_SDKS: Final = {
 }
 """The source and the module of each program. Each of these SDKs reads comments in another way."""
 JAVA_SDK: Final = FOLDER / "openai-java"
-NOT_INSTALLED: Final = "NOT RUN: the gateway's real clients and model are not installed: make test-clients-gateway"
+NOT_INSTALLED: Final = f"{COULD_NOT_RUN}the gateway's clients and model are not installed: make test-clients-gateway"
 
 
 def program(name: str) -> Path:

@@ -55,8 +55,10 @@ def installed(program: Path, target: str = "test-clients-raft") -> Path:
     # The installer and the benchmark use this module without pytest.
     import pytest
 
+    from tests.not_run import COULD_NOT_RUN
+
     if not program.exists():
-        pytest.skip(f"NOT RUN: etcd and its real clients are not installed: make {target}")
+        pytest.skip(f"{COULD_NOT_RUN}etcd and its real clients are not installed: make {target}")
     return program
 
 
