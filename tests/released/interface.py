@@ -3,6 +3,8 @@
 `python -P tests/released/interface.py FOLDER VERSION` pins the release whose files are in FOLDER. It leaves out what
 the files of earlier releases hold. Without arguments, the program prints each break in the installed code.
 
+Releases up to 0.3.0 offered every public name. Of a later release, only what its manual documents is pinned.
+
 A line in `names/` has a module, and then the public names that it defined or exported. A line in `signatures/` has a
 name, its kind and its parameters, separated by tabs.
 """
@@ -12,6 +14,7 @@ import dataclasses
 import importlib
 import inspect
 import pkgutil
+import re
 import sys
 from pathlib import Path
 
@@ -20,6 +23,10 @@ PACKAGES = ("host", "plugins", "quartet", "quartet_raft")
 PUBLIC_MODULES = ("host.api", "host.hookspecs", "host.testing", "quartet_raft")
 NOT_CALLED = ("typing", "types", "collections", "_pytest")
 PROTOCOL_METHODS = ("__call__", "__enter__", "__aenter__", "__iter__", "__aiter__", "__getitem__", "__len__")
+LAST_TO_OFFER_ALL = (0, 3, 0)
+# These folders of the manual describe Quartet's own code and its measurements.
+NOT_FOR_USERS = ("development", "reports")
+CODE = re.compile(r"^ *```.*?^ *```|`[^`\n]+`", re.DOTALL | re.MULTILINE)
 
 
 def names_in(source):
@@ -171,15 +178,68 @@ def modules_in(root):
     return {module: names_in(file.read_text("utf-8")) for module, file in sorted(modules.items())}
 
 
+@dataclasses.dataclass(frozen=True)
+class Page:
+    """The words in the code of a page. `a.b.c` gives the paths `a.b.c` and `a.b`, and the names `a`, `b` and `c`."""
+
+    paths: set[str]
+    names: set[str]
+
+
+def manual_in(root):
+    """The pages of the manual that are for users."""
+    for page in sorted((root / "docs").rglob("*.md")):
+        if page.relative_to(root / "docs").parts[0] in NOT_FOR_USERS:
+            continue
+        code = " ".join(CODE.findall(page.read_text("utf-8")))
+        paths = re.findall(r"\w+(?:\.\w+)*", code)
+        parents = [path.rpartition(".")[0] for path in paths]
+        yield Page(paths={*paths, *parents}, names=set(re.findall(r"\w+", code)))
+
+
+def documented(modules, pages):
+    """The modules that have documented names, with those names. A page documents a name if it also names the module."""
+    found = {}
+    for module, names in modules.items():
+        # Nobody imports a hook. The pages of the plugin API document the hooks.
+        named = "host.api" if module == "host.hookspecs" else module
+        spellings = {named, f"quartet.{named}"}
+        words = {name for page in pages if spellings & page.paths for name in page.names}
+        if offered := [name for name in names if name in words]:
+            found[module] = offered
+    return found
+
+
+def offered_signatures(lines, modules, pages, earlier_lines):
+    """The signatures that were pinned before, and those of documented names and their documented members."""
+    pinned = {line.partition("\t")[0] for line in earlier_lines}
+    members = {"", *PROTOCOL_METHODS}.union(*(page.names for page in pages))
+    offered = []
+    for line in lines:
+        path = line.partition("\t")[0]
+        module, _, name = path.partition(":")
+        name, _, member = name.partition(".")
+        is_offered = name in modules.get(module, ()) or f"{module}:{name}" in pinned
+        if path in pinned or (is_offered and member in members):
+            offered.append(line)
+    return offered
+
+
 def pin(root, version):
     sys.path.insert(0, str(root))
     modules = modules_in(root)
     known = {(module, name) for module, *names in map(str.split, _lines("names", version)) for name in names}
+    public = [module for module in PUBLIC_MODULES if module in modules]
+    signatures = [line for module in public for line in signatures_in(module, modules[module])]
+    if tuple(map(int, version.split("."))) > LAST_TO_OFFER_ALL:
+        pages = list(manual_in(root))
+        modules = documented(modules, pages)
+        signatures = offered_signatures(signatures, modules, pages, _lines("signatures", version))
     new_names = {module: [name for name in names if (module, name) not in known] for module, names in modules.items()}
     for folder, lines in {
         "modules": sorted(name if name.startswith("quartet") else f"quartet.{name}" for name in modules),
         "names": [" ".join([module, *names]) for module, names in new_names.items() if names],
-        "signatures": [line for module in PUBLIC_MODULES for line in signatures_in(module, modules[module])],
+        "signatures": signatures,
     }.items():
         earlier = set(_lines(folder, version))
         (HERE / folder / f"{version}.txt").write_text("".join(f"{line}\n" for line in lines if line not in earlier))

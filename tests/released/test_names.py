@@ -1,5 +1,6 @@
 """The names of each release are still in their modules, and the public ones take the same arguments."""
 
+import shutil
 import subprocess
 import sys
 
@@ -13,6 +14,61 @@ def test_every_released_name_and_public_signature_is_kept():
     done = subprocess.run([sys.executable, "-P", interface.__file__], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     assert done.stdout.splitlines() == []
+
+
+NEW_RELEASE = {
+    "host/__init__.py": "",
+    "host/api.py": """
+class Tide:
+    def height(self, at): ...
+    def calibrate(self): ...
+def helper(): ...
+""",
+    "host/hookspecs.py": "def quartet_tide(ctx): ...",
+    "host/moon.py": "def phase(): ...\ndef orbit(): ...",
+    "host/inner.py": "def height(): ...",
+    "docs/plugins/reference.md": "`host.api` has `Tide`, with `height(at)`. Hook: `quartet_tide`. No helper or `orbit`.",
+    "docs/plugins/moon.md": "```python\nfrom host.moon import phase\n```",
+    "docs/development/architecture.md": "`host.inner` has `height`, and `host.api` has `helper`.",
+}
+
+
+def pins_of_a_new_release(folder, version):
+    """The lines that the program writes for `NEW_RELEASE`, by folder. A copy of the program writes beside itself."""
+    for name, text in NEW_RELEASE.items():
+        file = folder / "release" / name
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+    kinds = ("modules", "names", "signatures")
+    for kind in kinds:
+        (folder / kind).mkdir()
+    program = shutil.copy(interface.__file__, folder)
+    # Without site-packages, nothing leads to this checkout's `host`.
+    subprocess.run([sys.executable, "-P", "-S", program, folder / "release", version], check=True)
+    return {kind: (folder / kind / f"{version}.txt").read_text().splitlines() for kind in kinds}
+
+
+@pytest.mark.parametrize("version", ["0.3.1", "0.10.0"])
+def test_later_release_pins_only_what_its_manual_documents(tmp_path, version):
+    assert pins_of_a_new_release(tmp_path, version) == {
+        "modules": ["quartet.host.api", "quartet.host.hookspecs", "quartet.host.moon"],
+        "names": ["host.api Tide", "host.hookspecs quartet_tide", "host.moon phase"],
+        "signatures": [
+            "host.api:Tide\tdef",
+            "host.api:Tide.height\tdef\tself\tat",
+            "host.hookspecs:quartet_tide\tdef\tctx",
+        ],
+    }
+
+
+def test_releases_up_to_0_3_0_pin_every_name(tmp_path):
+    names = pins_of_a_new_release(tmp_path, "0.3.0")["names"]
+    assert names == [
+        "host.api Tide helper",
+        "host.hookspecs quartet_tide",
+        "host.inner height",
+        "host.moon phase orbit",
+    ]
 
 
 def signature(source):
