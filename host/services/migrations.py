@@ -7,8 +7,8 @@ is compared with the folder before anything runs.
 
 A host refuses a database that has a row in `quartet.migrations` which it does not know. A plugin may list its
 *breaking* files, which earlier versions cannot run on. These wait until such hosts are gone (`old_hosts`). The files
-after the last of them only add, and are recorded in `quartet.additive_migrations`. Release 0.1.2 does not read that
-table, and later ones ignore the rows that are newer than their files.
+after the last of them only add, and are recorded in `quartet.additive_migrations`. A host ignores the rows of that
+table that are newer than its files. A later version may list such a file as breaking, and then moves its row.
 
 The SQL names its tables in full (`frontrow.seats`); the schema with the plugin's name exists when the first file runs.
 What cannot run inside a transaction (CREATE INDEX CONCURRENTLY) cannot be a migration.
@@ -76,6 +76,11 @@ _RECORD = "INSERT INTO quartet.migrations (plugin, number, name, sha256) VALUES 
 _RECORD_ADDITIVE = """
     INSERT INTO quartet.additive_migrations (plugin, number, name, sha256, follows)
     SELECT plugin, %s, %s, %s, max(number) FROM quartet.migrations WHERE plugin = %s GROUP BY plugin
+"""
+_RECORD_AS_BREAKING = """
+    WITH moved AS (DELETE FROM quartet.additive_migrations WHERE plugin = %s AND name = ANY(%s) RETURNING *)
+    INSERT INTO quartet.migrations (plugin, number, name, sha256, applied_at)
+    SELECT plugin, number, name, sha256, applied_at FROM moved
 """
 
 
@@ -242,7 +247,10 @@ async def _apply_next(
     """Apply one file, or nothing when all are applied."""
     async with postgres.transaction() as connection:
         await _lock(connection, zlib.crc32(plugin.encode()) or 1)
-        file = next_migration(plugin, files, await _applied(connection, plugin))
+        applied = await _applied(connection, plugin)
+        file = next_migration(plugin, files, applied)
+        if newly_breaking := [row.name for row in applied if row.is_additive and row.name in (breaking or ())]:
+            await connection.execute(_RECORD_AS_BREAKING, (plugin, newly_breaking))
         if file is None:
             return None
         # Under the plugin's lock: IF NOT EXISTS alone does not survive two at once.

@@ -84,15 +84,7 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=(
-            "0027_refunds.sql",
-            "0029_reductions.sql",
-            "0032_admissions.sql",
-            "0034_end_of_sale.sql",
-            "0037_relay_turn.sql",
-            "0038_demos.sql",
-            "0039_real_events_are_no_samples.sql",
-        ),
+        breaking_migrations=("0059_taxed_as.sql",),
         workers="every",
         hookspecs=Hooks,
     )

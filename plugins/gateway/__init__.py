@@ -90,7 +90,7 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         hookspecs=Hooks,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=("0013_reservations.sql", "0014_owners.sql"),
+        breaking_migrations=("0025_teams_of_holds.sql",),
         workers="every",
         workers_config={"use_postgres": True, "use_redis": True},
         starts_without_postgres=lambda gateway: gateway.starts_without_postgres,

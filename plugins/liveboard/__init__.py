@@ -85,7 +85,7 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=("0003_owners.sql", "0004_shares.sql", "0005_pseudonyms.sql"),
+        breaking_migrations=("0012_shared_sites.sql",),
         workers="every",
     )
 

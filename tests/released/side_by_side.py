@@ -28,7 +28,7 @@ from tests.released.releases import Installation
 from tests.servers.smtp import Controller
 from tests.soak import buyers, lab_users, sale, spenders
 from tests.soak.chatters import Chatter
-from tests.soak.clerks import OFFICE, Clerk, GroupClerk, open_office
+from tests.soak.clerks import OFFICE, GroupClerk, open_office
 from tests.soak.cluster import recounts
 from tests.soak.cluster.payments import StripeBuyer, run_webhooks
 from tests.soak.cluster.programs import Program
@@ -50,8 +50,6 @@ WORK: Final = (
 """What the load must get done anew after each step."""
 STEP_S: Final = 6.0
 """The load also runs this long after each step, so that every periodic task of a host has met the schema."""
-_WITHOUT_GROUPS: Final = ("0.1.0", "0.1.1", "0.1.2", "0.1.3")
-"""The desk of these releases has no reservations and no exchanges."""
 _LOST_STREAMS: Final = ("streams ended with an error event", "streams whose connection broke")
 _WRONG_INVOICES: Final = """
     SELECT id::text, state, price FROM frontrow.orders AS paid
@@ -250,10 +248,9 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
             desk, form_token = await sale.open_event(site, None), await open_office(site)
             board = Board(site, tally, Random(lot.random()), 3, partial(_Drawer, site))
             records = recounts.Records(sold, stripe, accounts, board.acknowledged)
-            clerk = Clerk if old in _WITHOUT_GROUPS else GroupClerk
             for visitor in (
                 *(StripeBuyer(site, tally, Random(lot.random()), sold, number, stripe) for number in range(3)),
-                clerk(site, tally, Random(lot.random()), [(desk.id, desk.names, desk.area)], form_token),
+                GroupClerk(site, tally, Random(lot.random()), [(desk.id, desk.names, desk.area)], form_token),
                 Chatter(site, tally, Random(lot.random()), 0),
                 spenders.Spender(site, tally, Random(lot.random()), accounts),
                 _Keeper(site, tally, Random(lot.random())),
@@ -261,10 +258,9 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
                 board,
             ):
                 nursery.start_soon(visitor.run)
-            if clerk is GroupClerk:
-                moved = await sale.open_event(site, 10)
-                events = [(moved.id, moved.names, moved.area)]
-                nursery.start_soon(_ImportingClerk(site, tally, Random(lot.random()), events, form_token).run)
+            moved = await sale.open_event(site, 10)
+            events = [(moved.id, moved.names, moved.area)]
+            nursery.start_soon(_ImportingClerk(site, tally, Random(lot.random()), events, form_token).run)
             nursery.start_soon(run_webhooks, site, tally, stripe)
             await operator.run(old, new)
             await site.close()

@@ -1,4 +1,4 @@
-"""A host of 0.1.1 cannot run on today's schema. It holds the migration back, and what it once lost is repaired."""
+"""Only hosts of the last release run beside today's. Older ones hold the migration back, and their data open."""
 
 import re
 from contextlib import contextmanager, suppress
@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from host.services.migrations import read_migrations
-from tests.released.releases import CHECKOUT, Installation, code_of
+from tests.released.releases import CHECKOUT, LAST, Installation, code_of
 from tests.waiting import wait_until
 
 API, OFFICE = "/api/frontrow", "/frontrow/office"
@@ -109,10 +109,11 @@ def migrate_as_0_1_2(postgres_url):
     return False
 
 
-def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url):
+@pytest.mark.parametrize("version", ["0.1.1", "0.2.0"])
+def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url, version):
     new = hosts("new", {"server.workers": 2})
     commands = [("run",), ("frontrow", "audit"), ("plugins", "check", "gateway"), ("doctor",)]
-    with serving(hosts("old"), "0.1.1") as old:
+    with serving(hosts("old"), version) as old:
         before = rows(postgres_url, ALL_OBJECTS)
         for words in commands:
             done = new.run(CHECKOUT, *words)
@@ -125,6 +126,20 @@ def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url)
         assert client.get("/readyz").is_success
         assert client.get(f"{API}/orders/{order}").json()["state"] == "confirmed"
         assert post(client, f"{API}/invariants", {})["verdict"] == "holds"
+
+
+def test_last_release_runs_beside_todays_host_which_keeps_an_older_one_from_starting(hosts):
+    older = hosts("older")
+    with serving(hosts("last"), LAST) as last:
+        event, seats = put_on_sale(last)
+        with serving(hosts("new"), CHECKOUT) as new:
+            order = buy(last, event, next(seats))
+            assert new.get(f"{API}/orders/{order}").json()["state"] == "confirmed"
+        refused = older.run("0.2.0", "frontrow", "audit")
+        assert refused.returncode != 0
+        assert "run a newer version" in refused.stdout
+    with serving(hosts("last"), LAST) as restarted:
+        assert restarted.get("/readyz").is_success
 
 
 def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgres_url):
@@ -158,14 +173,14 @@ def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgr
         whole = buy(last, event, next(seats))
         broken = [each["name"] for each in post(last, f"{API}/invariants", {})["invariants"] if not each["holds"]]
         assert broken == ["refunded_has_happened", "invoices_add_up"]
-
-        audit = hosts("new").run(CHECKOUT, "frontrow", "audit")
-        assert audit.returncode == 0, audit.stdout
-        for order in (lost, both, later, partly):
-            assert last.get(f"{OFFICE}/orders/{order}/invoice.pdf").status_code == 200
+    audit = hosts("new").run(CHECKOUT, "frontrow", "audit")
+    assert audit.returncode == 0, audit.stdout
     # The command has migrated only FrontRow.
     with serving(host, CHECKOUT) as today:
         assert today.get("/readyz").is_success
+        send_form(today, "/sign-in", "/sign-in", name="Ottilie", password="a long curtain call")
+        for order in (lost, both, later, partly):
+            assert today.get(f"{OFFICE}/orders/{order}/invoice.pdf").status_code == 200
 
     documents = (
         "SELECT order_id::text, array_agg(CASE kind WHEN 'invoice' THEN total ELSE -total END ORDER BY position)"

@@ -1,9 +1,14 @@
-"""The changelog and the pinned names follow the list of releases in `benchmarks/release.py`."""
+"""The changelog, the pinned names and the breaking migrations follow the releases in `benchmarks/release.py`."""
 
 import re
 from pathlib import Path
 
+import pytest
+
 from benchmarks.release import COMMITS, VERSION
+from host.sign_in import openid
+from plugins import frontrow, gateway, liveboard
+from tests.released.releases import CHECKOUT, code_of
 
 HERE = Path(__file__).parent
 
@@ -17,3 +22,13 @@ def test_changelog_names_the_commit_of_each_release():
 def test_last_release_is_pinned():
     for folder in ("modules", "names", "signatures"):
         assert (HERE / folder / f"{VERSION}.txt").is_file(), "see Releases in CONTRIBUTING.md"
+
+
+@pytest.mark.parametrize("plugin", [frontrow, gateway, liveboard, openid], ids=lambda plugin: plugin.__name__)
+def test_newest_migration_of_the_last_release_is_the_last_breaking_one(plugin):
+    """An earlier one would let older hosts run beside today's, and a later one would stop the last release's hosts."""
+    info = plugin.quartet_info()
+    folder = code_of(VERSION) / info.migrations.relative_to(code_of(CHECKOUT))
+    released = sorted(file.name for file in folder.glob("*.sql"))
+    # The host treats a plugin's first file as breaking.
+    assert max([released[0], *info.breaking_migrations]) == released[-1], "see Releases in CONTRIBUTING.md"

@@ -1,11 +1,9 @@
-"""The last release and this checkout serve one site together. `QUARTET_TEST_UPGRADE=0.1.1,0.1.2` takes another pair."""
-
-import os
+"""The last release and this checkout serve one site together."""
 
 import pytest
 import trio
 
-from tests.released.releases import CHECKOUT, LAST, code_of
+from tests.released.releases import CHECKOUT, LAST
 from tests.released.side_by_side import upgrade
 
 
@@ -14,12 +12,9 @@ from tests.released.side_by_side import upgrade
 # A client that leaves during an answer leaves httpx's generators to the collector. The hosts are other processes.
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning", "ignore::ResourceWarning")
 def test_rolling_upgrade_fails_no_request_and_loses_nothing(postgres_url, redis_url, tmp_path):
-    old, new = os.environ.get("QUARTET_TEST_UPGRADE", f"{LAST},{CHECKOUT}").split(",")
-    assert code_of(old) != code_of(new)
-    tally = trio.run(upgrade, tmp_path, postgres_url, redis_url, old, new)
+    tally = trio.run(upgrade, tmp_path, postgres_url, redis_url, LAST, CHECKOUT)
     print(dict(sorted(tally.counts.items())))
     assert not tally.broken, "\n".join(tally.broken)
     assert tally.counts["strokes"]
-    if old in ("0.1.4", LAST):
-        assert tally.counts["imported tickets"]
-        assert tally.counts["office reservation: 303"]
+    assert tally.counts["imported tickets"]
+    assert tally.counts["office reservation: 303"]

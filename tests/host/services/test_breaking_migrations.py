@@ -78,6 +78,16 @@ async def test_earlier_version_starts_after_an_additive_file_and_not_after_a_bre
         await start(2)
 
 
+async def test_additive_file_keeps_earlier_versions_out_once_it_is_listed_as_breaking(start, postgres_url, tmp_path):
+    await start(1)
+    await start(2)
+    async with connected(postgres_url) as running:
+        assert await migrate(running, "plug", tmp_path / "2", ("0002_rows.sql",), LONG_S) == []
+    assert await start(2) == []
+    with pytest.raises(HostError, match=r"0002_rows\.sql .* run a newer version"):
+        await start(1)
+
+
 async def test_plugin_that_declares_nothing_refuses_every_later_file(start):
     await start(2, declares=False)
     with pytest.raises(HostError, match=r"0002_rows\.sql .* run a newer version"):
