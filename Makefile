@@ -144,7 +144,7 @@ test-engines: setup
 	@$(BIN)/python -m tests.browser.engines.programs
 	@CI=true $(BIN)/python -m pytest $(ENGINE_TESTS)
 
-## test-recordings: judge the gateway and the simulated providers by recordings of real providers; QUARTET_TEST_RECORDINGS names their folder
+## test-recordings: judge the gateway and the simulated providers by recordings of real providers; the first run fetches them from GitHub
 test-recordings: setup
 	@$(BIN)/python -m tests.plugins.gateway.real_answers
 

@@ -1,9 +1,7 @@
-"""Runs the recordings' own `replay.py`, and then our judges. It fails if any of them finds a fault."""
+"""Runs the judges on the recordings. It fails if one of them finds a fault."""
 
 import argparse
 import json
-import os
-import subprocess
 import sys
 import tempfile
 from collections import defaultdict
@@ -11,11 +9,13 @@ from pathlib import Path
 
 import trio
 
-from tests.plugins.gateway.real_answers import readers
+from tests.not_run import COULD_NOT_RUN
+from tests.plugins.gateway.real_answers import readers, sources
 from tests.plugins.gateway.real_answers.bills import bill
 from tests.plugins.gateway.real_answers.errors import judge_errors
 from tests.plugins.gateway.real_answers.plugin import CHARGES
-from tests.plugins.gateway.real_answers.recordings import FILE, VARIABLE, Recording, folder_of, load
+from tests.plugins.gateway.real_answers.recordings import Recording
+from tests.plugins.gateway.real_answers.replay import judge_replay
 from tests.plugins.gateway.real_answers.simulations import judge_simulated, judge_stand_ins, judge_vertex
 from tests.plugins.gateway.real_answers.stage import PATHS, open_stage
 from tests.plugins.gateway.real_answers.verdicts import Verdicts
@@ -56,33 +56,32 @@ def main(*arguments: str) -> int:
     parser.add_argument("--only", nargs="+", choices=_PARTS, default=_PARTS)
     parser.add_argument("--show", type=int, default=2, metavar="N", help="examples of each fault")
     options = parser.parse_args(arguments)
-    source = folder_of(Path.cwd())
-    if not source.exists() and not os.environ.get(VARIABLE):
-        print(f"NOT RUN: the recordings of real providers, because {source} is missing. {VARIABLE} can name a folder.")
+    try:
+        loaded = sources.load(Path.cwd())
+    except sources.WronglyNamed as error:
+        parser.error(str(error))
+    except sources.OutOfReach as error:
+        print(f"{COULD_NOT_RUN}the recordings of real providers are missing: {error}")
         return 0
-    if not (source / FILE).exists():
-        parser.error(f"{source} has no {FILE}")
-    recordings = [each for each in load(source) if options.word in each.name or options.word == each.provider]
+    recordings = [each for each in loaded if options.word in each.name or options.word == each.provider]
     if not recordings:
         parser.error(f"no recording matches {options.word!r}")
-    status = 0
+    answers = sum(recording.status == 200 for recording in recordings)
+    print(f"{answers:,} answers and {len(recordings) - answers:,} refusals", flush=True)
     verdicts = Verdicts()
-    if "replay" in options.only:
-        command = [sys.executable, "-B", str(source / "replay.py"), "--show", str(options.show), options.word]
-        status = subprocess.run(command, check=False).returncode
     if "simulations" in options.only:
         trio.run(judge_simulated, recordings, verdicts)
         judge_stand_ins(recordings, verdicts)
         trio.run(judge_vertex, recordings, verdicts)
         judge_written(recordings, verdicts)
-    for part, judge in {"refusals": judge_errors, "readers": _judge_readers}.items():
+    for part, judge in {"replay": judge_replay, "refusals": judge_errors, "readers": _judge_readers}.items():
         if part in options.only:
             with tempfile.TemporaryDirectory() as folder:
                 # Under root, the embedded Postgres runs as another user.
                 Path(folder).chmod(0o755)
                 judge(recordings, verdicts, Path(folder))
     print(verdicts.report(options.show))
-    return 1 if status or verdicts.failed.total() else 0
+    return 1 if verdicts.failed.total() else 0
 
 
 if __name__ == "__main__":

@@ -33,16 +33,21 @@ def documents_in(content: bytes) -> list[Json]:
     return [json.loads(line) for line in lines if line.startswith(b"{")]
 
 
-def leaves(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
-    """Each value that is not empty, with its dotted path."""
+def members(value: Any, path: str = "") -> Iterator[tuple[str, Any]]:
+    """Each text, number and truth value, with its dotted path."""
     if isinstance(value, dict):
         for name in sorted(value):
-            yield from leaves(value[name], f"{path}.{name}")
+            yield from members(value[name], f"{path}.{name}")
     elif isinstance(value, list):
         for item in value:
-            yield from leaves(item, path)
-    elif value:
+            yield from members(item, path)
+    elif value is not None:
         yield path, value
+
+
+def leaves(value: Any) -> Iterator[tuple[str, Any]]:
+    """The members that are not empty."""
+    return ((path, leaf) for path, leaf in members(value) if leaf)
 
 
 def _extend(whole: Json, delta: Json) -> None:

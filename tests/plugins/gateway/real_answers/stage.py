@@ -71,10 +71,10 @@ class Stage(ThreadingHTTPServer):
         reply = httpx.Response(streamed.status_code, headers=streamed.headers, content=content)
         return Exchange(api, body, reply, self.sent)
 
-    def play(self, recording: Recording, api: str, cache: str = "no-store") -> Exchange:
+    def play(self, recording: Recording, api: str, cache: str = "no-store", options: Json | None = None) -> Exchange:
         """Ask for the recorded answer. If its model would be asked in another API, a different model gives it."""
         self.recording = recording
-        body = _question(recording, api)
+        body = _question(recording, api) | (options or {})
         exchange = self.ask(api, body, cache=cache)
         if self.asked_api != recording.api:
             model = "other/model" if api == recording.api else SPEAKING_ONLY[recording.api]
@@ -131,7 +131,8 @@ def _question(recording: Recording, api: str) -> Json:
 
 
 @contextmanager
-def open_stage(folder: Path, **settings: Any) -> Iterator[Stage]:
+def open_stage(folder: Path, *, has_keys: bool = True, **settings: Any) -> Iterator[Stage]:
+    """Without keys, the gateway accepts any key, and has no filter."""
     for key in (*_KEYS, "provider"):
         (folder / key).write_text(key * 8)
     with Stage(("127.0.0.1", 0), _Handler) as stage:
@@ -139,12 +140,15 @@ def open_stage(folder: Path, **settings: Any) -> Iterator[Stage]:
         gateway = {
             "providers_from_environment": False,
             "providers": {name: access | own for name, own in _PROVIDERS.items()},
-            "virtual_keys": {key: {"key": {"file": str(folder / key)}} for key in _KEYS},
-            "filters": {"judge": {"except_keys": ["plain"], "allow": ["tokens"]}},
             "retries": {"rounds": 1},
             "breaker": {"failures": 10**6, "window": 1000},
         }
-        plugins = {"gateway": gateway | settings, "judge": {"file": str(shutil.copy(plugin.__file__, folder))}}
+        plugins = {"gateway": gateway}
+        if has_keys:
+            gateway["virtual_keys"] = {key: {"key": {"file": str(folder / key)}} for key in _KEYS}
+            gateway["filters"] = {"judge": {"except_keys": ["plain"], "allow": ["tokens"]}}
+            plugins["judge"] = {"file": str(shutil.copy(plugin.__file__, folder))}
+        gateway |= settings
         threading.Thread(target=stage.serve_forever, args=(0.01,), daemon=True).start()
         try:
             with (

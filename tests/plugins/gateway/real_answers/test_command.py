@@ -1,57 +1,84 @@
-"""`make test-recordings` finds its folder, fails on a fault, and says when it did not run."""
+"""`make test-recordings` finds its recordings, fails on a fault, and says when it could not run."""
 
-import json
-import lzma
 import shutil
-import subprocess
+from pathlib import Path
 
 import pytest
 
+from tests.checkouts import git
+from tests.not_run import COULD_NOT_RUN
+from tests.plugins.gateway.real_answers import sources
 from tests.plugins.gateway.real_answers.__main__ import main
-from tests.plugins.gateway.real_answers.recordings import FILE, VARIABLE, folder_of
+from tests.plugins.gateway.real_answers.kit import commit_cassettes, exchange, write_folder
 
-pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
+
+@pytest.fixture(autouse=True)
+def checkout(tmp_path, monkeypatch):
+    """A checkout without a source of recordings. A folder of the test stands for the public repository."""
+    (tmp_path / "checkout").mkdir()
+    monkeypatch.chdir(tmp_path / "checkout")
+    git(".", "init", "--quiet")
+    monkeypatch.delenv(sources.FOLDER_VARIABLE, raising=False)
+    monkeypatch.delenv(sources.MIRROR_VARIABLE, raising=False)
+    monkeypatch.setattr(sources, "REPOSITORY", (tmp_path / "public").as_uri())
+    return Path.cwd()
 
 
 @pytest.fixture
-def folder(tmp_path, monkeypatch):
-    (tmp_path / "checkout").mkdir()
-    monkeypatch.chdir(tmp_path / "checkout")
-    monkeypatch.delenv(VARIABLE, raising=False)
+def folder(tmp_path):
     return tmp_path / "shared/recordings"
 
 
-def record(folder, replay_status=0, **request):
-    choice = {"index": 0, "message": {"role": "assistant", "content": "Good day."}, "finish_reason": "stop"}
-    row = {"name": "invented", "turn": 0, "host": "api.openai.com", "path": "/v1/chat/completions", "status": 200}
-    row["request"] = {"model": "gpt-4o", "messages": [{"role": "user", "content": "hello"}], **request}
-    row["json"] = {"choices": [choice], "usage": {"prompt_tokens": 3, "completion_tokens": 2}}
-    row["type"] = "application/json"
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / FILE).write_bytes(lzma.compress(json.dumps(row).encode()))
-    (folder / "replay.py").write_text(f"raise SystemExit({replay_status})")
+@pytest.fixture
+def public(tmp_path, monkeypatch):
+    """The repository, in which a later commit has changed the cassette."""
+    pinned = commit_cassettes(tmp_path / "public", {"invented/hello": [exchange()]})
+    commit_cassettes(tmp_path / "public", {"invented/hello": []})
+    monkeypatch.setattr(sources, "COMMIT", pinned)
+    return tmp_path / "public"
 
 
-def test_a_missing_folder_is_announced_and_a_wrongly_named_one_fails(folder, monkeypatch, capsys):
+def test_without_a_source_the_command_says_that_it_could_not_run(capsys):
     assert main() == 0
-    assert capsys.readouterr().out.startswith(f"NOT RUN: the recordings of real providers, because {folder} is")
-    monkeypatch.setenv(VARIABLE, str(folder))
+    assert capsys.readouterr().out.startswith(f"{COULD_NOT_RUN}the recordings of real providers are missing")
+
+
+@pytest.mark.parametrize("variable", [sources.FOLDER_VARIABLE, sources.MIRROR_VARIABLE])
+def test_a_wrongly_named_source_fails(variable, tmp_path, monkeypatch):
+    monkeypatch.setenv(variable, str(tmp_path / "nothing"))
     with pytest.raises(SystemExit, match="2"):
         main()
 
 
+def test_the_pinned_commit_is_fetched_once_and_gives_what_a_folder_gives(checkout, public, folder):
+    fetched = sources.load(checkout)
+    shutil.rmtree(public)
+    assert sources.load(checkout) == fetched
+    shutil.rmtree(checkout / ".cache")
+    write_folder(folder)
+    assert sources.load(checkout) == fetched
+
+
+@pytest.mark.parametrize("form", [str, Path.as_uri])
+def test_a_mirror_comes_before_the_folder_beside_the_checkout(form, checkout, public, folder, monkeypatch):
+    write_folder(folder, user="of the folder")
+    mirror = public.rename(public.with_name("mirror"))
+    monkeypatch.setenv(sources.MIRROR_VARIABLE, form(mirror))
+    (recording,) = sources.load(checkout)
+    assert "user" not in recording.request
+
+
 def test_a_clone_finds_the_folder_beside_its_origin(folder, tmp_path):
-    record(folder)
-    subprocess.run(["git", "init", "--quiet"], check=True)
-    subprocess.run(["git", "clone", "--quiet", ".", tmp_path / "far/clone"], check=True)
-    assert folder_of(tmp_path / "far/clone") == folder
+    write_folder(folder)
+    git(".", "clone", "--quiet", ".", tmp_path / "far/clone")
+    assert len(sources.load(tmp_path / "far/clone")) == 1
 
 
-def test_the_replay_and_the_judges_each_decide_the_result(folder, capsys):
-    record(folder)
+def test_the_judges_decide_the_result(folder, capsys):
+    write_folder(folder)
     assert main("--only", "replay", "simulations", "readers") == 0
-    assert "bills: 0 of 3 wrong" in capsys.readouterr().out
-    record(folder, replay_status=1)
-    assert main("--only", "replay") == 1
-    record(folder, temperature=-1)
-    assert main("--only", "replay", "simulations") == 1
+    printed = capsys.readouterr().out
+    assert "replayed answers: 0 of 3 wrong" in printed
+    assert "bills: 0 of 3 wrong" in printed
+    write_folder(folder, temperature=-1)
+    assert main("--only", "simulations") == 1
