@@ -3,8 +3,12 @@
 The requests go through a demo gateway and bypass the cache. The first of two simulated providers resets
 its connections and later returns. No request may fail before its first token. A stream that had already begun must
 end with an error event. `failed` counts the requests that break either rule.
+
+The seed chooses the moment of the kill. The servers and the clock are real, so a seed does not repeat the result.
 """
 
+import random
+import secrets
 import time
 from collections import Counter
 from dataclasses import dataclass, field
@@ -34,6 +38,9 @@ class ProofRequest(BaseModel):
 
     rate: Annotated[int, Field(ge=10, le=500)] = 200
     seconds: Annotated[float, Field(ge=1, le=60), BeforeValidator(refuse_truth_value)] = 3.0
+    seed: Annotated[int, Field(ge=0, le=2**53 - 1), BeforeValidator(refuse_truth_value)] | None = Field(
+        None, description="Chooses the moment of the kill. It is random by default."
+    )
 
 
 @dataclass(slots=True)
@@ -72,23 +79,26 @@ class Proof:
         self._is_running = True
         began = trio.current_time()
         tally = _Tally()
+        seed = secrets.randbits(32) if request.seed is None else request.seed
+        kill_after_s = random.Random(seed).uniform(request.seconds / 6, request.seconds / 2)
         primary.heal()
         try:
             async with trio.open_nursery() as nursery:
-                nursery.start_soon(self._kill_and_heal, primary, request.seconds)
+                nursery.start_soon(self._kill_and_heal, primary, kill_after_s, request.seconds / 3)
                 for number in range(round(request.rate * request.seconds)):
                     await trio.sleep_until(began + number / request.rate)
                     nursery.start_soon(self._ask, number, tally)
         finally:
             primary.heal()
             self._is_running = False
-        self.latest = _result(request, tally, (trio.current_time() - began) * 1000)
+        result = _result(request, tally, (trio.current_time() - began) * 1000)
+        self.latest = result | {"seed": seed, "kill_after_ms": round(kill_after_s * 1000, 1)}
         return self.latest
 
-    async def _kill_and_heal(self, primary: SimulatedProvider, seconds: float) -> None:
-        await trio.sleep(seconds / 3)
-        primary.break_with(Fault(kind="refuse", duration=seconds / 3))
-        await trio.sleep(seconds / 3)
+    async def _kill_and_heal(self, primary: SimulatedProvider, kill_after_s: float, outage_s: float) -> None:
+        await trio.sleep(kill_after_s)
+        primary.break_with(Fault(kind="refuse", duration=outage_s))
+        await trio.sleep(outage_s)
         primary.heal()
 
     async def _ask(self, number: int, tally: _Tally) -> None:

@@ -79,7 +79,7 @@ class LookupRequest(RequestBody):
 class ProofRequest(RequestBody):
     """How much of the simulated network to play."""
 
-    seed: int = Field(0, ge=0, le=2**53 - 1, description="The first seed.")
+    seed: int | None = Field(None, ge=0, le=2**53 - 1, description="The first seed. It is random by default.")
     seeds: int = Field(50, ge=1, le=PROOF_SEEDS_MAX, description="The number of consecutive seeds.")
 
     _only_numbers = field_validator("seed", "seeds", mode="before")(_refuse_boolean)

@@ -357,8 +357,9 @@ class RoomRoutes:
         wish: ProofRequest = await request.json(ProofRequest)
         if wish.seeds > VISITOR_SEEDS_MAX and not self.rooms.visitors.is_admin(request.scope):
             raise HttpProblem(403, f"a visitor may run {VISITOR_SEEDS_MAX} seeds at once; more need the admin token")
+        seed = secrets.randbits(32) if wish.seed is None else wish.seed
         async with self._proofs.take(request.scope):
-            answer = await self.simulator.call(play, wish.seed, wish.seeds)
+            answer = await self.simulator.call(play, seed, wish.seeds)
         self.simulated.update(answer["counts"], saved=answer["operations"], converged=answer["converged"])
         return json_response(answer)
 

@@ -66,6 +66,16 @@ class RunRequest(BaseModel):
     lesson: str = Field("", max_length=100)
 
 
+class FailoverRequest(BaseModel):
+    """The options of the failover proof. The body may be empty."""
+
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    seed: int | None = Field(
+        None, ge=0, lt=1 << 53, description="Chooses the moment of the kill. It is random by default."
+    )
+
+
 class FailoverResult(BaseModel):
     """The result of killing the leader. A cluster of the proof's own is gone by then, so it comes with its replay."""
 
@@ -79,6 +89,8 @@ class FailoverResult(BaseModel):
     acknowledged: int = Field(description="Writes of this run that a leader acknowledged.")
     lost: int = Field(description="Acknowledged writes that the read missed; 0 without `read_back`.")
     elapsed_ms: float
+    seed: int = Field(0, description="The seed that chose the moment of the kill.")
+    acknowledged_before_kill: int = Field(0, description="Writes that the old leader acknowledged before the kill.")
     writes: int = Field(0, description="Writes that this run sent.")
     unanswered: int = Field(0, description="Writes that waited for their answer at the kill.")
     unanswered_kept: int = Field(0, description="Those of them that the read found. Raft may keep or drop each.")
@@ -202,11 +214,13 @@ class LabRoutes:
         "POST",
         FAILOVER,
         "Kill the leader in the middle of 300 writes, and read them back from the next",
+        request=FailoverRequest,
         responses={200: FailoverResult, 409: "The leader is being killed by somebody else", 429: _BUSY, 503: _DOWN},
     )
     async def failover(self, request: Request) -> Response:
         self.shares.take(request.scope)
-        return json_response(await self.visitors.prove(request.scope))
+        wish = await _failover_request(request)
+        return json_response(await self.visitors.prove(request.scope, wish.seed))
 
     @Operation(
         "POST",
@@ -361,6 +375,14 @@ class LabRoutes:
     async def page_for(self, request: Request) -> dict[str, Any]:
         """The page's content with the caller's permissions, so that the right buttons are there from the start."""
         return await self.page(request.params) | {"permissions": permissions_of(self._ctx, request).model_dump()}
+
+
+async def _failover_request(request: Request) -> FailoverRequest:
+    """Clients may send no body, or any empty JSON document."""
+    body = await request.body()
+    if not body.strip() or await request.json() in (None, [], ""):
+        return FailoverRequest()
+    return await request.json(FailoverRequest)
 
 
 OPERATIONS: Final = operations_of(LabRoutes, without=[FAILOVER, REPLAYS])

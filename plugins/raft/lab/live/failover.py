@@ -1,8 +1,14 @@
-"""The failover proof: kill the leader in the middle of 300 writes, and read them all back from the next leader."""
+"""The failover proof: kill the leader in the middle of 300 writes, and read them all back from the next leader.
+
+The seed chooses the moment of the kill. The nodes and the clock are real, so a seed does not repeat the result.
+"""
 
 import contextlib
+import random
+import secrets
 import shutil
 import time
+from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -14,33 +20,56 @@ from plugins.raft.lab import actions
 from plugins.raft.lab.live.clients import PROOF_KEY, LabStore
 from plugins.raft.lab.live.cluster import Cluster
 from plugins.raft.lab.live.operator import Operator
-from plugins.raft.lab.live.proof_writes import ProofWrites
+from plugins.raft.lab.live.proof_writes import CLIENTS, ProofWrites
 from plugins.raft.lab.recording.replay_documents import replay_document
 from plugins.raft.settings import Settings
 
-ROUNDS_BEFORE: Final = 4
-"""Rounds of writes before the round that the kill interrupts. One more round goes to the next leader."""
+ROUNDS: Final = 6
+ROUNDS_BEFORE: Final = ROUNDS - 2
+"""The most rounds of writes before the round that the kill interrupts. At least one round goes to the next leader."""
+INTERRUPTED_MIN: Final = 10
 LED_TIMEOUT_S: Final = 5.0
 OWN_CLUSTER_TIMEOUT_S: Final = 20.0
 REPLAY_TAIL_S: Final = 0.2
 """How long a cluster of the proof's own runs on, so that its replay shows the old leader catching up."""
 
 
-async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) -> dict[str, Any]:
+@dataclass(frozen=True, slots=True)
+class _Kill:
+    """The kill comes after `rounds_before` whole rounds, and interrupts the last `interrupted` writes of the next."""
+
+    rounds_before: int
+    interrupted: int
+
+
+def _kill_of(seed: int) -> _Kill:
+    chance = random.Random(seed)
+    rounds_before = chance.randint(1, ROUNDS_BEFORE)
+    interrupted = chance.randrange(INTERRUPTED_MIN, CLIENTS)
+    return _Kill(rounds_before, interrupted)
+
+
+async def prove_failover(
+    cluster: Cluster, operator: Operator, store: LabStore, seed: int | None = None
+) -> dict[str, Any]:
     """Run one failover, and count this run's writes. `reason` explains any verdict but "holds". Raises HttpProblem.
 
-    The old leader is started again at the end, also after a cancellation.
+    The old leader is started again at the end, also after a cancellation. The seed is random unless one is given.
     """
+    seed = secrets.randbits(32) if seed is None else seed
+    kill = _kill_of(seed)
     started = time.perf_counter()
     operator.touch()
     await cluster.wait_for_leader(LED_TIMEOUT_S)
     writes = ProofWrites(cluster, store, LED_TIMEOUT_S)
     await writes.begin()
-    await writes.write_rounds(ROUNDS_BEFORE)
+    await writes.write_rounds(kill.rounds_before)
+    await writes.write_rounds(1, CLIENTS - kill.interrupted)
+    acknowledged_before_kill = len(writes.acknowledged)
     await cluster.wait_for_leader(LED_TIMEOUT_S)
     old = cluster.leader_runner().id
     at_us = cluster.now_us()
-    unanswered = await _kill_during_a_round(cluster, operator, writes)
+    unanswered = await _kill_during_a_round(cluster, operator, writes, kill.interrupted)
     try:
         await cluster.wait_for_leader(LED_TIMEOUT_S)
         document: dict[str, Any] = {
@@ -57,11 +86,13 @@ async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) 
             "unanswered_kept": 0,
         }
         if cluster.leader:
-            await writes.write_rounds(1)
+            await writes.write_rounds(ROUNDS - kill.rounds_before - 1)
             document |= await _check(cluster, writes, unanswered)
     finally:
         await operator.revive(old)
     return document | {
+        "seed": seed,
+        "acknowledged_before_kill": acknowledged_before_kill,
         "writes": writes.sent,
         "acknowledged": len(writes.acknowledged),
         "linearizable": cluster.history.verdict,
@@ -69,7 +100,7 @@ async def prove_failover(cluster: Cluster, operator: Operator, store: LabStore) 
     }
 
 
-async def prove_on_own_cluster(folder: Path, threads: trio.CapacityLimiter) -> dict[str, Any]:
+async def prove_on_own_cluster(folder: Path, threads: trio.CapacityLimiter, seed: int | None = None) -> dict[str, Any]:
     """Run the proof on five new nodes with their logs in `folder`, and add its replay. Raises HttpProblem 503."""
     cluster = Cluster(Settings.model_validate({}), folder, threads)
     document = None
@@ -79,7 +110,7 @@ async def prove_on_own_cluster(folder: Path, threads: trio.CapacityLimiter) -> d
             await nursery.start(cluster.run)
             cluster.begin_segment()
             begun_us = cluster.now_us()
-            document = await _prove_until_decided(cluster)
+            document = await _prove_until_decided(cluster, seed)
             await trio.sleep(REPLAY_TAIL_S)
             recording = cluster.recorder.export(cluster.now_us(), (cluster.now_us() - begun_us) / 1e6)
             document |= {"cluster": "own", "replay": await trio.to_thread.run_sync(replay_document, recording)}
@@ -92,21 +123,21 @@ async def prove_on_own_cluster(folder: Path, threads: trio.CapacityLimiter) -> d
     return document
 
 
-async def _prove_until_decided(cluster: Cluster) -> dict[str, Any]:
+async def _prove_until_decided(cluster: Cluster, seed: int | None) -> dict[str, Any]:
     """A stall of the machine or of its disk can depose a leader in the middle of the proof."""
     store = LabStore(cluster, LED_TIMEOUT_S)
     operator = Operator(cluster, store, LED_TIMEOUT_S)
     while True:
         with contextlib.suppress(HttpProblem):
-            document = await prove_failover(cluster, operator, store)
+            document = await prove_failover(cluster, operator, store, seed)
             # An undecided check stays so on these nodes.
             if document["verdict"] != "unknown" or document["linearizable"] == "unknown":
                 return document
         await trio.sleep(cluster.settings.heartbeat)
 
 
-async def _kill_during_a_round(cluster: Cluster, operator: Operator, writes: ProofWrites) -> set[bytes]:
-    """Kill the leader when it has taken a round of writes into its log, and return those that it never answered.
+async def _kill_during_a_round(cluster: Cluster, operator: Operator, writes: ProofWrites, count: int) -> set[bytes]:
+    """Kill the leader when it has taken `count` writes into its log, and return those that it never answered.
 
     A cancellation waits until that is done. Raises HttpProblem if somebody else has killed or removed the leader.
     """
@@ -115,7 +146,7 @@ async def _kill_during_a_round(cluster: Cluster, operator: Operator, writes: Pro
     refusal = None
     with trio.CancelScope(shield=True):
         async with trio.open_nursery() as clients:
-            numbers = writes.start_round(clients)
+            numbers = writes.start_round(clients, count)
             # A commit takes several more turns of the event loop. A timer could miss that moment on a busy machine.
             while clients.child_tasks and leader.node.log.last_index == last_index and cluster.leader == leader.id:
                 await trio.lowlevel.checkpoint()

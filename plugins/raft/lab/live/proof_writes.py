@@ -49,22 +49,22 @@ class ProofWrites:
         with contextlib.suppress(HttpProblem):
             await self._store.write(Operation("put", PROOF_KEY, self._token), None, None)
 
-    def start_round(self, nursery: trio.Nursery) -> set[bytes]:
-        """Let each client send one write, and return the writes' numbers."""
-        numbers = [b"%d" % (self.sent + client + 1) for client in range(CLIENTS)]
-        self.sent += CLIENTS
+    def start_round(self, nursery: trio.Nursery, clients: int = CLIENTS) -> set[bytes]:
+        """Let so many clients send one write each, and return the writes' numbers."""
+        numbers = [b"%d" % (self.sent + client + 1) for client in range(clients)]
+        self.sent += clients
         for number in numbers:
             nursery.start_soon(self._write, number)
         return set(numbers)
 
-    async def write_rounds(self, rounds: int) -> None:
+    async def write_rounds(self, rounds: int, clients: int = CLIENTS) -> None:
         """Write until so many rounds are acknowledged. A change of leader costs a round, so it tries a few more."""
-        wanted = len(self.acknowledged) + rounds * CLIENTS
+        wanted = len(self.acknowledged) + rounds * clients
         deadline = trio.current_time() + self._patience_s
         for _ in range(rounds + 3):
             await self._cluster.wait_for_leader(self._patience_s)
             async with trio.open_nursery() as nursery:
-                self.start_round(nursery)
+                self.start_round(nursery, clients)
             if len(self.acknowledged) >= wanted or trio.current_time() >= deadline:
                 return
 

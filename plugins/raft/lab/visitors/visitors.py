@@ -74,29 +74,29 @@ class Visitors:
                 return await self._keys.do(visitor, action)
             return await self._change(visitor, action)
 
-    async def prove(self, scope: Scope) -> dict[str, Any]:
+    async def prove(self, scope: Scope, seed: int | None = None) -> dict[str, Any]:
         """Run the failover proof: on the shared lab for those who may break it, or else on a cluster of its own."""
         settings = self._cluster.settings
         if self._shares.is_admin(scope):
             async with self._lock:
                 await self.faults.give_way(None)
-                return await prove_failover(self._cluster, self._operator, self._store)
+                return await prove_failover(self._cluster, self._operator, self._store, seed)
         self._limiter.take(scope, thing=False)
         if settings.visitors_may_break and settings.nodes >= 3 and 2 * settings.election_timeout < WAIT_S:
             async with self._turn(scope):
-                if (document := await self._prove_on_shared_lab()) is not None:
+                if (document := await self._prove_on_shared_lab(seed)) is not None:
                     return document
         async with self._own_clusters.take(scope):
-            return await prove_on_own_cluster(self._ctx.data_dir / "proof", self._ctx.threads)
+            return await prove_on_own_cluster(self._ctx.data_dir / "proof", self._ctx.threads, seed)
 
-    async def _prove_on_shared_lab(self) -> dict[str, Any] | None:
+    async def _prove_on_shared_lab(self, seed: int | None) -> dict[str, Any] | None:
         """Return None if the lab gave no verdict, as it may just after other visitors' faults."""
         await self.faults.give_way(None)
         # What is still broken is an administrator's doing, and stays.
         if self._operator.is_broken:
             return None
         try:
-            document = await prove_failover(self._cluster, self._operator, self._store)
+            document = await prove_failover(self._cluster, self._operator, self._store, seed)
         except HttpProblem as problem:
             if problem.status != 503:
                 raise

@@ -5,6 +5,8 @@ from typing import Any
 
 import httpx
 import pytest
+import trio
+import trio.testing
 
 from host.api import Receive, Scope, Send
 from host.testing import host_process
@@ -89,6 +91,30 @@ async def test_a_stream_that_fails_after_keep_alives_fails_the_failover_proof() 
     result = await Proof(app, SimulatedProvider("p", "openai", now_unix_s=float)).run(ProofRequest(rate=10, seconds=1))
     assert (result["verdict"], result["failed"], result["streams_cut_silently"]) == ("broke", 3, 1)
     assert result["failed_before_first_token"] == 2
+
+
+async def test_each_failover_proof_draws_a_seed_that_chooses_the_moment_of_the_kill(
+    autojump_clock: trio.testing.MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def app(scope: Scope, receive: Receive, send: Send) -> None:
+        await send({"type": "http.response.start", "status": 200, "headers": []})
+        await send({"type": "http.response.body", "body": b"{}"})
+
+    killed_at: list[float] = []
+    monkeypatch.setattr(SimulatedProvider, "break_with", lambda *_: killed_at.append(trio.current_time()))
+    proof = Proof(app, SimulatedProvider("p", "openai", now_unix_s=float))
+
+    async def run(seed: int | None) -> Any:
+        began = trio.current_time()
+        result = await proof.run(ProofRequest(rate=10, seconds=6, seed=seed))
+        assert (killed_at.pop() - began) * 1000 == pytest.approx(result["kill_after_ms"], abs=0.1)
+        return result
+
+    drawn = await run(None)
+    assert drawn["seed"] != (await run(None))["seed"]
+    assert drawn["kill_after_ms"] == (await run(drawn["seed"]))["kill_after_ms"]
+    assert (await run(0))["kill_after_ms"] == 2688.8
+    assert (await run(1))["kill_after_ms"] == 1268.7
 
 
 @pytest.mark.slow

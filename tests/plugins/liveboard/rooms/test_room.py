@@ -299,6 +299,19 @@ async def test_proof_holds(host) -> None:
     assert (answer["verdict"], answer["converged"]) == ("holds", 5)
 
 
+async def test_each_proof_is_new_and_its_seed_repeats_it(host) -> None:
+    async def prove(**body: int) -> dict[str, object]:
+        answer = await host.http.post("/api/liveboard/proof", json={"seeds": 2, **body})
+        return answer.raise_for_status().json() | {"elapsed_ms": 0}
+
+    first = await prove()
+    second = await prove()
+    assert first["seed"] != second["seed"]
+    assert first["digest"] != second["digest"]
+    assert await prove(seed=first["seed"]) == first
+    assert (await prove(seed=0))["seed"] == 0
+
+
 async def test_drain_sends_everybody_away_to_come_back(postgres_url, redis_url, tmp_path) -> None:
     client = Client()
     async with open_host(postgres_url, redis_url, tmp_path) as host, client.connected(host.url, "room"):

@@ -37,12 +37,23 @@ def before_the_read(monkeypatch: pytest.MonkeyPatch, act: Callable[[], Awaitable
 
 async def test_each_run_kills_the_leader_amid_its_own_writes(tmp_path: Path, clock: SteadyClock) -> None:
     async with running_lab(tmp_path, CALM) as lab:
+        seeds = set()
         for _ in range(2):
             proof = await prove(lab)
+            seeds.add(proof["seed"])
             assert (proof["verdict"], proof["linearizable"], proof["lost"]) == ("holds", "ok", 0)
             assert proof["acknowledged"] >= 250
             assert 0 < proof["unanswered"] <= proof["writes"] - proof["acknowledged"]
+        assert len(seeds) == 2
         assert [len(value) for value in lab.cluster.document()["kv"].values()] == [8]
+
+
+async def test_seed_chooses_the_moment_of_the_kill(tmp_path: Path, clock: SteadyClock) -> None:
+    async with running_lab(tmp_path, CALM) as lab:
+        proofs = [await prove_failover(lab.cluster, lab.operator, lab.store, seed) for seed in (0, 1, 0)]
+    assert [proof["acknowledged_before_kill"] for proof in proofs] == [214, 104, 214]
+    assert [proof["unanswered"] for proof in proofs] == [36, 46, 36]
+    assert [proof["writes"] for proof in proofs] == [300] * 3
 
 
 @pytest.mark.parametrize(("stored", "lost", "reason"), [(b" ", 1, "lacks"), (b" 7 7 ", 0, "twice")])
