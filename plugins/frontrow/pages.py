@@ -29,6 +29,7 @@ from plugins.frontrow.sale.shop import DOCUMENTS, Shop, read_settings
 from plugins.frontrow.sale.shop_routes import SHOP, shop_document
 from plugins.frontrow.sale.venues import SeatMap
 from plugins.frontrow.stampede.demo.limits import COMPARISON_MAX, STAMPEDE_MAX
+from plugins.frontrow.stampede.http_figure import read_http_figure
 from plugins.frontrow.stampede.run_store import VISITORS_RUNS_KEPT
 from plugins.frontrow.texts import (
     Language,
@@ -68,6 +69,7 @@ class SalePages:
         self._plugin = plugin
         self._last_shop = Shop()
         self._recorded_comparison = json.loads(_RECORDING.read_bytes())
+        self._http_figure = read_http_figure()
         self._event_contexts: LRUCache[object, tuple[object, dict[str, Any]]] = LRUCache(CONTEXTS_MAX)
 
     @property
@@ -95,7 +97,8 @@ class SalePages:
         stampede, offer = self._front_row.stampede, self._offer(request)
         newest = await stampede.comparison_routes.newest() if offer["is_admin"] else None
         comparison = {"comparison": newest or self._recorded_comparison, "is_recorded": newest is None}
-        return await stampede.run_routes.page_of_runs(request.params) | comparison | offer
+        method = {"wave_size": self._plugin.settings.wave_size, "over_http": self._http_figure}
+        return await stampede.run_routes.page_of_runs(request.params) | comparison | offer | method
 
     def _offer(self, request: Request) -> dict[str, Any]:
         """The faults and sizes that this reader may choose, and how many runs are kept."""

@@ -46,7 +46,7 @@ export class Audits {
   #tell() {
     if (this.#audit === null || performance.now() < this.#keepWordsUntil_ms) return;
     const at = toDate(this.#audit.checked_at);
-    this.#words.textContent = `Counted at ${timeOfDay(at)}, ${ago(at, new Date())} (${this.#audit.cause}), in ${span(this.#audit.elapsed_ms)} of SQL. Every minute, after every fault, and now if you like.`;
+    this.#words.textContent = `Counted at ${timeOfDay(at)}, ${ago(at, new Date())} (${this.#audit.cause}), in ${span(this.#audit.elapsed_ms)} of SQL. The host also counts by itself, at intervals.`;
   }
 
   async #ask() {
