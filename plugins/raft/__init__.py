@@ -109,7 +109,7 @@ def quartet_card(ctx: PluginContext, state: RaftLab) -> Card:
     return Card(
         title="Raft lab",
         href="/raft-lab",
-        hard_thing="Five servers agree while one dies",
+        hard_thing="Five nodes agree while one dies",
         promise="Kill the leader: another takes over, and nothing that was committed is lost.",
         figures=state.figures,
         proof_url=routes.FAILOVER,

@@ -134,6 +134,7 @@ def test_a_run_that_breaks_a_promise_plays_on_the_page(open_page: Open) -> None:
     page = open_page("/raft-lab#rules-table").page
     row = page.locator("#rules tr", has_text="vote once")
     row.scroll_into_view_if_needed()
+    page.evaluate("() => { Math.random = () => 0; }")
     row.get_by_role("button", name="Leave it out").click()
     row.get_by_role("button", name="Watch it").click()
     expect(page.locator("#recorded")).to_contain_text("VoteOnce is broken")

@@ -8,6 +8,8 @@ from tests.browser.conftest import Open
 
 pytestmark = pytest.mark.browser
 
+SEARCH_FROM_SEED_0 = "() => { Math.random = () => 0; }"
+
 
 def figure(page: Page, name: str) -> Locator:
     found = page.locator(f"#raft-{name}")
@@ -44,6 +46,7 @@ def test_each_figure_goes_on_from_its_recording(open_page: Open) -> None:
 
     rule = figure(page, "rules").locator("tr", has_text="fsync before reply")
     expect(rule).to_contain_text("CommitDurable broke after 1 seed")
+    page.evaluate(SEARCH_FROM_SEED_0)
     rule.get_by_role("button").click()
     expect(rule.get_by_role("status")).to_contain_text("CommitDurable is broken")
 
@@ -82,6 +85,7 @@ def test_search_that_is_stopped_and_started_again_runs_once(open_page: Open) -> 
         held.append(route)
 
     page.route("**/search", hold)
+    page.evaluate(SEARCH_FROM_SEED_0)
     rule.get_by_role("button").click(click_count=3)
     # The browser reports requests in order, so every search has been seen once this one is answered.
     page.evaluate("fetch('/livez').then((answer) => answer.status)")

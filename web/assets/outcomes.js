@@ -2,6 +2,26 @@
 
 import { counted, span } from "./format.js";
 
+/**
+ * What each proof's seed chose. Only Liveboard's proof is a simulation, so only its seed repeats the result.
+ * @type {Record<string, (result: any) => string>}
+ */
+const SEEDS = {
+  frontrow: ({ seed }) => `Seed ${seed} chose the order of the buyers.`,
+  raft: ({ seed, acknowledged_before_kill }) => `Seed ${seed} put the kill after ${counted(acknowledged_before_kill, "write")}.`,
+  liveboard: ({ seed, seeds }) => `To repeat: quartet liveboard soak --seed ${seed} --seeds ${seeds}`,
+  gateway: ({ seed, kill_after_ms }) => `Seed ${seed} put the kill at ${span(kill_after_ms)}.`,
+};
+
+/**
+ * @param {string} plugin
+ * @param {any} result of its proof
+ * @returns {string} "" if the result has no seed
+ */
+export function seedWords(plugin, result) {
+  return typeof result?.seed === "number" ? (SEEDS[plugin]?.(result) ?? "") : "";
+}
+
 /** @type {Record<string, (result: any) => string>} */
 export const OUTCOMES = {
   frontrow: ({ booked, rejected, oversold, elapsed_ms }) =>

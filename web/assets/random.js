@@ -1,4 +1,9 @@
-// Random numbers that repeat, for pictures and demonstrations. Pure.
+// Seeds, and random numbers that repeat, for pictures and demonstrations.
+
+/** A seed for a new attack, of at most nine digits. */
+export function newSeed() {
+  return Math.floor(Math.random() * 1e9);
+}
 
 /**
  * Numbers from 0 to 1 that follow from the seed (mulberry32).

@@ -12,7 +12,7 @@ import { situation } from "./ring/situation.js";
 import { TimelineData } from "./timeline/timeline-data.js";
 import { Lab } from "./live/live.js";
 import { Model } from "./model.js";
-import { record } from "./replay/runs.js";
+import { record, showRunLink } from "./replay/runs.js";
 import { Rewind } from "./ring/rewind.js";
 import { RaftRing } from "./ring/ring.js";
 import { Routine } from "./ring/routine.js";
@@ -144,6 +144,7 @@ async function replay(id) {
       await player.load((await record({ lesson })).id);
     });
     offerBranch(player, model.ids, begin);
+    showRunLink(query.get("run"));
     const step = Number.parseInt(query.get("step") ?? "", 10);
     if (step >= 0) await player.goTo(step).catch(showProblem);
     begin();

@@ -3,7 +3,7 @@
 import { askForToken } from "../admin-token.js";
 import { html, setDisabled, write, writeIn } from "../dom.js";
 import { explain, Problem, reach, requestJson } from "../fetch.js";
-import { OUTCOMES } from "../outcomes.js";
+import { OUTCOMES, seedWords } from "../outcomes.js";
 import { writeWithManualLinks } from "../manual-links.js";
 import { follow, RUNNING } from "../overview.js";
 import { LiveNumber } from "./live-number.js";
@@ -160,8 +160,10 @@ export class ProofCard extends HTMLElement {
 
   /** @param {any} result */
   #showResult(result, prefix = "") {
-    const outcome = OUTCOMES[this.getAttribute("plugin") ?? ""]?.(result);
+    const plugin = this.getAttribute("plugin") ?? "";
+    const outcome = OUTCOMES[plugin]?.(result);
     this.#say(String(result?.verdict ?? "unknown"), outcome ? prefix + outcome : "");
+    writeIn(this, "[data-seed]", seedWords(plugin, result));
     void this.#showEvidence(result?.url, prefix !== "");
     this.dispatchEvent(new CustomEvent("proved", { bubbles: true, detail: result }));
   }
@@ -178,6 +180,7 @@ export class ProofCard extends HTMLElement {
       mark.verdict = verdict;
     }
     writeIn(this, "[data-outcome]", words);
+    writeIn(this, "[data-seed]", "");
   }
 
   /**

@@ -1,6 +1,7 @@
 // The proof in sentences, while it runs and when it is over. Pure.
 
 import { count, counted, span } from "../../assets/format.js";
+import { seedWords } from "../../assets/outcomes.js";
 
 /**
  * @param {any} result
@@ -20,7 +21,8 @@ export function proofWords(result) {
     ...(result?.failed > early ? [`${counted(result.failed - early, "stream")} broke off without a proper error.`] : []),
     `${count(early)} failed before the first token.`,
     ...(times.length > 0 ? [`${times.join(", ")}.`] : []),
-  ].join(" ");
+    seedWords("gateway", result),
+  ].join(" ").trimEnd();
 }
 
 /** Counts the proof's own requests among the steps of all. */

@@ -4,7 +4,7 @@ import { ProofControl } from "./proof-control.js";
 import { ProofCount, proofWords } from "./proof-words.js";
 
 const URL_PATH = "/api/gateway/proof";
-/** Long enough to be watched: the kill comes after a third of it, the return after two. */
+/** Long enough to be watched: the provider is down for a third of this time. */
 const BODY = { rate: 200, seconds: 6 };
 
 export class GatewayProof extends ProofControl {

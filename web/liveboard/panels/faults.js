@@ -1,7 +1,7 @@
 // The controls that break things: what arrives, the connection, the server; and drawing on both sides of the break.
 
 import { inWords } from "/assets/fetch.js";
-import { seeded } from "/assets/random.js";
+import { newSeed, seeded } from "/assets/random.js";
 import { Board } from "../client/board.js";
 import { byId, fieldById } from "../page/elements.js";
 import { askBoard } from "../page/address.js";
@@ -39,16 +39,25 @@ export function setUpFaults(editor, place) {
     for (const button of buttons) if (button.getAttribute("aria-pressed") === "true") set(button, false);
     note("Healed.");
   });
-  byId("draw-both").addEventListener("click", () => void drawBoth(editor, place, Number(seedField.value) || 0, note));
   byId("kill").addEventListener("click", () => void kill(editor.board, note));
   const seedField = fieldById("seed");
-  seedField.value = String(place.seed ?? Number(crypto.getRandomValues(new Uint32Array(1))[0]) % 10_000);
-  link.chance = seeded(Number(seedField.value));
+  /** @param {number} seed */
+  const useSeed = (seed) => {
+    seedField.value = String(seed);
+    link.chance = seeded(seed);
+  };
+  let isSeedChosen = place.seed !== null;
+  useSeed(place.seed ?? newSeed());
+  seedField.addEventListener("input", () => (isSeedChosen = true));
+  byId("draw-both").addEventListener("click", () => {
+    if (!isSeedChosen) useSeed(newSeed());
+    void drawBoth(editor, place, Number(seedField.value) || 0, note);
+  });
   byId("seed-form").addEventListener("submit", (event) => {
     event.preventDefault();
     const seed = Math.min(Math.max(Number.parseInt(seedField.value, 10) || 0, 0), SEED_MAX);
-    seedField.value = String(seed);
-    link.chance = seeded(seed);
+    useSeed(seed);
+    isSeedChosen = true;
     const address = new URL(location.href);
     address.searchParams.set("seed", String(seed));
     history.replaceState(history.state, "", address);

@@ -3,12 +3,13 @@
 import { html, one, write } from "/assets/dom.js";
 import { Problem, requestJson } from "/assets/fetch.js";
 import { counted, span } from "/assets/format.js";
+import { newSeed } from "/assets/random.js";
 import { API, tellFailure, until, whileBusy } from "../lab.js";
 import { watchRun } from "../replay/runs.js";
 import { sentence } from "../words.js";
 
 const BOUT_TIMEOUT_MS = 30_000;
-/** What no search has found by then takes a patient command line. */
+/** A search gives up after so many seeds. */
 const SEEDS_MAX = 1000;
 
 /**
@@ -29,7 +30,7 @@ export async function showRules(showProblem) {
  * @param {string} name of the rule
  * @param {HTMLButtonElement} button its first span is the label
  * @param {HTMLElement} said
- * @param {(answer: any) => void} [onRun] is called when the host has searched
+ * @param {(progress: {tried: number, found: boolean}) => void} [onRun] is called when the host has searched
  */
 export function offerSearch(name, button, said, onRun = () => {}) {
   const wish = one("span", HTMLElement, button);
@@ -62,21 +63,22 @@ function row({ name, without, source, bug, url }) {
 }
 
 /**
- * Searches in bouts, for as long as it is wanted.
+ * Searches in bouts from a new seed on, for as long as it is wanted.
  * @param {string} name
  * @param {HTMLElement} said
  * @param {() => boolean} isWanted
- * @param {(answer: any) => void} onRun
+ * @param {(progress: {tried: number, found: boolean}) => void} onRun
  */
 async function search(name, said, isWanted, onRun) {
-  let [first, took_ms] = [0, 0];
+  const first = newSeed();
+  let [tried, took_ms] = [0, 0];
   try {
-    while (isWanted() && first < SEEDS_MAX) {
-      write(said, first === 0 ? "Searching …" : `Nothing broke in ${counted(first, "seed")} so far …`);
-      const data = await bout(name, first, said, isWanted);
+    while (isWanted() && tried < SEEDS_MAX) {
+      write(said, tried === 0 ? "Searching …" : `Nothing broke in ${counted(tried, "seed")} so far …`);
+      const data = await bout(name, first + tried, said, isWanted);
       if (data === null) continue;
-      onRun(data);
-      first = data.next;
+      tried = data.next - first;
+      onRun({ tried, found: data.found });
       took_ms += data.ms;
       if (!data.found) continue;
       const watch = html("button", { type: "button", class: "button button-small" }, "Watch it");
@@ -84,7 +86,7 @@ async function search(name, said, isWanted, onRun) {
       watch.addEventListener("click", () => void whileBusy(watch, watched, "Preparing it …", () => watchRun({ link: data.link })));
       said.replaceChildren(
         html("b", {}, `${data.violation} is broken`),
-        ` at the ${ordinal(first)} seed, after ${span(took_ms)}: ${sentence(data.detail)} Again: `,
+        ` at the ${ordinal(tried)} seed, after ${span(took_ms)}: ${sentence(data.detail)} Again: `,
         html("code", {}, `quartet raft sim --link ${data.link}`),
         " ",
         watch,
@@ -92,7 +94,8 @@ async function search(name, said, isWanted, onRun) {
       );
       return;
     }
-    write(said, first === 0 ? "Stopped." : `${isWanted() ? "" : "Stopped. "}Nothing broke in ${counted(first, "seed")}.`);
+    const advice = isWanted() ? " Press again to try other seeds." : "";
+    write(said, tried === 0 ? "Stopped." : `${isWanted() ? "" : "Stopped. "}Nothing broke in ${counted(tried, "seed")}.${advice}`);
   } catch (error) {
     tellFailure(said, error);
   }

@@ -3,6 +3,7 @@
 import { one, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { API, whileBusy } from "../lab.js";
+import { showRunLink } from "./runs.js";
 
 /** @typedef {import("./replay.js").Replay} Replay */
 
@@ -31,6 +32,7 @@ export function offerBranch(replay, ids, onChange) {
       const { data } = await requestJson(`${API}/recordings/${encodeURIComponent(id)}/branch`, { method: "POST", body: { step, actions: [fault], ms: LASTS_MS, to_outcome: true }, timeout_ms: TIMEOUT_MS });
       one(".lab", HTMLElement).classList.remove("is-lesson");
       write(one("h1[data-replay-only]", HTMLElement), "A branch");
+      showRunLink(null);
       replay.show(data, data.id);
       history.replaceState(null, "", data.url);
       back.href = origin;

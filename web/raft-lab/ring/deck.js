@@ -4,7 +4,8 @@ import "/assets/components/verdict-mark.js";
 import { one, whileDisabled, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
-import { OUTCOMES } from "/assets/outcomes.js";
+import { OUTCOMES, seedWords } from "/assets/outcomes.js";
+import { newSeed } from "/assets/random.js";
 import { may } from "../live/access.js";
 import { API, act, tellFailure } from "../lab.js";
 import { watchRun } from "../replay/runs.js";
@@ -17,8 +18,6 @@ import { sentence } from "../words.js";
  */
 
 const PROOF_TIMEOUT_MS = 60_000;
-/** One fixed run, so that the host keeps one recording for all visitors. */
-const SIMULATED_RUN = "v2s7";
 
 export class Deck {
   #model;
@@ -49,7 +48,9 @@ export class Deck {
       this.#offer(button, "Preparing the lesson …", async () => ({ text: await watchRun({ lesson: "first" }) }));
     }
     one("#first-lesson", HTMLButtonElement).disabled = false;
-    this.#offer("#quick-run", "Simulating …", async () => ({ text: await watchRun({ link: SIMULATED_RUN }, true) }));
+    this.#offer("#quick-run", "Simulating …", async () => ({
+      text: await watchRun({ link: `v2s${newSeed()}` }, true),
+    }));
   }
 
   /** @param {number} node is killed, or restarted if it does not run */
@@ -121,7 +122,7 @@ export class Deck {
   async #prove() {
     const press = this.#presses;
     const { data } = await requestJson(`${API}/failover`, { method: "POST", body: {}, timeout_ms: PROOF_TIMEOUT_MS });
-    const result = { text: OUTCOMES.raft?.(data) ?? "", verdict: data.verdict };
+    const result = { text: `${OUTCOMES.raft?.(data)} ${seedWords("raft", data)}`, verdict: data.verdict };
     if (press !== this.#presses || data.term === null) return result;
     const shown =
       data.cluster === "own" ? this.#rewind.ownFailover(data.replay, data.term) : this.#rewind.failover(data.term);

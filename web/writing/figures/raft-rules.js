@@ -1,4 +1,4 @@
-// Rules to leave out: each button repeats the recorded search on this host, with the lab's own script.
+// Rules to leave out: each button starts a new search on this host, with the lab's own script.
 
 import { html, one } from "/assets/dom.js";
 import { fromPlugin } from "/assets/from-plugin.js";
@@ -13,10 +13,10 @@ export default async function (figure) {
       button.value,
       button,
       one(`#said-${button.value}`, HTMLElement, figure.root),
-      (/** @type {{next: number, found: boolean}} */ { next, found }) => {
+      (/** @type {{tried: number, found: boolean}} */ { tried, found }) => {
         figure.showLive();
         seeds?.removeAttribute("data-stale");
-        seeds?.replaceChildren(...Array.from({ length: next }, () => html("i")));
+        seeds?.replaceChildren(...Array.from({ length: tried }, () => html("i")));
         seeds?.toggleAttribute("data-found", found);
       },
     );
