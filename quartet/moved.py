@@ -282,6 +282,7 @@ MOVED_NAMES: Final = {
     "host.commands.doctor:pool_connections check_postgres_server judge_room": "host.commands.doctor.servers",
     "host.commands.doctor.servers:CONNECT_TIMEOUT_S check_postgres_server check_redis_memory": "quartet.former.runtime",
     "host.config.loading:ENV_CONFIG shipped_config": "host.config.sources",
+    "host.http.pages.own_scripts:is_for_outdated_board": "quartet.former.own_scripts",
     "host.http.server.hypercorn.engine:log": "host.http.server.native.engine",
     "host.runtime.plugin_run:lend_nothing": "quartet.former.runtime",
     "host.runtime.supervisor:Wait Supervisor.replace": "quartet.former.runtime",

@@ -35,7 +35,7 @@ def is_password(password: str, kept: bytes) -> bool:
 def password_spellings(password: str) -> list[str]:
     """The forms of a password that a check tries, at one hash each. Devices send "ü" as one character or as two.
 
-    A stored hash is of the form that was sent, because hosts of earlier releases try no other form.
+    A stored hash is of the form that was sent, so a check must try each form.
     """
     composed = unicodedata.normalize("NFC", password)
     decomposed = unicodedata.normalize("NFD", password)

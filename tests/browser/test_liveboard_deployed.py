@@ -27,11 +27,10 @@ from tests.soak.cluster.programs import Program
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(600)]
 
 PATIENCE_MS = 90_000
-SITES = [("nginx", "", LAST), pytest.param(("caddy", "/quartet", "0.1.2"), marks=[pytest.mark.slow, pytest.mark.long])]
+SITES = [("nginx", ""), pytest.param(("caddy", "/quartet"), marks=[pytest.mark.slow, pytest.mark.long])]
 if os.environ.get("QUARTET_TEST_PROXIES") == "others":
-    # With the two above, these cover each pair of proxy, path and service worker. Only 0.1.2 has another worker.
-    SITES = [("nginx", "/quartet", LAST), ("caddy", "", LAST)]
-    SITES += [("nginx", "", old) for old in ("0.1.2", "0.1.3", "0.1.4")]
+    # With the two above, these cover each pair of proxy and path.
+    SITES = [("nginx", "/quartet"), ("caddy", "")]
 # A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
 FORGET = "([name, url]) => caches.open(name).then((cache) => cache.delete(url, { ignoreVary: true }))"
@@ -44,14 +43,14 @@ HAS_COPY = """async (url) => {
 @dataclass
 class Site:
     url: str
-    release: str
+    host: Installation
     old: Program
     new: Program
 
 
-@pytest.fixture(params=SITES, ids=lambda site: "{}{}-{}".format(*site))
+@pytest.fixture(params=SITES, ids="".join)
 def site(request: pytest.FixtureRequest, postgres_url: str, redis_url: str, tmp_path: Path) -> Iterator[Site]:
-    name, prefix, release = request.param
+    name, prefix = request.param
     needed(name, f"apt install {name}")
     port = free_port()
     settings = {
@@ -68,7 +67,7 @@ def site(request: pytest.FixtureRequest, postgres_url: str, redis_url: str, tmp_
     command = {"nginx": nginx_conf, "caddy": caddyfile}[name](tmp_path, port, f"127.0.0.1:{host.port}", prefix)
     environment = {**os.environ, "XDG_DATA_HOME": str(tmp_path), "XDG_CONFIG_HOME": str(tmp_path)}
     proxy = Program(name, tmp_path, port, command, environment=environment)
-    site = Site(f"https://localhost:{port}{prefix}", release, host.program(release), host.program(CHECKOUT))
+    site = Site(f"https://localhost:{port}{prefix}", host, host.program(LAST), host.program(CHECKOUT))
     try:
         proxy.start()
         yield site
@@ -114,7 +113,6 @@ def expect_state(page: Page, state: str) -> None:
 
 
 def saved_notes(page: Page) -> set[str]:
-    # The pages of earlier releases have this key, but no export dialog.
     with page.expect_download() as download:
         page.locator("#above").press("Control+s")
     return {mark["text"] for mark in json.loads(download.value.path().read_text())["marks"] if "text" in mark}
@@ -139,20 +137,15 @@ def upgrade_under_an_open_page(context: BrowserContext, site: Site) -> Page:
     site.old.start()
     old = opened(context, f"{site.url}/liveboard/plan")
     expect_state(old, "live")
-    script, loads_tools_late = f"{site.url}/liveboard/page/first_visit.js", site.release == "0.1.2"
-    wait_until(old, IS_KEPT, ["liveboard-page" if loads_tools_late else "liveboard-page-2", script])
+    script = f"{site.url}/liveboard/page/first_visit.js"
+    wait_until(old, IS_KEPT, ["liveboard-page-2", script])
     asked = record_files(old)
     site.old.stop()
     site.new.start()
     expect_state(old, "live")
-    if loads_tools_late:
-        with old.expect_response(re.compile(r"/editor/clipboard\.js$")) as module:
-            add_note(old, "old", 400, 300)
-        assert "excalidraw" not in module.value.text(), "this module is not of 0.1.2"
-    else:
-        add_note(old, "old", 400, 300)
-        # Both versions use one cache. The script is back when the new page has stored its files.
-        assert old.evaluate(FORGET, ["liveboard-page-2", script])
+    add_note(old, "old", 400, 300)
+    # Both versions use one cache. The script is back when the new page has stored its files.
+    assert old.evaluate(FORGET, ["liveboard-page-2", script])
 
     page = opened(context, f"{site.url}/liveboard/plan")
     expect_state(page, "live")
@@ -160,7 +153,7 @@ def upgrade_under_an_open_page(context: BrowserContext, site: Site) -> Page:
     settle(old, page)
     assert saved_notes(old) == {"old"}
     use_panels(old)
-    assert loads_tools_late or asked == []
+    assert asked == []
     old.close()
     return page
 
@@ -204,3 +197,30 @@ def test_a_board_works_through_an_upgrade_and_without_its_host(context: BrowserC
         expect_state(each, "live")
     settle(page, colleague)
     assert saved_notes(colleague) == {"old", "away", "reloaded"}
+
+
+@pytest.mark.slow
+@pytest.mark.long
+@pytest.mark.parametrize("site", [("nginx", "")], indirect=True, ids=["nginx"])
+def test_a_browser_with_the_stored_worker_of_0_1_2_gets_todays_page(context: BrowserContext, site: Site) -> None:
+    board, script = f"{site.url}/liveboard/plan", f"{site.url}/liveboard/page/first_visit.js"
+    site.old = site.host.program("0.1.2")
+    site.old.start()
+    old = opened(context, board)
+    expect_state(old, "live")
+    wait_until(old, IS_KEPT, ["liveboard-page", script])
+    add_note(old, "old", 400, 300)
+    settle(old)
+    old.close()
+    site.old.stop()
+
+    site.new.start()
+    page = opened(context, board)
+    expect_state(page, "live")
+    wait_until(page, IS_KEPT, ["liveboard-page-2", script])
+    wait_until(page, HAS_COPY, site.url)
+    site.new.kill()
+    page.reload()
+    expect(page.locator(BOARD)).to_have_attribute("data-rev", re.compile("^[1-9]"))
+    add_note(page, "away", 900, 500)
+    assert saved_notes(page) == {"old", "away"}

@@ -91,9 +91,9 @@ def test_first_paste_moves_and_the_second_says_what_its_copy_lacks(open_page: Op
     assert comments_of(copy) == []
 
 
-def test_restore_reports_a_failed_request_and_an_older_host(open_page: Open, host_url: str, tmp_path) -> None:
+def test_restore_reports_a_failed_request(open_page: Open, host_url: str) -> None:
     room = make_room(host_url)
-    page = join(open_page, room, "edit", allowed=("404",))
+    page = join(open_page, room, "edit")
     colleague = join(open_page, room, "edit")
     add_note(page, "Plan", *NOTE)
     whole = settle(page, colleague)
@@ -104,9 +104,3 @@ def test_restore_reports_a_failed_request_and_an_older_host(open_page: Open, hos
     restore(page, whole)
     expect(page.locator("#say")).to_contain_text("The Restore is not complete.")
     assert settle(page) == deleted
-
-    page.route("**/revivals/*", lambda route: route.fulfill(status=404, json={"title": "Not Found"}))
-    restore(page, whole)
-    expect(page.locator("#say")).to_contain_text("1 object is a copy, because this host runs an older version.")
-    settle(page, colleague)
-    assert [mark["text"] for mark in marks(colleague, tmp_path)] == ["Plan"]

@@ -189,13 +189,11 @@ test("a queue of more pages than one connection may claim is saved part by part"
   assert.equal(after.offers()[63].operations.length, 63);
 });
 
-test("at an older host, an earlier page's operations wait, and a restamped clearing covers its marks", () => {
-  const [before, after] = [new Replica(identity), new Replica(identity)];
+test("a restamped clearing covers the page's own marks", () => {
+  const before = new Replica(identity);
   const { site } = before.identity;
-  after.resume(before.identity, [before.make(STROKE).entry.bytes]);
-  const refusal = { type: "refused", site, seq: 1, reason: REFUSALS.indexOf("floor"), detail: 9 };
-  assert.match(after.receive(refusal).problem, /wait for its upgrade/);
-  assert.equal(after.unsaved[0].operation.site, site);
+  before.make(STROKE);
+  const refusal = { type: "refused", site, seq: 1, reason: REFUSALS.indexOf("clock"), detail: 9 };
   before.make({ kind: "clear", seen: [[site, 1]] });
   before.receive(refusal);
   assert.deepEqual([...before.picture.shown()], []);

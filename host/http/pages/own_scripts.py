@@ -1,4 +1,4 @@
-"""Serves the site's own scripts: only to pages that they fit, and without JSDoc comments and comment lines.
+"""Serves the site's own scripts without JSDoc comments and comment lines.
 
 These comments make up more than a quarter of the compressed bytes. Line numbers stay, for stack traces. The
 pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
@@ -6,12 +6,10 @@ pattern would also match inside a string, so it applies only to scripts that our
 
 import os
 import re
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
-_BOARD: Final = f"{_WEB}liveboard{os.sep}"
 _JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
 _COMMENTS: Final = re.compile(rb"^ *// [^\n]*|" + _JSDOC.pattern, re.DOTALL | re.MULTILINE)
 
@@ -23,15 +21,3 @@ def as_served(real_path: str, content: bytes) -> bytes:
     # Browsers replace a service worker if one byte differs. In Chromium, a page that opens meanwhile can hang.
     comments = _JSDOC if real_path.endswith("service-worker.js") else _COMMENTS
     return comments.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)
-
-
-def is_for_outdated_board(real_path: str, headers: Mapping[str, str]) -> bool:
-    """Whether a board that has been open since 0.1.2 imports this module, which would not fit those that it has.
-
-    Only the service worker of such a page passes an import on with the importing module as its referrer. The worker
-    has the page's own modules, and uses them after a network error.
-    """
-    if not (real_path.startswith(_BOARD) and real_path.endswith(".js")) or headers.get("sec-fetch-dest") != "empty":
-        return False
-    referrer = headers.get("referer", "")
-    return referrer.endswith(".js") and not referrer.endswith("/service-worker.js")

@@ -22,7 +22,7 @@ from host.base.errors import HttpProblem
 from host.descriptors import Receive, Scope, Send
 from host.http.pages.cached_document import knows_tag
 from host.http.pages.compression import COMPRESSED_BYTES_MIN, ENCODED, VARY, accepts_gzip, gzipped
-from host.http.pages.own_scripts import as_served, is_for_outdated_board
+from host.http.pages.own_scripts import as_served
 from host.http.server.limits import KIB, MIB
 
 # What is not listed is not served: a folder may hold templates, sources and notes beside what the browser needs.
@@ -113,9 +113,6 @@ class StaticFolder:
         file = self._find(relative)
         if file is None:
             raise HttpProblem(404, f"there is nothing at {request.path}")
-        if is_for_outdated_board(file.real_path, request.headers):
-            # Browsers take this redirect for a network error. A proxy would turn a closed connection into a 502.
-            return Response(307, b"", [(b"location", b"about:blank"), (b"cache-control", b"no-store")])
         if file.gzipped is not None and accepts_gzip(request):
             file = file.gzipped
         if _is_current(request, file):

@@ -253,10 +253,7 @@ class DoorRoutes:
             list_version=told.list_version,
         )
         changes = await paced(asdict(change) | {"place": encode(change.place, self._secret)} for change in news.changes)
-        # An open page of release 0.1.1 asks the host only if it is not the keeper. Browsers send this header.
-        is_old_page = "sec-fetch-site" in request.headers and not told.list_version
-        is_keeper = news.is_keeper and not is_old_page
-        document = {"is_keeper": is_keeper, "keeper_door": news.keeper_door, "is_silent": news.is_silent}
+        document = {"is_keeper": news.is_keeper, "keeper_door": news.keeper_door, "is_silent": news.is_silent}
         return json_response(document | {"list_version": news.list_version, "changes": changes})
 
     @Operation(

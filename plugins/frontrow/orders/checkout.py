@@ -194,7 +194,7 @@ class Checkout:
         if not order.price:
             return await self.advance(order, desk_payment(order.id, 0))
         if is_rehearsing and not order.is_rehearsal:
-            # A host of an earlier release has made it, or one with another provider.
+            # The order is from an earlier release, or from a host with another provider.
             await self.mode.mark(order.id)
             order = await self.store.find(order_id)
         try:

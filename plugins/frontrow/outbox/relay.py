@@ -32,7 +32,7 @@ STREAM_EVENTS_MAX: Final = 100_000
 """About how many events the stream keeps; the outbox keeps them all."""
 INTERVAL_S: Final = 0.2
 LOCK: Final = RELAY_LOCK
-"""The advisory lock ("FROW") by which relays of earlier releases take turns. They may run beside this one."""
+"""The advisory lock ("FROW") that a relay needs to take its turn. An erasure holds it to keep relays waiting."""
 TURN_S: Final = 3.0
 """How long the other relays wait for one that was killed or frozen."""
 CHECK_INTERVAL_S: Final = 2.0

@@ -28,7 +28,7 @@ _SUCCESSOR: Final = """
 SELECT seat_id, issue FROM frontrow.replaced_tickets
  WHERE (booking_id, old_seat_id, old_issue) = (%(booking)s, %(seat)s, %(issue)s)
 """
-# A host of 0.2.0 notes its exchanges only here.
+# A host of 0.2.0 noted its exchanges only here, also on the schema of 0.3.0.
 _SUCCESSOR_WITHOUT_ISSUES: Final = """
 SELECT seat_id, frontrow.latest_issue(booking_id, seat_id, 0) FROM frontrow.exchanged_seats
  WHERE (booking_id, old_seat_id) = (%(booking)s, %(seat)s)

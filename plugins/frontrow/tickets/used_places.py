@@ -27,13 +27,10 @@ UPDATE frontrow.admissions SET state = 'withdrawn', position = nextval('frontrow
  WHERE booking_id = %(booking)s AND place_id = ANY(%(new)s::bigint[]) AND nth = 0 AND state = 'admitted'
    AND place_id NOT IN (TABLE carried)
 """
-# A host of 0.2.0 knows exchanges only from this table.
+# Release 0.2.0 noted its exchanges in this table. Its rows must follow the later exchanges of their seats.
 _REPLACE: Final = (
     f"""UPDATE frontrow.exchanged_seats SET seat_id = new_id FROM {_PAIRS}
          WHERE booking_id = %(booking)s AND seat_id = old_id""",
-    f"""INSERT INTO frontrow.exchanged_seats (booking_id, old_seat_id, seat_id)
-        SELECT %(booking)s, old_id, new_id FROM {_PAIRS}
-        ON CONFLICT (booking_id, old_seat_id) DO UPDATE SET seat_id = excluded.seat_id""",
     "DELETE FROM frontrow.exchanged_seats WHERE booking_id = %(booking)s AND old_seat_id = ANY(%(new)s::bigint[])",
 )
 

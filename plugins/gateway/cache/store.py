@@ -77,9 +77,6 @@ class Store:
         stored_unix_ms, _, packed = value.partition(b"\n")
         try:
             entry, age_ms = Entry.unpack(packed), max(0, _unix_ms() - int(stored_unix_ms))
-            if is_empty(entry):
-                # Hosts of 0.1.2 store these.
-                return None
         except ValueError:
             log.warning("an entry of the shared cache cannot be read")
             return None

@@ -42,7 +42,7 @@ from plugins.liveboard.storage.usage import OPERATION_ROW_BYTES
 
 SUBPROTOCOL: Final = "liveboard.v1"
 LEAN: Final = "lean"
-"""A client offers this as a second subprotocol to do without spent operations. Older hosts ignore it."""
+"""A client offers this as a second subprotocol to do without spent operations."""
 _RULES: Final = "rules"
 """A client offers this subprotocol to get the frame `OwnerRules`."""
 _SHARED: Final = "shared"

@@ -5,7 +5,7 @@ removal must be old, or from a *retired* site, which has been away for long. Wit
 box and other properties. Ids, clocks and hashes stay, so versions, digest and root are those of the whole board.
 
 The server moves the dropped bodies to an archive. History reads it, and a late undo takes marks back from it
-(`revival`). So compaction needs to refuse no operation. Only hosts up to 0.1.3 raise and enforce a *floor* of clocks.
+(`revival`). So compaction needs to refuse no operation.
 
 Marks that stand in for others are the server's, which never takes back that it erased one.
 """

@@ -1,6 +1,5 @@
 // <verdict-mark verdict="holds|broke|unknown|refused|running|none">: a verdict as shape, word and colour together.
 
-// A board that is open since 0.1.2 loads this file late, so import only what its dom.js had.
 import { html, svg } from "../dom.js";
 
 export const WORDS = /** @type {Record<string, string>} */ ({

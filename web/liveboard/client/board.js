@@ -319,8 +319,6 @@ export class Board extends EventTarget {
     this.me = frame.person;
     this.role = frame.role;
     this.mayChangeOthers = frame.others;
-    // The rules follow, except from a host up to 0.1.4, which would never announce the end of a freeze.
-    if (this.rules) this.rules.frozen = false;
     this.title = frame.title;
     this.reports.clear();
     this.sent.clear();

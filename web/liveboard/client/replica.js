@@ -76,8 +76,6 @@ export class Replica {
   isLoading = true;
   #isPictureOld = false;
   #isViewer = false;
-  /** The sites of other pages whose operations this one has taken up. @type {Set<string>} */
-  #resumed = new Set();
   #drawIdentity;
 
   /** @param {() => Identity} drawIdentity sixteen and thirty-two random hex digits, new at each call */
@@ -140,7 +138,6 @@ export class Replica {
     const entries = operations.map(entryOf).filter((entry) => !this.saved.get(entry.operation) || isTaken(this.saved, entry));
     if (entries.length === 0) return new Set();
     if (identity.site !== this.identity.site) this.earlier.push(identity);
-    this.#resumed.add(identity.site);
     this.unsaved.unshift(...entries);
     this.#ownLamport = Math.max(this.#ownLamport, highest(entries));
     return new Set(entries.flatMap(({ operation }) => [...this.picture.add(operation)]));
@@ -315,11 +312,6 @@ export class Replica {
     }
     if (name === "rate") return;
     if (name === "equivocation" && detail) return this.#giveWay(effects, this.unsaved[at]);
-    // Only hosts up to 0.1.3 refuse these. New ids would cut off what later tabs did to an earlier tab's marks.
-    if (["floor", "retired"].includes(name) && this.#resumed.has(site)) {
-      effects.problem = "this host is too old for your offline changes, which wait for its upgrade";
-      return;
-    }
     const rest = this.unsaved.filter(({ operation }) => operation.site === site && operation.seq >= seq);
     const dropped = [...RESTAMPED, "gap"].includes(name) ? [] : rest.splice(0, 1);
     for (const { operation } of dropped) effects.lost.push({ key: keyOf(operation), reason: name, shown: this.picture.get(keyOf(operation)) });

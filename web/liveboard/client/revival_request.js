@@ -5,7 +5,7 @@ import { headersOf } from "../page/address.js";
 
 /** @typedef {import("./board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
-/** `purged` and `unshared` are keys, as in the server's answer. @typedef {{failure?: string, mayBeSaved?: boolean, isOldHost?: boolean, purged?: string[], unshared?: string[]}} Outcome */
+/** `purged` and `unshared` are keys, as in the server's answer. @typedef {{failure?: string, mayBeSaved?: boolean, purged?: string[], unshared?: string[]}} Outcome */
 
 const PATIENCE_MS = 60_000;
 const OFFLINE = "Bringing these objects back needs the server, which does not answer. Try again later.";
@@ -13,8 +13,6 @@ const UNKNOWN = "The server's answer did not arrive. Some objects may come back 
 const RENAMED = "The page had to save your earlier changes first. Try again.";
 const SERVER_ERROR = 500;
 const NEWS = ["change", "state"];
-/** A host up to 0.2.0 lacks the route. */
-const NO_ROUTE = [404, 405];
 
 /** @param {Board} board @param {import("../editor/reviving.js").Wish} wish @returns {Promise<Outcome>} */
 export async function askToRevive(board, { marks, changes = [] }) {
@@ -41,7 +39,6 @@ export async function askToRevive(board, { marks, changes = [] }) {
     return hasArrived ? data : { failure: UNKNOWN, mayBeSaved: true };
   } catch (error) {
     if (!(error instanceof Problem)) throw error;
-    if (NO_ROUTE.includes(error.status)) return { isOldHost: true };
     // A proxy's error, or the loss of the database, can come after the save.
     const isRefused = error.kind === "http" && error.status < SERVER_ERROR;
     return isRefused ? { failure: inWords(error) } : { failure: UNKNOWN, mayBeSaved: true };

@@ -31,7 +31,6 @@ export class NotRevived extends Error {
   }
 }
 
-const OLD_HOST = "this host runs an older version";
 const OLD_DELETER = "an older version of the page or another program has deleted the originals";
 const DROPPED = "the server no longer has the originals";
 const NOW_FROZEN = "The board was frozen meanwhile, so the others see only a part of this until the freeze ends.";
@@ -94,7 +93,6 @@ export async function prepareRevival(board, whole) {
   });
   const outcome = await askToRevive(board, wish);
   if (outcome.failure) throw new NotRevived(outcome.failure, outcome.mayBeSaved);
-  if (outcome.isOldHost) return { ...prepared, whyCopied: OLD_HOST };
   return { wish, purged: new Set(outcome.purged), whyCopied: outcome.unshared?.length ? OLD_DELETER : DROPPED };
 }
 

@@ -70,8 +70,8 @@ export function credentialsOf({ room, key }) {
 
 /** The headers that a room's API asks for. @param {{key: string, password: string}} person @returns {Record<string, string>} */
 export function headersOf({ key, password }) {
-  // A header holds only Latin-1, and loses outer spaces. Hosts up to 0.1.4 read only plain passwords.
-  const sent = /[^ -~\xa1-\xff]|^ | $|^UTF-8''/.test(password) ? `UTF-8''${encodeURIComponent(password)}` : password;
+  // A header holds only Latin-1, and loses outer spaces.
+  const sent = `UTF-8''${encodeURIComponent(password)}`;
   return { ...(key && { "x-liveboard-key": key }), ...(password && { "x-liveboard-password": sent }) };
 }
 

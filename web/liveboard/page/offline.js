@@ -51,9 +51,7 @@ export async function showCopy(board, place) {
 async function keepPage(board) {
   isPageKept = true;
   const workers = navigator.serviceWorker;
-  // With the same scope, Chromium would take the worker of 0.1.2 from the pages that still need it.
-  const scope = (await globalThis.caches?.has("liveboard-page").catch(() => false)) ? "/liveboard/" : "/liveboard";
-  const registration = await workers?.register("/liveboard/page/service-worker.js?2", { scope }).catch(() => void (isPageKept = false));
+  const registration = await workers?.register("/liveboard/page/service-worker.js?2", { scope: "/liveboard" }).catch(() => void (isPageKept = false));
   if (board.link.state === "live") void loadTools();
   else isPageKept = false;
   if (!registration) return;

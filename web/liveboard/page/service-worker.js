@@ -1,7 +1,7 @@
 // Keeps the board's page in this browser, so that it opens and works while its host is away. Answers only then.
 
 const KEPT = "liveboard-page-2";
-/** Open pages of 0.1.2 get their tools from this cache, through their own worker; see upgrade.js. */
+/** A browser whose last visit was to 0.1.2 still has this cache, until `keep` deletes it. */
 const FORMER = "liveboard-page";
 const PAGE = "/liveboard";
 /** The page of every other board, which has no second screen. */

@@ -4,7 +4,7 @@ import { button, html } from "/assets/dom.js";
 import { byId } from "./elements.js";
 
 const workers = navigator.serviceWorker;
-// The worker of 0.1.2 stays with its own pages.
+// A browser may have stored the worker of 0.1.2. If the new worker replaces it under this page, a reload can hang.
 if (workers?.controller?.scriptURL.endsWith("/liveboard/page/service-worker.js")) {
   await (await workers.getRegistration())?.unregister();
   await new Promise(() => location.reload());

@@ -39,12 +39,9 @@ REPEATS_MAX: Final = 6
 """Further dates in one form."""
 VENUES_MAX: Final = 500
 
-_FORMER_NOTICES: Final = ("told", "untold")
-"""A page of an earlier release sends its form to an address with these parameters."""
 _DETAILS: Final = {
     **texts("name", "series", "place", "address", "text", "places_per_buyer_max", "time_zone", *TIMES),
     SHOWN_FIELD: TEXT,
-    **{f"shown_{name}": TEXT for name in TIMES},
     "picture": FILE,
     "no_picture": FLAG,
 }
@@ -106,7 +103,7 @@ class PerformancePages:
                 form.refuse("venue", say("Choose one of these."))
         return await self._new(form), 422
 
-    @Takes(query=texts("saved", *_FORMER_NOTICES))
+    @Takes(query=texts("saved"))
     async def performance(self, event_id: int) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
         return await self._page(event_id, saved=saved)

@@ -21,13 +21,11 @@ def read_times(form: Form, saved: Performance) -> Performance:
     """The performance with the form's times and time zone. Mistakes are noted in the form."""
     zone = form.time_zone("time_zone")
     stored: Clocks = {name: _clock(getattr(saved, name)) for name in TIMES}
-    # A page of release 0.2.0 has the times of its own rendering in the hidden fields `shown_…`.
-    shown: Clocks = {name: Form(form.values).clock_time(f"shown_{name}") for name in TIMES}
     typed: Clocks = {name: form.clock_time(name) for name in TIMES}
     times: dict[str, Any] = {}
     for name in TIMES:
         start = times.get("starts_at")
-        unmoved = _unmoved(name, typed, (stored, shown), zone) if name in DEPENDENT_TIMES else None
+        unmoved = _unmoved(name, typed, stored, zone) if name in DEPENDENT_TIMES else None
         if unmoved:
             times[name] = start and follow(*unmoved, start)
         elif typed[name] == stored[name] and zone.key == saved.time_zone:
@@ -43,12 +41,11 @@ def _clock(time: datetime | None) -> datetime | None:
     return time and time.replace(tzinfo=None, second=0, microsecond=0)
 
 
-def _unmoved(name: str, typed: Clocks, earlier: tuple[Clocks, ...], zone: ZoneInfo) -> tuple[datetime, datetime] | None:
+def _unmoved(name: str, typed: Clocks, stored: Clocks, zone: ZoneInfo) -> tuple[datetime, datetime] | None:
     """A time that was left as it was while the start changed, and the start that it belonged to."""
-    for each in earlier:
-        time, start = each[name], each["starts_at"]
-        if time and start and time == typed[name] and start != typed["starts_at"]:
-            return time.replace(tzinfo=zone), start.replace(tzinfo=zone)
+    time, start = stored[name], stored["starts_at"]
+    if time and start and time == typed[name] and start != typed["starts_at"]:
+        return time.replace(tzinfo=zone), start.replace(tzinfo=zone)
     return None
 
 

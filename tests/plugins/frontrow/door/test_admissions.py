@@ -211,8 +211,7 @@ async def test_door_is_for_accounts_that_may_be_there(shop):
     told = {"device": FRONT, "door": "Front", "after": 0}
     news = (await shop.client.post(f"{url}/sync", json=told, headers=signed_in)).json()
     assert [(change["place"], change["state"]) for change in news["changes"]] == [(ticket["code"], "admitted")]
-    old_page = await shop.client.post(f"{url}/sync", json=told, headers=signed_in | {"sec-fetch-site": "same-origin"})
-    assert (news["is_keeper"], old_page.json()["is_keeper"]) == (True, False)
+    assert news["is_keeper"]
 
 
 async def test_door_learns_no_order_id_and_knows_plain_codes_by_their_digest(shop):

@@ -9,7 +9,6 @@ from plugins.frontrow.office.desk import DeskSale
 from plugins.frontrow.office.order_changes import _FREE_SEATS, _TAKE_SEATS
 from plugins.frontrow.office.order_search import find_orders
 from plugins.frontrow.tickets.check_in import incidents_of
-from plugins.frontrow.tickets.used_places import _REPLACE
 from tests.plugins.frontrow.door.kit import phone_at, tickets_by_seat
 from tests.plugins.frontrow.shop import ORDERS, opened
 from tests.plugins.frontrow.tickets.kit import buy, tickets_of
@@ -128,15 +127,16 @@ async def test_plain_and_imported_codes_end_with_their_first_issue(shop):
     assert await shop.value("SELECT digest FROM frontrow.doubtful_codes") == digest_of("TK-1002")
 
 
-async def test_exchange_by_a_host_that_knows_no_issues_ends_the_code_too(shop):
+async def test_exchange_that_release_0_2_0_stored_ends_the_code_too(shop):
     phone = await phone_at(shop)
     order_id = (await buy(shop, 0, 1))["id"]
     before = await codes(shop, order_id)
     await refund(shop, order_id, 0)
-    # These are the statements of release 0.2.0.
+    noted = "INSERT INTO frontrow.exchanged_seats (booking_id, old_seat_id, seat_id) VALUES (%s, %s, %s)"
     async with shop.front_row.ctx.postgres.transaction() as connection:
         values = {"order": order_id, "booking": order_id, "old": [shop.seats[1]], "new": [shop.seats[0]]}
-        for statement in (*_REPLACE, *_FREE_SEATS, *_TAKE_SEATS):
+        await connection.execute(noted, [order_id, shop.seats[1], shop.seats[0]])
+        for statement in (*_FREE_SEATS, *_TAKE_SEATS):
             await connection.execute(statement, values)
     now = await codes(shop, order_id)
     assert await phone.scan(before[0], before[1], now[0]) == ["refunded", "exchanged", "admitted"]
