@@ -340,7 +340,7 @@ class Replica(Peering):
         nursery.start_soon(self.members.run)
         nursery.start_soon(self._save_leaders)
         if not directory.identity:
-            self._upgrade = Upgrade(options, directory, runner, self._is_old)
+            self._upgrade = Upgrade(options, directory, runner)
             nursery.start_soon(self._run_upgrade, self._upgrade, self.members)
         nursery.start_soon(self.health.run)
         assert runner.applier is not None

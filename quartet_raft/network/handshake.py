@@ -159,10 +159,10 @@ def proof_of(secret: bytes, side: Literal["caller", "answerer"], caller_nonce: s
 
 def why_apart(ours: Group, theirs: Group, number: int, version: int) -> str:
     """Why node `number` of group `theirs` cannot work with a node of group `ours`; "" when it can."""
-    if is_same_group(ours, theirs):
-        return ""
     if ours.id == theirs.id and not version:
         return needs_upgrade(number)
+    if is_same_group(ours, theirs):
+        return ""
     if ours.id == theirs.id and not (ours.identity and theirs.identity):
         return (
             f"only one of node {number} and its peer has finished the upgrade of group {ours.id}. If this lasts, the "
@@ -184,9 +184,10 @@ def why_forked(number: int, term: int) -> str:
 
 
 def needs_upgrade(number: int) -> str:
-    """Why a group with an identity refuses a node, or with number 0 a client, of an earlier version."""
-    who = f"node {number}" if number else "the caller"
-    return f"{who} runs version 0.1.1 or older, and the group has finished its upgrade: upgrade it"
+    """Why a node refuses another node, or with number 0 a client, of a version from before group identities."""
+    if number:
+        return f"node {number} runs version 0.1.1 or older: stop all nodes of earlier versions, and upgrade them"
+    return "the caller runs version 0.1.1 or older, and the group has finished its upgrade: upgrade it"
 
 
 async def next_payload(stream: trio.abc.Stream, frames: Frames) -> list[bytes]:

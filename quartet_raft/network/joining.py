@@ -18,7 +18,7 @@ from quartet_raft.network.directory import (
     parse_address,
     save_founder,
 )
-from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call, new_nonce
+from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call, needs_upgrade, new_nonce
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.transport import BROKEN, connect
 from quartet_raft.network.wire import CLIENT, Hello, WireError, encode_hello, encode_read, framed
@@ -154,12 +154,10 @@ def _newcomer(options: NodeOptions, founder: Founder, restored: Directory | None
 
 
 def _decide(node: Newcomer, answers: Mapping[int, Welcome], waited_s: float) -> Start | Wait:
-    reports = {
-        number: report_of(answer, node.origin, node.name)
-        for number, answer in answers.items()
-        # While it starts, release 0.1.1 denies that it ever met anybody.
-        if answer.version or answer.member or answer.members or not answer.has_begun
-    }
+    # Such a node may hold the group's data, and cannot send them to this one.
+    if old := [number for number, answer in answers.items() if not answer.version]:
+        return Wait(node.founder, f"waits, because {needs_upgrade(min(old))}")
+    reports = {number: report_of(answer, node.origin, node.name) for number, answer in answers.items()}
     return decide_start(node, reports, waited_s > PATIENCE_S, new_id())
 
 

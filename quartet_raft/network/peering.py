@@ -164,25 +164,9 @@ class Peering:
                     await trio.to_thread.run_sync(deepcopy(directory).save, self.options.data_dir)
 
     def meet_old(self, hello: Hello) -> None:
-        """A node or client of the first release calls, which names no group. Raises WireError, EndOfChannel.
-
-        One that was met as a newer one only lost a connection at its greeting, and is to begin anew: by the old way it
-        could not name this member.
-        """
-        directory = self.directory
-        if directory is not None and directory.identity:
+        """A node or client of the first release calls, which names no group. Raises WireError if it is not welcome."""
+        if hello.kind == PEER or (self.directory is not None and self.directory.identity):
             raise WireError(needs_upgrade(hello.sender))
-        if hello.kind != PEER:
-            return
-        if directory is None or directory.member != directory.number:
-            raise trio.EndOfChannel("only a newer node can speak with this one")
-        known = directory.peers.get(hello.sender)
-        if directory.all_upgraded or (known is not None and known.member):
-            raise trio.EndOfChannel(f"node {hello.sender} is newer than it says")
-        if hello.sender not in self._numbers():
-            raise WireError(f"node {hello.sender} of the first release is not a member of this group")
-        directory.learn(hello.sender, "", hello.url)
-        self._is_current[hello.sender] = False
 
     def note_leader(self, message: Message, greeting: Greeting) -> None:
         """Take note of a term's first message from or to a leader. Raises WireError when the term had another."""
@@ -237,9 +221,7 @@ class Peering:
         """By member, the answers of the connected members of this group."""
         assert self.directory is not None
         assert self.transport is not None
-        numbers = [
-            number for number in self._numbers() if self.transport.member_at(number) and not self._is_old(number)
-        ]
+        numbers = [number for number in self._numbers() if self.transport.member_at(number)]
         answers = await probe_known(self.options, self.directory, numbers)
         return {one.member: one for one in answers.values() if is_same_group(one.own_group, self.directory.own_group)}
 
@@ -250,7 +232,7 @@ class Peering:
         answer = await probe_at(self.options, number, str(address))
         if answer is None:
             return ""
-        if directory.identity and not answer.version:
+        if not answer.version:
             return needs_upgrade(number)
         if self.runner is not None and answer.machine_version < (needed := self.runner.machine.group_version):
             return f"node {number} has version {answer.machine_version} of the state machine; the group needs {needed}"
@@ -272,7 +254,7 @@ class Peering:
 
     def _note(self, directory: Directory, number: int, told: Greeting | Welcome) -> None:
         """Take what a peer of this group tells."""
-        self._is_current[number] = told.version > 0
+        self._is_current[number] = True
         directory.all_upgraded |= told.all_upgraded
         if not forked_term(self._leaders(), told.leaders):
             self._learn_leaders(told.leaders)
@@ -336,10 +318,6 @@ class Peering:
                 f"needs a majority of the other members. {RECOVER_HINT}"
             )
         return found
-
-    def _is_old(self, number: int) -> bool:
-        """Whether a peer is connected and runs an earlier version."""
-        return self._is_current.get(number) is False and bool(self.transport and self.transport.member_at(number))
 
     async def _enter(self, group: Group) -> None:
         """Take the group's new identity. It is on the disk before any peer hears of it."""

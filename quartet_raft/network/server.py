@@ -22,7 +22,6 @@ from quartet_raft.network.handshake import (
 )
 from quartet_raft.network.transport import TcpTransport, receive_some
 from quartet_raft.network.wire import (
-    PEER,
     Frames,
     Hello,
     Told,
@@ -65,7 +64,7 @@ class Host(Protocol):
         ...
 
     def meet_old(self, hello: Hello) -> None:
-        """A node or client of the first release calls. Raises WireError or EndOfChannel when it is not welcome."""
+        """A node or client of the first release calls. Raises WireError when it is not welcome."""
         ...
 
     def note_leader(self, message: Message, greeting: Greeting) -> None:
@@ -135,7 +134,8 @@ class Server:
     ) -> tuple[Kind, int, Greeting | None]:
         """Find out who calls: what for, and as which member. Raises WireError for those who are not welcome."""
         if not payload.startswith(MAGIC):
-            return *self._accept_legacy_hello(payload), None
+            self._accept_legacy_client(payload)
+            return "client", 0, None
         greeting = decode_record(payload, Greeting)
         await challenge_caller(stream, frames, greeting, self._secret)
         welcome = self._host.answer_to(greeting)
@@ -148,14 +148,13 @@ class Server:
             raise WireError(f"node {number_of(greeting.member)} at {greeting.address}: {welcome.refused}")
         return greeting.kind, greeting.member, greeting
 
-    def _accept_legacy_hello(self, payload: bytes) -> tuple[Kind, int]:
+    def _accept_legacy_client(self, payload: bytes) -> None:
         hello = decode_hello(payload)
         if self._secret or self._tls is not None:
             raise WireError("a node or client of the first release cannot connect where a secret or TLS is asked for")
         if hello.to != self._number:
             raise WireError(f"node {hello.sender} looks for node {hello.to}, this is node {self._number}")
         self._host.meet_old(hello)
-        return ("peer", hello.sender) if hello.kind == PEER else ("client", 0)
 
     async def _serve_peer(
         self,

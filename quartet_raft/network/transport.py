@@ -21,7 +21,7 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.core.messages import AppendEntries, InstallSnapshot, Message
 from quartet_raft.network.directory import parse_address
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call
-from quartet_raft.network.wire import PEER, Hello, WireError, encode_hello, framed
+from quartet_raft.network.wire import WireError, framed
 
 BUFFER_BYTES_MAX: Final = 16 * 1024 * 1024
 CONNECT_TIMEOUT_S: Final = 2.0
@@ -52,8 +52,6 @@ class _Peer:
     is_connected: bool = False
     member: int = 0
     """The member that last responded at this address; 0 if none."""
-    is_old: bool = False
-    """The peer may use the first release's protocol, so the next connection starts with that protocol."""
     greeting: Greeting | None = None
     complaint: str = ""
     scope: trio.CancelScope = field(default_factory=trio.CancelScope)
@@ -251,8 +249,7 @@ class TcpTransport:
             peer.complaint = ""
             await self._write(stream, peer)
         except OldPeer:
-            # With a secret or TLS nobody is let in without; else the next attempt speaks as the first release does.
-            peer.is_old = not self._secret and self._tls is None
+            # A node that is dying also hangs up, so this is no reason for a complaint.
             return False
         except WireError as error:
             self._complain(number, peer, error)
@@ -267,15 +264,9 @@ class TcpTransport:
 
     async def _greet(self, stream: trio.abc.Stream, number: int, peer: _Peer) -> None:
         greeting = peer.greeting = self._greeting(number)
-        if peer.is_old and not greeting.identity:
-            peer.is_old = False  # it may have been upgraded when this connection ends
-            hello = Hello(PEER, number_of(greeting.member), number, greeting.url)
-            await stream.send_all(framed(encode_hello(hello)))
-            peer.member = number
-        else:
-            welcome = await call(stream, greeting, self._secret)
-            peer.member = welcome.member
-            self._welcomed(number, welcome)
+        welcome = await call(stream, greeting, self._secret)
+        peer.member = welcome.member
+        self._welcomed(number, welcome)
         peer.is_connected = True
 
     def _complain(self, number: int, peer: _Peer, error: WireError) -> None:

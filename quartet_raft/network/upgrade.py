@@ -1,10 +1,9 @@
 """Gives a group of an earlier version its identity, once all of its members run this version.
 
-A node whose group has an identity refuses earlier versions, and they refuse its folder. From then on the log may hold
-commands that they do not know.
+Release 0.1.1 refuses the folder of a node whose group has an identity. From then on the log may hold commands that
+this release does not know.
 """
 
-from collections.abc import Callable
 from typing import Final
 
 import trio
@@ -21,15 +20,12 @@ SPREAD_S: Final = 3.0
 
 
 class Upgrade:
-    """One node's part. `is_old` says whether a node number is connected and runs an earlier version."""
+    """One node's part. `is_old` is unused; releases up to 0.3.0 have this argument."""
 
-    def __init__(
-        self, options: NodeOptions, directory: Directory, runner: NodeRunner, is_old: Callable[[int], bool]
-    ) -> None:
+    def __init__(self, options: NodeOptions, directory: Directory, runner: NodeRunner, is_old: object = None) -> None:
         self._options = options
         self._directory = directory
         self._runner = runner
-        self._is_old = is_old
         self.founder: Founder | None = None
         """What the node tells its peers; it is on the disk."""
 
@@ -39,8 +35,7 @@ class Upgrade:
         group = directory.own_group
         self.founder = await trio.to_thread.run_sync(open_founder, options.data_dir, group.origin)
         while True:
-            numbers = [number for number in self._members() or directory.peers if not self._is_old(number)]
-            answers = await probe_known(options, directory, numbers)
+            answers = await probe_known(options, directory, self._members() or directory.peers)
             reports = {number: report_of(a, group.origin, "") for number, a in answers.items() if a.version}
             step = decide_upgrade(directory.member, group, self.founder, self._members(), reports, new_id())
             if isinstance(step, Group):

@@ -5,7 +5,8 @@ client →  b"W" and a `Propose` as in `core.codec` (tags are the client's own),
 → client  b"A" answers, each: tag i64, outcome u8, index i64, leader u32, size u32, result or reason
 An answer that does not fit into a frame comes in pieces with the same tag; all but the last have the outcome `PIECE`.
 
-Nodes of the first release began with a `Hello` instead, and are still understood:
+The first release began with a `Hello` instead. A node refuses its peers, and serves its clients until the group has an
+identity:
 hello     b"QRAFT1" kind(1: P peer, C client) from u32, to u32, HTTP URL of the sender
 """
 

@@ -75,9 +75,7 @@ def test_an_upgrade_from_the_last_release_loses_nothing(tmp_path: Path, rolls_ba
         yield from rolling(group, group.stop)
         if rolls_back:
             group.old = set(group.peers)
-        else:
-            # Release 0.2.0 could not resume the quiet watches after this.
-            yield "ballast"
+        yield "ballast"
         yield from rolling(group, group.stop)
 
     installed(GO_PROGRAMS)

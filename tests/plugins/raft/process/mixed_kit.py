@@ -36,6 +36,16 @@ class MixedGroup(LocalGroup):
         self.start(number)
         wait_until(lambda: httpx.get(f"{self.urls[number]}/readyz", timeout=WAIT_S).is_success)
 
+    def upgrade_all(self) -> None:
+        """Kill all nodes, and start them with today's code."""
+        for number in self.peers:
+            self.kill(number)
+        self.old = set()
+        for number in self.peers:
+            self.start(number)
+        for url in self.urls.values():
+            wait_until(lambda url=url: httpx.get(f"{url}/readyz", timeout=WAIT_S).is_success)
+
     def members(self, number: int) -> dict[str, Any]:
         return httpx.get(f"{self.urls[number]}/members", timeout=WAIT_S).json()
 

@@ -125,7 +125,7 @@ async def test_upgraded_node_takes_no_answer_from_an_earlier_version_with_the_sa
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(answer_as_release_0_1_1)
-        with pytest.raises(WireError, match="upgrade it") as caught:
+        with pytest.raises(WireError, match="stop all nodes") as caught:
             await call(ours, greeting, b"")
     assert not isinstance(caught.value, Refused)
 

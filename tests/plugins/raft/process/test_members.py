@@ -11,7 +11,7 @@ from plugins.raft.process.node import NotThisGroup
 from plugins.raft.process.recovery import recover_alone
 from quartet_raft.network.directory import Address, group_of
 from quartet_raft.network.folder import NodeRemoved
-from quartet_raft.network.handshake import Welcome
+from quartet_raft.network.handshake import VERSION, Welcome
 from quartet_raft.network.joining import OLD, PATIENCE_S, decide
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.wire import PEER, Hello, encode_hello, framed
@@ -191,10 +191,11 @@ def options(number: int = 3, **more: bool) -> NodeOptions:
 
 
 GROUP = group_of((1, 2, 3))
-FRESH = Welcome(group=GROUP)
-BEGUN = Welcome(group=GROUP, has_begun=True, members=(1, 2, 3))
+# These members have folders of 0.1.1, so their group has no identity yet.
+FRESH = Welcome(version=VERSION, member=1, group=GROUP)
+BEGUN = Welcome(version=VERSION, member=1, group=GROUP, has_begun=True, members=(1, 2, 3))
 KNOWN = BEGUN.model_copy(update={"met": 3})
-APART = Welcome(group=group_of((1,)), has_begun=True, members=(1,))
+APART = Welcome(version=VERSION, member=1, group=group_of((1,)), has_begun=True, members=(1,))
 
 
 @pytest.mark.parametrize(
@@ -209,7 +210,8 @@ APART = Welcome(group=group_of((1,)), has_begun=True, members=(1,))
         ({1: BEGUN}, PATIENCE_S + 1, False),
         ({1: BEGUN, 2: KNOWN}, 0, False),
         ({1: KNOWN}, 0, False),
-        ({1: OLD}, 0, True),
+        ({1: OLD, 2: FRESH}, 99, None),
+        ({1: BEGUN.model_copy(update={"version": 0}), 2: BEGUN}, 99, None),
     ],
 )
 def test_node_without_a_log_begins_as_the_others_say(
@@ -228,7 +230,7 @@ def test_node_that_joins_is_never_a_first_member() -> None:
     assert (joined.member != 3, joined.number, joined.group) == (True, 3, GROUP)
 
 
-async def test_newer_node_that_calls_in_the_old_way_is_to_begin_anew(tmp_path: Path) -> None:
+async def test_peer_that_calls_as_the_first_release_did_is_refused(tmp_path: Path) -> None:
     """By the first release's greeting, a node that lost its disk could not be told from its predecessor."""
     async with nodes_in(tmp_path, 2) as nodes:
         await nodes.start(1, 2)

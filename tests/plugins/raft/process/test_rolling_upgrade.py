@@ -1,4 +1,4 @@
-"""A group of a release is upgraded node by node. The release's own code comes from git's history."""
+"""A group of the last release is upgraded node by node, and an older one at once. Their code comes from git."""
 
 import json
 import threading
@@ -23,11 +23,6 @@ GONE = "Zw=="
 BUSY = "Yg=="
 
 pytestmark = pytest.mark.slow
-
-
-@pytest.fixture(scope="module")
-def release() -> Path:
-    return code_of("0.1.1")
 
 
 @contextmanager
@@ -62,13 +57,8 @@ def keys_by_etcd_api(url: str) -> dict[str, Any]:
     return {b64decode(one["key"]).decode(): one for one in answer.raise_for_status().json()["kvs"]}
 
 
-# Nodes of 0.1.3 do not compare their states. Leaders of 0.1.2 also keep the time of leases in another way.
-EARLIER = [pytest.param(old, marks=pytest.mark.long) for old in ("0.1.4", "0.1.3", "0.1.2")]
-
-
-@pytest.mark.parametrize("version", [LAST, *EARLIER])
-def test_revisions_leases_and_watches_go_on_through_an_upgrade(tmp_path: Path, version: str) -> None:
-    with MixedGroup(tmp_path, code_of(version)) as group:
+def test_revisions_leases_and_watches_go_on_through_an_upgrade(tmp_path: Path) -> None:
+    with MixedGroup(tmp_path, code_of(LAST)) as group:
 
         def call(number: int, name: str, body: Any) -> Any:
             url = f"{group.urls[number]}/v3/{name}"
@@ -116,24 +106,15 @@ def test_quiet_watches_resume_exactly_where_a_node_has_traces(tmp_path: Path) ->
             wait_until(lambda: all((group.status(number) or {}).get("agreed", 0) >= index for number in group.peers))
 
         unknown = churn()
-        group.restart(1)
-        group.restart(2)
+        group.upgrade_all()
         known = churn()
-        assert [resumes(number, QUIET, known) for number in (1, 2, 3)] == [True, True, False]
+        assert all(resumes(number, QUIET, known) for number in group.peers)
         assert not resumes(1, GONE, unknown)
         assert not resumes(1, GONE, known)
-
-        # The release opens a folder with traces, and its next snapshot lacks them.
-        group.restart(2, is_old=True)
-        churn()
-        assert not resumes(2, QUIET, known)
-        group.restart(2)
-        assert not resumes(2, QUIET, known)
         call(1, "kv/compaction", {"revision": known})
         wait_for_agreement()
 
         # A follower gets the traces with its leader's snapshot, and keeps them when all nodes crash.
-        group.restart(3)
         group.kill(3)
         missed = churn()
         group.restart(2)
@@ -147,57 +128,62 @@ def test_quiet_watches_resume_exactly_where_a_node_has_traces(tmp_path: Path) ->
         assert not [number for number in group.peers if "differ" in group.log(number).read_text()]
 
 
-def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path, release: Path) -> None:
-    with MixedGroup(tmp_path, release) as group, writing(group) as written:
+def write_past_a_snapshot(written: list[str]) -> None:
+    enough = len(written) + 45
+    wait_until(lambda: len(written) >= enough)
 
-        def take_a_snapshot() -> None:
-            enough = len(written) + 45
-            wait_until(lambda: len(written) >= enough)
 
-        take_a_snapshot()
-        last = next(number for number in (1, 2, 3) if group.leads(number))
-        first, second = sorted({1, 2, 3} - {last})
-        group_id = group.members(last)["group"]
-
-        # The old leader has a new follower, which is rolled back, and comes again without its disk.
-        group.restart(first)
-        take_a_snapshot()
-        group.restart(first, is_old=True)
-        group.restart(first, loses_disk=True)
-        group.restart(second)
-        current = {first: True, second: True, last: False}
-        wait_until(lambda: {one["id"]: one["is_current"] for one in group.members(first)["members"]} == current)
-
-        # A new leader refills an old follower from its snapshot.
-        group.kill(last)
-        take_a_snapshot()
-        group.restart(last, is_old=True, loses_disk=True)
-        take_a_snapshot()
-        assert not json.loads((group.data_dir(first) / "node.json").read_text())["identity"]
-
-        url, short = f"{group.urls[last]}/kv/short", {"value": "", "ttl_s": 10}
-        wait_until(lambda: httpx.put(url, json=short, follow_redirects=True, timeout=WAIT_S).is_success)
-        group.restart(last)
-        wait_until(lambda: all("all members are upgraded" in group.log(number).read_text() for number in (1, 2, 3)))
-        take_a_snapshot()
-        assert group.members(last)["group"] == group_id
-
-        # The release now refuses the folder. With an empty one it is refused by the group.
-        group.stop(last)
-        group.old = {last}
-        with pytest.raises(RuntimeError, match="needs a later version"):
-            group.start(last)
-        group.kill(last)
-        group.data_dir(last).rename(tmp_path / "kept")
-        group.start(last)
-        wait_until(lambda: group.has_ended(last))
-        assert "the group has finished its upgrade" in group.log(last).read_text()
-        (tmp_path / "kept").rename(group.data_dir(last))
-        group.restart(last)
-
-        wait_until(lambda: httpx.get(url, timeout=WAIT_S).status_code == 404)
-        acknowledged = list(written)
-        found = [keys_by_etcd_api(group.urls[number]) for number in (1, 2, 3)]
+def check_keys(group: LocalGroup, acknowledged: list[str]) -> None:
+    found = [keys_by_etcd_api(url) for url in group.urls.values()]
     for key in acknowledged:
         assert found[0][key] == found[1][key] == found[2][key]
         assert b64decode(found[0][key]["value"]).decode() == key
+
+
+def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path) -> None:
+    with MixedGroup(tmp_path, code_of(LAST)) as group, writing(group) as written:
+        write_past_a_snapshot(written)
+        last = next(number for number in (1, 2, 3) if group.leads(number))
+        first, second = sorted({1, 2, 3} - {last})
+
+        # The old leader has a new follower, which is rolled back, and comes again without its disk.
+        group.restart(first)
+        write_past_a_snapshot(written)
+        group.restart(first, is_old=True)
+        group.restart(first, loses_disk=True)
+        group.restart(second)
+        wait_until(lambda: [one["role"] for one in group.members(first)["members"]] == ["voter"] * 3)
+
+        # A new leader refills an old follower from its snapshot.
+        group.kill(last)
+        write_past_a_snapshot(written)
+        group.restart(last, is_old=True, loses_disk=True)
+        write_past_a_snapshot(written)
+        group.restart(last)
+        check_keys(group, list(written))
+
+
+def test_node_refuses_nodes_of_0_1_1_and_their_writes_outlive_the_upgrade_of_all(tmp_path: Path) -> None:
+    with MixedGroup(tmp_path, code_of("0.1.1")) as group, writing(group) as written:
+        write_past_a_snapshot(written)
+        group_id = group.members(1)["group"]
+        group.stop(1)
+        group.old.remove(1)
+        group.start(1)
+        wait_until(lambda: "stop all nodes of earlier versions" in group.log(1).read_text())
+        write_past_a_snapshot(written)
+        assert httpx.get(f"{group.urls[1]}/readyz", timeout=WAIT_S).status_code == 503
+
+        url, short = f"{group.urls[2]}/kv/short", {"value": "", "ttl_s": 10}
+        wait_until(lambda: httpx.put(url, json=short, follow_redirects=True, timeout=WAIT_S).is_success)
+        group.upgrade_all()
+        wait_until(lambda: all("all members are upgraded" in group.log(number).read_text() for number in (1, 2, 3)))
+        write_past_a_snapshot(written)
+        assert group.members(1)["group"] == group_id
+        wait_until(lambda: httpx.get(url, timeout=WAIT_S).status_code == 404)
+        check_keys(group, list(written))
+
+        group.stop(1)
+        group.old = {1}
+        with pytest.raises(RuntimeError, match="needs a later version"):
+            group.start(1)
