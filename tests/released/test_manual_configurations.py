@@ -1,4 +1,4 @@
-"""Every configuration in the manuals of 0.1.4 and 0.2.0 passes today's check and starts.
+"""Every configuration in the manuals of 0.1.4 to 0.3.0 passes today's check and starts.
 
 The text is that of the release's commit, unchanged. As with `--set`, the test replaces only what belongs to the
 reader's machine: addresses, files and programs. Other machines become a closed port on loopback.
@@ -73,7 +73,8 @@ def examples_of(root):
         # One guide adds its keys to this section, step by step.
         text = "[plugins.frontrow]\n"
         for block in blocks(page, "toml"):
-            if block.startswith(("[project", "[tool")):
+            # These blocks are for pyproject.toml and for Codex.
+            if block.startswith(("[project", "[tool")) or "[model_providers." in block:
                 continue
             continues = block.startswith("[[") or not block.startswith("[")
             text = text + block if continues else block
@@ -86,7 +87,9 @@ def write_plugins(example, folder):
             (hooks,) = [block for block in blocks(example.page, "python") if "return Acme" in block]
             source = ACME + hooks
         else:
-            source = blocks(example.page.partition(f"`{name}`:")[2], "python")[0]
+            # The code follows a line that names the file.
+            after_name = re.split(rf"`{re.escape(name)}`[^\n]*\s*(?=```python)", example.page)[1]
+            source = blocks(after_name, "python")[0]
         (folder / name).write_text(source)
 
 
@@ -107,7 +110,7 @@ def for_this_machine(given, postgres_url, redis_url):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("version", "count"), [("0.1.4", 40), ("0.2.0", 45)])
+@pytest.mark.parametrize(("version", "count"), [("0.1.4", 40), ("0.2.0", 45), ("0.3.0", 77)])
 async def test_each_configuration_of_the_manual_starts(version, count, tmp_path, monkeypatch, postgres_url, redis_url):
     examples = list(examples_of(code_of(version)))
     other_machines = stay_on_this_machine(monkeypatch)
