@@ -165,7 +165,7 @@ test("the address says which board, by which key, from which seed", () => {
   assert.deepEqual(place, { room: "mine", key: "abc", seed: 42, socket: "wss://host/api/liveboard/rooms/mine/socket" });
   assert.deepEqual(placeOf({ pathname: "/liveboard", hash: "", search: "", origin: "http://h" }), { room: "lobby", key: "", seed: null, socket: "ws://h/api/liveboard/rooms/lobby/socket" });
   assert.deepEqual(headersOf({ key: "", password: "" }), {});
-  assert.deepEqual(headersOf({ key: "k", password: "p" }), { "x-liveboard-key": "k", "x-liveboard-password": "p" });
+  assert.deepEqual(headersOf({ key: "k", password: "p" }), { "x-liveboard-key": "k", "x-liveboard-password": "UTF-8''p" });
   const [one, other] = [seeded(9), seeded(9)];
   assert.deepEqual([one(), one(), one()], [other(), other(), other()]);
 });
