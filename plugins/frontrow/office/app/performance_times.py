@@ -43,7 +43,8 @@ def _clock(time: datetime | None) -> datetime | None:
 
 def _unmoved(name: str, typed: Clocks, stored: Clocks, zone: ZoneInfo) -> tuple[datetime, datetime] | None:
     """A time that was left as it was while the start changed, and the start that it belonged to."""
-    time, start = stored[name], stored["starts_at"]
+    time = stored[name]
+    start = stored["starts_at"]
     if time and start and time == typed[name] and start != typed["starts_at"]:
         return time.replace(tzinfo=zone), start.replace(tzinfo=zone)
     return None
