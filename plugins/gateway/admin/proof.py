@@ -39,7 +39,7 @@ class ProofRequest(BaseModel):
     rate: Annotated[int, Field(ge=10, le=500)] = 200
     seconds: Annotated[float, Field(ge=1, le=60), BeforeValidator(refuse_truth_value)] = 3.0
     seed: Annotated[int, Field(ge=0, le=2**53 - 1), BeforeValidator(refuse_truth_value)] | None = Field(
-        None, description="Chooses the moment of the kill. It is random by default."
+        default=None, description="Chooses the moment of the kill. It is random by default."
     )
 
 

@@ -72,7 +72,7 @@ class FailoverRequest(BaseModel):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     seed: int | None = Field(
-        None, ge=0, lt=1 << 53, description="Chooses the moment of the kill. It is random by default."
+        default=None, ge=0, lt=1 << 53, description="Chooses the moment of the kill. It is random by default."
     )
 
 
