@@ -177,7 +177,7 @@ def quartet_card(ctx: PluginContext, state: Liveboard) -> Card:
         promise="Every screen shows the same picture and the same digest, whatever order things arrived in.",
         figures=state.figures,
         proof_url="/api/liveboard/proof" if state.settings.demo else "",
-        proof_body={"seed": 0, "seeds": 50},
+        proof_body={"seeds": 50},
         proves_at_start=state.settings.demo,
     )
 

@@ -11,7 +11,7 @@ from tests.browser.tour import PROOF_TIMEOUT_MS, prove
 
 pytestmark = pytest.mark.browser
 
-PROOFS = ("frontrow", "raft", "gateway")
+PROOFS = ("frontrow", "raft", "liveboard", "gateway")
 
 
 def seed_in(place: Locator) -> str:
