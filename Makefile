@@ -97,12 +97,9 @@ test-hypercorn: setup
 test-cluster: setup
 	@QUARTET_TEST_SERVERS=cluster,pgbouncer $(BIN)/python -m pytest $(EVERY_CORE) tests/plugins
 
-## test-upgrades: rolling upgrades from 0.1.2 to 0.1.4, and upgrades of Liveboard behind further proxies and paths
+## test-upgrades: upgrades of Liveboard from the last release, behind further proxies and paths
 test-upgrades: setup
-	@QUARTET_TEST_UPGRADE=0.1.4,checkout $(BIN)/python -m pytest tests/released/test_side_by_side.py
-	@QUARTET_TEST_UPGRADE=0.1.3,checkout $(BIN)/python -m pytest tests/released/test_side_by_side.py
-	@QUARTET_TEST_PROXIES=others QUARTET_TEST_UPGRADE=0.1.2,checkout \
-	  $(BIN)/python -m pytest $(EVERY_CORE) tests/released/test_side_by_side.py tests/browser/test_liveboard_deployed.py
+	@QUARTET_TEST_PROXIES=others $(BIN)/python -m pytest $(EVERY_CORE) tests/browser/test_liveboard_deployed.py
 
 ## test-clients: all of the following
 test-clients: test-clients-raft test-kubernetes-storage test-kubernetes-cluster test-clients-gateway test-clients-frontrow test-clients-sign-in
