@@ -7,7 +7,8 @@ each with its own date, commit and machine.
 
 Each is a process of its own with a limit of time; what it prints is in `.cache/benchmarks`. One that fails is recorded
 as failed and hides none of the others; then the exit code is 1. A missed target is in the report and no failure. The
-files are written after each of them, so that an interrupted run loses nothing.
+files are written after each of them, so that an interrupted run loses nothing. The comparison with the last release is
+only printed.
 """
 
 import argparse
@@ -20,6 +21,7 @@ from benchmarks.catalogue import CATALOGUE, Entry
 from benchmarks.catalogue.entry import headlines_of
 from benchmarks.machine import README, REPORTS, ROOT, SEPARATE_PEERS, machine, versions
 from benchmarks.reading import results_of
+from benchmarks.regressions import comparison_lines
 from benchmarks.report import machine_text, markdown
 from benchmarks.running import LOGS, run
 from benchmarks.summary import with_speed
@@ -38,6 +40,7 @@ def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool,
         print(f"{entry.name} ... ", end="", flush=True)
         found[entry.name] = run(entry, is_quick=is_quick)
         say(line_of(found[entry.name]))
+        say_regressions(entry, found[entry.name])
         went_well = went_well and not found[entry.name].error
         ordered = tuple(found[each.name] for each in CATALOGUE if each.name in found)
         write(report.model_copy(update={"benchmarks": ordered}), folder)
@@ -62,6 +65,7 @@ def print_headlines(entries: list[Entry]) -> bool:
                 say(f"    {name}: not measured")
             for target in result.targets:
                 say(f"    {'MISSED' if target.is_met is False else target.state}: {target.text}")
+        say_regressions(entry, found)
     say(f"\n{(time.monotonic() - began) / 60:.1f} min")
     return went_well
 
@@ -93,7 +97,7 @@ def reread(known: Measurements) -> Measurements:
     for benchmark in known.benchmarks:
         if (entry := entries.get(benchmark.name)) is None:
             continue
-        results, _ = results_of(entry, benchmark.output, benchmark.release)
+        results, _ = results_of(entry, benchmark.output)
         words = {"system": entry.system, "title": entry.title, "how": entry.how, "results": tuple(results)}
         again.append(benchmark.model_copy(update=words))
     return known.model_copy(update={"benchmarks": tuple(again)})
@@ -125,6 +129,11 @@ def last_run(path: Path) -> Measurements | None:
         return parse_measurements(path.read_text(encoding="utf-8"), path)
     except (OSError, HostError):
         return None
+
+
+def say_regressions(entry: Entry, benchmark: Benchmark) -> None:
+    for line in comparison_lines(entry, benchmark.output):
+        say(f"  {line}")
 
 
 def say(text: str) -> None:

@@ -187,9 +187,11 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
     """A second of warming up for each host, then the turns that count."""
     rounds, seconds = Rounds(), 0.0
     with ExitStack() as stack:
-        ours = stack.enter_context(_shop("", host_process, urls, arguments, data_dir / "now"))
+        ours = stack.enter_context(open_shop("", host_process, urls, arguments, data_dir / "now"))
         its_urls = stack.enter_context(servers())
-        theirs = stack.enter_context(_shop("release.", release.host_process, its_urls, arguments, data_dir / "release"))
+        theirs = stack.enter_context(
+            open_shop("release.", release.host_process, its_urls, arguments, data_dir / "release")
+        )
         contestants: list[_Shop | _Floor] = [ours, theirs]
         if pgbench := find_pgbench():
             contestants.append(_Floor(pgbench, stack.enter_context(servers()), arguments.rounds, data_dir / "floor"))
@@ -197,7 +199,7 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
             if isinstance(shop, _Floor):
                 rounds.add_all("pgbench.", shop.turn())
                 continue
-            took_s = _turn(shop, arguments.seconds / arguments.rounds, rounds)
+            took_s = buy_for_a_turn(shop, arguments.seconds / arguments.rounds, rounds)
             seconds += took_s if shop is ours else 0
         audit = httpx.post(f"{ours.host.url}/api/frontrow/invariants", timeout=60).raise_for_status().json()
     return rounds.output(
@@ -217,7 +219,7 @@ def measure(urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path)
 
 
 @contextmanager
-def _shop(
+def open_shop(
     prefix: str, start: Any, urls: dict[str, Any], arguments: argparse.Namespace, data_dir: Path
 ) -> Iterator[_Shop]:
     data_dir.mkdir()
@@ -232,7 +234,7 @@ def _shop(
         yield _Shop(prefix, urls, host, buyers)
 
 
-def _turn(shop: _Shop, seconds: float, rounds: Rounds) -> float:
+def buy_for_a_turn(shop: _Shop, seconds: float, rounds: Rounds) -> float:
     """Record the figures of one turn. Returns the seconds until the last purchase."""
     # The host closes idle connections, and the other contestants may have taken that long.
     for buyer in shop.buyers:

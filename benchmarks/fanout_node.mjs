@@ -1,6 +1,6 @@
 // The rival of benchmarks.fanout and benchmarks.liveboard: a relay on Node's ws that batches as our engine does.
 // It builds each frame once, and writes once per socket and turn of the event loop. The loop of ws's manual, with one
-// send per message and client, is many times slower.
+// send per message and client, is many times slower. The add-on bufferutil gains nothing under these loads.
 import { createRequire } from "node:module";
 const require = createRequire(process.argv[2] + "/");
 const { Sender, WebSocketServer } = require("ws");

@@ -122,7 +122,12 @@ def chat(
 
 @contextmanager
 def gateway(
-    upstream_port: int, checkout: Path | None = None, *, use_redis: bool = False, more_config: str = ""
+    upstream_port: int,
+    checkout: Path | None = None,
+    *,
+    use_redis: bool = False,
+    more_config: str = "",
+    sets: tuple[str, ...] = (),
 ) -> Iterator[tuple[int, int, float]]:
     """A host with the gateway alone: its port, its process, and the seconds that it took to its first answer."""
     with tempfile.TemporaryDirectory() as folder:
@@ -134,7 +139,8 @@ def gateway(
         keys = os.environ | {"BENCH_KEY": KEY, "BENCH_SMALL_KEY": SMALL_KEY, "BENCH_UPSTREAM_KEY": "sk-upstream"}
         began = time.perf_counter()
         command = [sys.executable, "-m", "host.cli", "run", "--config", str(config)]
-        command += ["--set", "overview.prove_at_start=false"]
+        for item in ("overview.prove_at_start=false", *sets):
+            command += ["--set", item]
         if use_redis:
             command += ["--set", "plugins.gateway.use_redis=true", "--set", "plugins.gateway.use_postgres=true"]
         with subprocess.Popen(

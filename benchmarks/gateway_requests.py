@@ -69,11 +69,11 @@ class Contestant:
     port: int
     pid: int
     headers: Mapping[str, str] = field(default_factory=dict)
+    is_host: bool = False
 
     def load(self, kind: str) -> tuple[bytes, bytes, bytes]:
         """The request, what its answer must contain, and the part of the request that differs each time."""
-        is_host = self.name in _HOSTS
-        model = "bench/m" if is_host else "m"
+        model = "bench/m" if self.is_host else "m"
         if kind == "agent":
             request = post("/v1/chat/completions", agent_body(model), authorization=f"Bearer {KEY}", **self.headers)
             return request, b'"hi"', b""
@@ -81,7 +81,7 @@ class Contestant:
             request = post("/v1/chat/completions", agent_body(model, _NEWS), authorization=f"Bearer {SMALL_KEY}")
             return request, b'"hi"', _NEWS.encode()
         if kind == "hit":
-            return chat(model, "cached", store=True), b"x-quartet-cache: hit" if is_host else b'"hi"', b""
+            return chat(model, "cached", store=True), b"x-quartet-cache: hit" if self.is_host else b'"hi"', b""
         if kind == "miss":
             return chat(model, SERIAL, store=True), b"x-quartet-cache: miss", SERIAL.encode()
         is_stream = kind == "stream"
@@ -102,7 +102,7 @@ def started(name: str, upstream_port: int) -> Iterator[Contestant]:
     if name in _HOSTS:
         checkout = release.checkout() if name == "release" else None
         with gateway(upstream_port, checkout, use_redis=name != "local") as (port, pid, _):
-            yield Contestant(name, port, pid)
+            yield Contestant(name, port, pid, is_host=True)
     elif name in _OTHERS:
         headers = _OTHERS[name].headers(upstream_port)
         with _OTHERS[name].running(upstream_port, chat("m", "first", headers)) as (port, pid, _):
@@ -121,7 +121,7 @@ def measure_costs(rounds: Rounds, kind: str, contestants: list[Contestant], seco
     for each in rounds.turns(contestants, count):
         before_s = tree_cpu_seconds(each.pid)
         answers, took_s = each.run(kind, seconds)
-        time.sleep(SETTLE_S if each.name in _HOSTS else 0.05)
+        time.sleep(SETTLE_S if each.is_host else 0.05)
         rounds.add(f"{each.name}.{kind}_cpu_us", (tree_cpu_seconds(each.pid) - before_s) / answers * 1e6)
         rounds.add(f"{each.name}.{kind}_rps", answers / took_s)
 

@@ -4,7 +4,8 @@
 
 installs them, each into a folder of its own: `make bench` installs smg, and `make bench-peers` all three. nginx comes
 from the system (Debian's nginx-light). `benchmarks.gateway_requests` measures those that are there.
-Each is started as its documentation says for production, with one process, its logs off, and nothing else switched on.
+Each runs as one process with its logs off, at the documented setting that added the least delay in our trials.
+LiteLLM added as much on granian as on uvicorn, its default.
 """
 
 import json
@@ -147,6 +148,8 @@ def _smg(folder: Path, port: int, upstream_port: int) -> list[str]:
         *("--host", "127.0.0.1", "--port", str(port)),
         *("--prometheus-host", "127.0.0.1", "--prometheus-port", str(_free_port())),
         *("--log-level", "error", "--disable-tokenizer-autoload"),
+        *("--policy", "round_robin", "--history-backend", "none"),
+        *("--disable-retries", "--disable-circuit-breaker", "--disable-load-monitoring"),
     ]
 
 
@@ -156,7 +159,7 @@ def _nginx(folder: Path, port: int, upstream_port: int) -> list[str]:
 
 
 def _install_litellm() -> None:
-    install_in_venv(FOLDER / "litellm", "litellm[proxy]")
+    install_in_venv(FOLDER / "litellm", "litellm[proxy]", "httptools")
 
 
 def _install_smg() -> None:
@@ -179,7 +182,7 @@ def _install_portkey() -> None:
 
 
 NGINX: Final = Rival("nginx", _NGINX, lambda: None, _nginx)
-SMG: Final = Rival("smg", _SMG, _install_smg, _smg)
+SMG: Final = Rival("smg", _SMG, _install_smg, _smg, {"TOKIO_WORKER_THREADS": "1"})
 RIVALS: Final = (
     Rival(
         "litellm",

@@ -29,7 +29,8 @@ import json
 import os
 import tempfile
 import time
-from contextlib import ExitStack
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -73,6 +74,8 @@ output = 2.0
 
 Relay = dict[str, tuple[int, int]]
 """The port and the process of a relay, by the scheme of its provider."""
+StartHost = Callable[..., AbstractContextManager[tuple[int, int, float]]]
+"""`benchmarks.gateway.gateway`, with some of its arguments."""
 
 
 def request(kind: str, scheme: str, chunks: int) -> bytes:
@@ -99,8 +102,8 @@ def streaming_nginx(scheme: str, folder: Path, port: int, upstream_port: int) ->
     return command
 
 
-def start_relays(stack: ExitStack, *, has_release: bool) -> dict[str, Relay]:
-    """Start the providers, and each relay in front of them."""
+def start_relays(stack: ExitStack, hosts: Mapping[str, StartHost]) -> dict[str, Relay]:
+    """Start the providers, and in front of them the hosts and nginx."""
     folder, authority = Path(stack.enter_context(tempfile.TemporaryDirectory())), trustme.CA()
     authority.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(folder / "provider.pem")
     authority.cert_pem.write_to_path(folder / "authority.pem")
@@ -116,8 +119,8 @@ def start_relays(stack: ExitStack, *, has_release: bool) -> dict[str, Relay]:
     )
     upstream_port = stack.enter_context(http_peer.served())
     relays = {}
-    for name, checkout in {"ours": None, **({"release": release.checkout()} if has_release else {})}.items():
-        host = stack.enter_context(gateway(upstream_port, checkout, use_redis=True, more_config=providers))
+    for name, start in hosts.items():
+        host = stack.enter_context(start(upstream_port, use_redis=True, more_config=providers))
         relays[name] = dict.fromkeys(ports, host[:2])
     try:
         for scheme, port in ports.items():
@@ -179,7 +182,10 @@ def main() -> None:
     options = parser.parse_args()
     rounds, broken = Rounds(), 0.0
     with ExitStack() as stack:
-        relays = start_relays(stack, has_release=not options.no_release)
+        hosts: dict[str, StartHost] = {"ours": gateway}
+        if not options.no_release:
+            hosts["release"] = partial(gateway, checkout=release.checkout())
+        relays = start_relays(stack, hosts)
         full = options.streams or (full_load(relays["nginx"], options.seconds) if "nginx" in relays else STREAMS_USUAL)
         for load in options.loads:
             scheme, count, kinds = {

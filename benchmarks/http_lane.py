@@ -39,6 +39,8 @@ from benchmarks.rounds import Rounds
 CONNECTIONS = 32
 REQUEST = b"GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n"
 _UNITS_MS = {"us": 1e-3, "ms": 1.0, "s": 1e3}
+_EXTRAS = {"uvicorn": "zttp", "granian": "granian"}
+"""What each peer needs from the group `benchmarks`. The report says which peer was not measured."""
 
 
 def on_core(core: int) -> list[str]:
@@ -168,8 +170,7 @@ def main() -> None:
     parser.add_argument("--only", choices=names, action="append", help="leave the other servers out; may be repeated")
     parser.add_argument("--workers", type=int, action="append", help="1 and 2 by default; may be repeated")
     options = parser.parse_args()
-    # granian comes with the group `benchmarks`; the report says what was not measured.
-    servers = options.only or [name for name in names if name in ("native", "release") or find_spec(name)]
+    servers = options.only or [name for name in names if name not in _EXTRAS or find_spec(_EXTRAS[name])]
     rounds = Rounds()
     workers = options.workers or (1, 2)
     for count in workers:

@@ -51,14 +51,17 @@ def serve_native(files: Files, workers: int) -> None:
 
 
 def serve_uvicorn(files: Files, workers: int) -> None:
-    """uvicorn with uvloop and httptools."""
+    """uvicorn with uvloop and zttp, and without the features that a bare app does not need."""
     import uvicorn
 
     certificate, key = files or (None, None)
     config = uvicorn.Config(
         app,
         loop="uvloop",
-        http="httptools",
+        http="zttp",
+        ws="none",
+        proxy_headers=False,
+        server_header=False,
         lifespan="off",
         access_log=False,
         log_level="error",

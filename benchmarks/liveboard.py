@@ -8,7 +8,7 @@ clients also send the page's reports and pings. A turn ends when every screen ha
 
 - `busy` is a room of 100 movers, `small` one of 5, and `lecture` has 100 movers among 1,000 people.
 - `cpu_ms` is the server's processor time per second of that load. `with_storage_cpu_ms` adds Postgres and Redis.
-- `stroke_p99_ms` and `cursor_p99_ms` run from sending to the last screen.
+- `stroke_p99_ms` and `cursor_p99_ms` run from sending to the last screen. The relay has no such figures.
 - `join` has a board of 10,000 strokes. `first` opens it from Postgres on a new server, and `next` joins the open board.
 
 `node` relays the same messages, and checks and stores nothing. `yjs` is Hocuspocus with its defaults, and `yjs_tick`
@@ -79,7 +79,7 @@ def rss_kb(pid: int) -> int:
 
 
 @contextmanager
-def board_host(urls: dict[str, Any], *, is_release: bool = False) -> Iterator[HostProcess]:
+def board_host(urls: dict[str, Any], *, is_release: bool = False, sets: tuple[str, ...] = ()) -> Iterator[HostProcess]:
     """A host with Liveboard alone, on the first core."""
     with (
         tempfile.TemporaryDirectory() as folder,
@@ -88,6 +88,7 @@ def board_host(urls: dict[str, Any], *, is_release: bool = False) -> Iterator[Ho
             postgres_url=urls["postgres_url"],
             redis_url=urls["redis_url"],
             data_dir=Path(folder),
+            sets=sets,
         ) as host,
     ):
         if (os.cpu_count() or 1) > 1:

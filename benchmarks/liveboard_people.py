@@ -4,6 +4,7 @@ import base64
 import json
 import math
 import random
+import re
 import secrets
 import time
 from typing import Final
@@ -25,6 +26,10 @@ _LINE: Final = tuple(value for at in range(POINTS) for value in (at * 24 + at % 
 _PRESSURES: Final = tuple(round(40 + 160 * math.sin(math.pi * at / POINTS)) + at % 3 for at in range(POINTS))
 # The body follows the kind, the site, and a number and a clock of one byte each.
 _BODY: Final = encode_operation(o.Operation(bytes(8), 1, 1, o.Stroke("pen", _STYLE, _LINE, _PRESSURES)))[11:]
+_AWARENESS: Final = b"\x01"
+_PEN: Final = re.compile(rb'"pen": ?"([^"]+)"')
+_STROKE_KEY: Final = re.compile(rb"\x07strokes\x10(.{16})")
+"""A stroke's key in the Y.Map is its stamp in base64."""
 
 
 class Writer:
@@ -112,7 +117,7 @@ class People:
 
 
 class _CountingCrowd(Crowd):
-    """Screens of another protocol. A screen's `rev` counts the strokes in its bytes."""
+    """Screens of a relay. A screen's `rev` counts the strokes in its bytes."""
 
     def _parse(self, screen: Screen, data: bytes) -> None:
         screen.is_synced = True
@@ -140,15 +145,35 @@ class RelayPeople(People):
         return offer(*operations)
 
 
+class _YjsCrowd(Crowd):
+    """Screens of Hocuspocus, which sends all of them the same messages. A screen's `rev` counts its strokes."""
+
+    def _take(self, screen: Screen, data: bytes, start: int, end: int) -> None:
+        screen.is_synced = True
+        # A message begins with the room's name, whose length takes one byte.
+        kind_at = start + 1 + data[start]
+        if data[kind_at] == _AWARENESS[0]:
+            self._moved(screen, data, kind_at, end)
+        elif count := data.count(_BODY, start, end):
+            if screen is self._first:
+                keys = _STROKE_KEY.findall(data, start, end)
+                self._stamps.extend(map(base64.b64decode, keys))
+            self._came_to(screen, screen.rev + count)
+
+    def _times_in(self, data: bytes, start: int, end: int) -> list[float]:
+        moves = map(base64.b64decode, _PEN.findall(data, start, end))
+        return [int.from_bytes(move[2:10], "big") / 1e9 for move in moves]
+
+
 class YjsPeople(People):
     """A move is an awareness update, and a stroke is one binary value in a Y.Map, which Yjs need not parse."""
 
-    _LOGIN, _AWARENESS, _ASK_FOR_ALL, _UPDATE = b"\x02\x00\x00", b"\x01", b"\x00\x00\x01\x00", b"\x00\x02"
+    _LOGIN, _ASK_FOR_ALL, _UPDATE = b"\x02\x00\x00", b"\x00\x00\x01\x00", b"\x00\x02"
     _BINARY_IN_MAP = b"\x23\x01\x07strokes"
     _clock = 0
 
     def _crowd(self) -> Crowd:
-        return _CountingCrowd()
+        return _YjsCrowd()
 
     def _join(self, port: int, writer: Writer) -> None:
         writer.screen = self.crowd.join(port, "/", _block(self.room.encode()) + self._LOGIN)
@@ -157,7 +182,7 @@ class YjsPeople(People):
     def _move(self, writer: Writer, step: int) -> None:
         self._clock += 1
         state = json.dumps({"pen": base64.b64encode(_presence()).decode()}).encode()
-        self._send(writer, self._AWARENESS + _block(b"\x01" + _client(writer) + _varint(self._clock) + _block(state)))
+        self._send(writer, _AWARENESS + _block(b"\x01" + _client(writer) + _varint(self._clock) + _block(state)))
 
     def _drawing(self, writer: Writer, operations: list[bytes]) -> bytes:
         head = b"\x01" + _varint(len(operations)) + _client(writer) + _varint(writer.seq - len(operations))

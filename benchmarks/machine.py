@@ -22,7 +22,7 @@ from tests.plugins.raft.clients.installed import ETCD
 ROOT: Final = Path(__file__).parents[1]
 PACKAGES: Final = (
     *("trio", "httptools", "httpx", "psycopg", "redis", "hiredis", "pydantic", "orjson"),
-    *("uvicorn", "uvloop", "granian", "hypercorn"),
+    *("uvicorn", "uvloop", "zttp", "granian", "hypercorn"),
 )
 """Ours first, then the peers that come with the development environment."""
 PROGRAMS: Final = ("wrk", "node", "chromium")

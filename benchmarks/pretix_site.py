@@ -1,7 +1,8 @@
 """Installs and runs pretix, FrontRow's rival.
 
-The site follows the manual's "Small-scale manual deployment": five gunicorn workers, a Celery worker, and Redis for the
-cache, the sessions and the tasks. It has no nginx and no cron job, logs only errors, and calls no other machine.
+The site follows the manual's "Small-scale manual deployment": gunicorn, a Celery worker, and Redis for the cache, the
+sessions and the tasks. It has no nginx and no cron job, logs only errors, and calls no other machine.
+gunicorn has one worker per core and never replaces it. On two cores, that sold more than the manual's five workers.
 """
 
 import os
@@ -23,7 +24,7 @@ VERSION: Final = "2026.10.1"
 HOME: Final = FOLDER / "pretix"
 API: Final = "/api/v1/organizers/theatre"
 
-_WEB: Final = "pretix.wsgi --name pretix --workers 5 --max-requests 1200 --max-requests-jitter 50 --log-level warning"
+_WEB: Final = f"pretix.wsgi --name pretix --workers {os.cpu_count()} --log-level warning"
 _BACKLOG: Final = 2048
 """This is gunicorn's default, which it does not apply to an inherited socket. A shorter queue drops connections."""
 _WORKER: Final = "-A pretix.celery_app worker -l warning"

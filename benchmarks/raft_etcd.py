@@ -31,6 +31,9 @@ PUT: Final = post("/v3/kv/put", b'{"key":"%s","value":"%s"}' % (SERIAL, base64.b
 ACKNOWLEDGED: Final = b'"revision"'
 ETCD_TIMING: Final = ("--election-timeout-ms", "1000", "--heartbeat-ms", "100")
 """Our nodes run with etcd's default timing."""
+ETCD_TUNING: Final = ("--log-level=error", "--snapshot-count=100000")
+ETCD_BATCHES: Final = ("--backend-batch-interval=1s", "--backend-batch-limit=100000")
+"""These help ranges and transactions, but not puts. A write is durable in etcd's log, however late its batch ends."""
 
 
 class EtcdGroup(LocalGroup):
@@ -73,6 +76,13 @@ class EtcdGroup(LocalGroup):
         }
 
 
+class TunedEtcdGroup(EtcdGroup):
+    """etcd that collects its garbage less often. With `GOMAXPROCS=1` as well, it served fewer puts."""
+
+    def _command(self, number: int) -> list[str]:
+        return ["env", "GOGC=400", *super()._command(number), *ETCD_TUNING]
+
+
 class Round(NamedTuple):
     """What one store did in one round."""
 
@@ -105,10 +115,11 @@ def beside_etcd(seconds: float, rounds: int, figures: Rounds | None = None) -> d
     return figures.output()
 
 
-def start_group(name: str, stack: ExitStack) -> LocalGroup:
+def start_group(name: str, stack: ExitStack, etcd_options: tuple[str, ...] = ()) -> LocalGroup:
     """Three nodes on fresh folders: "ours", or else etcd."""
     folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="quartet-raft-")))
-    return stack.enter_context(LocalGroup(folder, 3, ETCD_TIMING) if name == "ours" else EtcdGroup(folder, 3))
+    group = LocalGroup(folder, 3, ETCD_TIMING) if name == "ours" else TunedEtcdGroup(folder, 3, etcd_options)
+    return stack.enter_context(group)
 
 
 def ready_port(group: LocalGroup) -> int:

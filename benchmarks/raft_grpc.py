@@ -13,7 +13,7 @@ import time
 from contextlib import ExitStack
 from typing import Final
 
-from benchmarks.raft_etcd import group_cpu_seconds, ready_port, start_group
+from benchmarks.raft_etcd import ETCD_BATCHES, group_cpu_seconds, ready_port, start_group
 from benchmarks.rounds import Rounds
 from plugins.raft.process.local import LocalGroup
 from tests.plugins.raft.clients.installed import ETCD, GO_PROGRAMS
@@ -28,6 +28,8 @@ LOADS: Final = {
     "spread_puts": (),
     "single_puts": ("-callers=1",),
 }
+BATCHED_LOADS: Final = ("pages", "transactions")
+"""etcd is faster under these loads with `ETCD_BATCHES`."""
 _LOOK_S: Final = 0.1
 _LOOKS_MAX: Final = 30
 _IDLE_SHARE: Final = 0.15
@@ -48,14 +50,17 @@ def _run(group: LocalGroup, *arguments: str, is_spread: bool = False) -> dict[st
 
 
 def measure(names: list[str], seconds: float, rounds: int, keys: int) -> Rounds:
-    """Both stores get each load in turns, and keep all that was written."""
+    """Both stores get each load in turns, and keep all that was written. etcd has a group for each of its settings."""
     figures = Rounds()
     with ExitStack() as stack:
-        groups = {store: start_group(store, stack) for store in ("etcd", "ours")}
-        for group in groups.values():
+        ours = start_group("ours", stack)
+        etcd = start_group("etcd", stack)
+        batching_etcd = start_group("etcd", stack, ETCD_BATCHES)
+        for group in (ours, etcd, batching_etcd):
             ready_port(group)
             _run(group, "-work=fill", f"-keys={keys}")
         for name in names:
+            groups = {"etcd": batching_etcd if name in BATCHED_LOADS else etcd, "ours": ours}
             arguments = (*LOADS[name], f"-keys={keys}", f"-seconds={seconds}")
             for store in Rounds.turns(groups, rounds):
                 rates = _run(groups[store], *arguments, is_spread=name == "spread_puts")

@@ -5,23 +5,33 @@ from dataclasses import replace
 from typing import Any
 
 from benchmarks.catalogue import Beside, Entry, Measure
-from benchmarks.release import VERSION
 from benchmarks.rounds import paired_ratio, rounds_at
-from host.site.measurements import RELEASE_RATIO_MIN, TOO_NOISY, Against, Result, Target, figure_text, ratio_text
+from host.site.measurements import TOO_NOISY, Against, Result, Target, figure_text, ratio_text
 
 
-def results_of(entry: Entry, output: Mapping[str, Any], release: str = VERSION) -> tuple[list[Result], list[str]]:
-    """The results, and what the catalogue looks for in vain. `release` is the version that the output is beside."""
+def results_of(entry: Entry, output: Mapping[str, Any]) -> tuple[list[Result], list[str]]:
+    """The results beside peers and floors, and what the catalogue looks for in vain."""
     results, missing = [], []
     for measure in entry.measures:
         value = value_at(output, measure.path)
         if value is None:
             missing.append(f"its output has no number at {measure.path}")
         else:
-            name = f"Quartet {release}" if release else "an earlier release"
-            beside = tuple(replace(each, name=name) if each.is_release else each for each in measure.beside)
-            results.append(_result(replace(measure, beside=beside), value, output))
+            others = tuple(each for each in measure.beside if not each.is_release)
+            results.append(_result(replace(measure, beside=others), value, output))
     return results, missing
+
+
+def beside_release(entry: Entry, output: Mapping[str, Any]) -> list[Result]:
+    """The figures that the last release has too, each beside the release alone."""
+    results = []
+    for measure in entry.measures:
+        value = value_at(output, measure.path)
+        releases = tuple(each for each in measure.beside if each.is_release)
+        if value is not None and releases:
+            alone = replace(measure, beside=releases, times=None, floor_times=None)
+            results.append(_result(alone, value, output))
+    return results
 
 
 def value_at(output: Mapping[str, Any], path: str) -> float | None:
@@ -71,10 +81,10 @@ def _result(measure: Measure, value: float, output: Mapping[str, Any]) -> Result
         is_less_better=measure.is_less_better,
         against=tuple(each for each in compared.values() if each),
         not_measured=tuple(name for name, each in compared.items() if each is None),
-        is_headline=measure.is_headline,
+        is_headline=bool(measure.headline),
         phrase=measure.phrase,
     )
-    return result.model_copy(update={"targets": (*_targets(measure, result), *_behind_release(measure, result))})
+    return result.model_copy(update={"targets": tuple(_targets(measure, result))})
 
 
 def _targets(measure: Measure, result: Result) -> Iterator[Target]:
@@ -85,33 +95,23 @@ def _targets(measure: Measure, result: Result) -> Iterator[Target]:
     if measure.exactly is not None:
         text = f"exactly {figure_text(measure.exactly)}{unit}"
         yield Target(text=text, reached=result.text, is_met=value == measure.exactly, rule="count")
-    for beside in measure.beside:
-        if beside.times is not None and beside.is_floor:
-            yield _ratio_target(result, [beside], 1 / beside.times, f"the floor ({beside.name})")
-        elif beside.times is not None:
-            yield _ratio_target(result, [beside], beside.times, beside.name)
     if measure.times is not None:
         peers = [each for each in measure.beside if not each.is_floor]
-        yield _ratio_target(result, peers, measure.times, "the best peer")
+        yield _ratio_target(result, peers, measure.times, _best_peer(result, peers))
     if measure.floor_times is not None:
         floors = [each for each in measure.beside if each.is_floor]
-        yield _ratio_target(result, floors, 1 / measure.floor_times, "the floor")
+        names = ", ".join(each.name for each in floors)
+        yield _ratio_target(result, floors, 1 / measure.floor_times, f"the floor ({names})")
 
 
-def _behind_release(measure: Measure, result: Result) -> Iterator[Target]:
-    """The release's rule, if the figure breaks it. Of a noisy comparison, one reading below the bound is enough."""
-    releases = {each.name: each for each in measure.beside if each.is_release}
-    for against in result.against:
-        if against.name not in releases:
-            continue
-        target = _ratio_target(result, [releases[against.name]], RELEASE_RATIO_MIN, against.name)
-        if against.ratio is None:
-            is_behind = result.value > against.value if result.is_less_better else result.value < against.value
-            target = Target(text=target.text, reached=result.text, is_met=False)
-        else:
-            is_behind = not target.is_met and min(against.ratio, result.quotient(against) or 0) < RELEASE_RATIO_MIN
-        if is_behind:
-            yield target.model_copy(update={"rule": "release"})
+def _best_peer(result: Result, peers: Sequence[Beside]) -> str:
+    """The words for the peer that a target is judged by."""
+    if len(peers) == 1:
+        return peers[0].name
+    if result.not_measured:
+        return "the best peer"
+    best = min(result.rivals, key=lambda each: result.times_as_good(each) or 0)
+    return f"the best peer ({best.name})"
 
 
 def _ratio_target(result: Result, others: Sequence[Beside], bound: float, baseline: str) -> Target:

@@ -7,7 +7,6 @@ from benchmarks import summary
 from benchmarks.catalogue import CATALOGUE
 from host.site.measurements import (
     DISAGREEMENT_MAX,
-    RELEASE_RATIO_MIN,
     RULES,
     SYSTEMS,
     TOO_NOISY,
@@ -22,7 +21,7 @@ from host.site.measurements import (
 _HEAD: Final = """# Benchmarks
 
 This report compares the speed of each system with other software.
-In each row, Quartet and the other program took turns on the same machine.
+In each row, Quartet and the other programs took turns on the same machine.
 `/benchmarks` on a running host shows every figure. [latest.json](../../web/benchmarks/latest.json) has the raw output.
 """
 _TARGETS: Final = """## Targets
@@ -35,13 +34,19 @@ a floor. nginx only forwards bytes and replaces no gateway, so these targets lim
 """
 _METHOD: Final = f"""## Method
 
-- A *peer* is another program that does the same work, or an earlier release. A *floor* does only the bare minimum of
-  that work, so nobody could use it instead of Quartet. nginx is the only floor that targets refer to.
+- A *peer* is another program that does the same work. A *floor* does only the bare minimum of that work, so nobody
+  could use it instead of Quartet. nginx is the only floor that targets refer to.
+- A peer runs at the best documented setting that we found for the load, and each benchmark names that setting. Quartet
+  runs with its defaults. A target refers to the best of a figure's peers.
 - Contestants take turns in short rounds. A figure is the median of its rounds, and a ratio is the median of the rounds'
   ratios.
 - A comparison is *{TOO_NOISY}* if its ratio and its figures name different winners, or differ by more than
   {DISAGREEMENT_MAX - 1:.0%}. Such a comparison meets no target. If both the ratio and the figures miss the target, the
   target counts as missed.
+- A comparison is *decided* if it is not too noisy, and one side leads by more than {DISAGREEMENT_MAX - 1:.0%}. A figure
+  enters the first table only if one of its comparisons is decided, and none is too noisy.
+- The list below that table has each system's worst decided loss to a peer, or else to a floor. It also has each decided
+  loss that misses a target.
 - The same code on both sides has given ratios as low as 0.87, so measure a narrow miss again.
 - The load generator runs on the same machine, so measure absolute figures on your own hardware. The ratios also
   depend on the machine and on how Python was built, so another machine may miss more targets.
@@ -66,7 +71,7 @@ _ENTRIES: Final = {entry.name: entry for entry in CATALOGUE}
 
 def markdown(found: Measurements) -> str:
     """The page."""
-    top = [_HEAD, summary.table(found, is_dated=True), " ".join(_verdicts(found)) + "\n"]
+    top = [_HEAD, summary.table(found, is_dated=True), summary.behind(found), " ".join(_verdicts(found)) + "\n"]
     return "\n".join([*top, _TARGETS, *_targets(found), _METHOD, *_systems(found), *_runs(found)])
 
 
@@ -77,8 +82,6 @@ def machine_text(machine: Machine) -> str:
 
 def _verdicts(found: Measurements) -> Iterator[str]:
     yield summary.verdict(found, "#targets")
-    if behind := found.breaches("release"):
-        yield f"Figures more than {1 - RELEASE_RATIO_MIN:.0%} behind the release before them: {len(behind)}."
     if wrong := found.breaches("count"):
         yield f"**Wrong correctness counts: {len(wrong)}.**"
     if failed := [each.title for each in found.benchmarks if each.error]:
@@ -96,8 +99,7 @@ def _targets(found: Measurements) -> Iterator[str]:
 
 
 def _breach(benchmark: Benchmark, result: Result, target: Target) -> str:
-    beside = f"beside Quartet {benchmark.release}" if target.rule == "release" else f"(target: {target.text})"
-    return f"- {benchmark.title}, {result.label}: {target.reached} {beside}\n"
+    return f"- {benchmark.title}, {result.label}: {target.reached} (target: {target.text})\n"
 
 
 def _judged(targets: list[tuple[Benchmark, Result, Target]]) -> str:
@@ -155,10 +157,10 @@ def _row(result: Result) -> tuple[str, ...]:
 def _runs(found: Measurements) -> Iterator[str]:
     runs: dict[tuple[str, ...], list[Benchmark]] = {}
     for each in sorted(found.benchmarks, key=lambda each: each.at, reverse=True):
-        run = summary.dated(each), each.release or "unknown", each.elsewhere or machine_text(found.machine)
+        run = summary.dated(each), each.elsewhere or machine_text(found.machine)
         runs.setdefault(run, []).append(each)
     rows = ((*run, str(len(benchmarks)), _busy(benchmarks)) for run, benchmarks in runs.items())
-    head = "| run | last release then | machine | benchmarks | in use before each |\n| --- | --- | --- | ---: | --- |"
+    head = "| run | machine | benchmarks | in use before each |\n| --- | --- | ---: | --- |"
     yield f"## Machines and versions\n\n{_table(head, rows)}"
     versions = ", ".join(f"{name} {version}" for name, version in found.versions.items())
     yield f"Unless a run names another version: {versions}.\n"

@@ -5,66 +5,45 @@ from collections.abc import Iterator
 from typing import Final
 
 from benchmarks.catalogue import CATALOGUE
-from host.site.measurements import Benchmark, Measurements, Result
-from host.site.standings import amount
+from host.site.measurements import SYSTEMS, Benchmark, Measurements, Result
+from host.site.standings import amount, losses, standings
 
-ROWS: Final = (
-    (
-        "Ticket purchases per second, 16 clients",
-        ("pretix", "purchases_per_s"),
-        {"pretix": "pretix, which has many more features"},
-    ),
-    (
-        "Durable writes per second over gRPC, 64 callers at the leader of three nodes",
-        ("raft_grpc", "ours.puts.per_s"),
-        {"etcd": "etcd {version}"},
-    ),
-    ("The same writes from a single caller", ("raft_grpc_more", "ours.single_puts.per_s"), {"etcd": "etcd {version}"}),
-    (
-        "A board with 100 people, storage included",
-        ("liveboard", "busy.ours.with_storage_cpu_ms"),
-        {"Hocuspocus": "Hocuspocus (Yjs)"},
-    ),
-    (
-        "Time added to a model request, at one per second",
-        ("gateway_peers", "ours.paused_added_us"),
-        {"LiteLLM": "LiteLLM", "smg": "smg (Rust)"},
-    ),
-    (
-        "Median delay of a chunk among 100 streams over TLS",
-        ("gateway_streams", "ours.light.text.delay_p50_ms"),
-        {"nginx": "nginx, which only forwards bytes (a floor, not a rival)"},
-    ),
-    (
-        "HTTP requests per second, a bare ASGI app on one core",
-        ("http_lane", "native_rps"),
-        {"uvicorn": "uvicorn", "Hypercorn": "Hypercorn"},
-    ),
-)
-"""The words of each row, the entry and path of its figure, and the words for each peer."""
 SENTENCES: Final = {
     "When 1,000 buyers want one seat, FrontRow answers all of them in {} inside the host, and in {} over HTTP.": (
         ("stampede", "median_ms"),
         ("http_stampede", "total_ms"),
     ),
-    "On a busy board, a saved stroke reaches 100 screens in {} (p99).": (("liveboard", "busy.ours.stroke_p99_ms"),),
 }
 """The README's figures that have no peer."""
 
 
 def table(found: Measurements, *, is_dated: bool = False) -> str:
-    """A row for each figure of `ROWS` that was measured beside a peer."""
+    """A row for each headline of the catalogue whose comparison is decided. A row names all peers of its figure."""
     lines = [
         "| work | Quartet | compared with |" + " measured |" * is_dated,
         "| --- | ---: | --- |" + " --- |" * is_dated,
     ]
-    for words, place, peers in ROWS:
-        for benchmark, result in _figure(found, *place):
-            names = {name: text.format(version=found.versions.get(name, "")) for name, text in peers.items()}
-            shown = [each for each in result.against if each.name in names]
-            if others := "; ".join(f"{names[each.name]}: {amount(each.value, result.unit)}" for each in shown):
-                row = f"| {words} | {amount(result.value, result.unit)} | {others} |"
-                lines.append(row + f" {dated(benchmark)} |" * is_dated)
+    # The four systems come before the host.
+    for entry in sorted(CATALOGUE, key=lambda entry: entry.system == "host"):
+        for measure in (each for each in entry.measures if each.headline):
+            for benchmark, result in _figure(found, entry.name, measure.path):
+                if result.is_fit_for_summary:
+                    lines.append(_row(measure.headline, result) + f" {dated(benchmark)} |" * is_dated)
+    return "\n".join(lines) + "\n"
+
+
+def _row(words: str, result: Result) -> str:
+    others = "; ".join(f"{each.name}: {amount(each.value, result.unit)}" for each in result.rivals)
+    return f"| {words} | {amount(result.value, result.unit)} | {others} |"
+
+
+def behind(found: Measurements) -> str:
+    """A list that says for each system where it is behind."""
+    lines = ["Where Quartet is behind a peer, or behind a *floor*, which does only the bare minimum of the work:\n"]
+    for standing in sorted(standings(found), key=lambda each: each.headline.benchmark.system == "host"):
+        sentences = [each.sentence for each in losses(found, standing)]
+        text = " ".join(sentences) or "No measurement shows it clearly behind."
+        lines.append(f"- **{SYSTEMS[standing.headline.benchmark.system]}:** {text}")
     return "\n".join(lines) + "\n"
 
 
@@ -91,8 +70,10 @@ def with_speed(readme: str, found: Measurements) -> str:
     cores = f"{found.machine.cores} cores"
     place = cores if all(cores in each.elsewhere for each in found.benchmarks if each.elsewhere) else "machine"
     lines = (
-        f"## Speed\n\nIn each row, Quartet and the other program took turns on the same {place}.\n",
+        f"## Speed\n\nIn each row, Quartet and the other programs took turns on the same {place}. "
+        "Each of them ran at the best setting that we found for the load.\n",
         table(found),
+        behind(found),
         *sentences,
         verdict(found, f"{report}#targets"),
         f"[The report]({report}) has the method, the machine and the date of each row.\n\n",

@@ -1,14 +1,13 @@
 """What a benchmark measures, beside what, and what was to be reached.
 
 A `Measure` finds its figure in the JSON object that the benchmark prints, by names with dots between. Every target is
-a ratio, because machines differ fourfold in speed. `Beside.times` bounds the ratio to one peer or floor,
-`Measure.times` that to the best peer, and `floor_times` that to every floor. `least` and `most` bound the figure
+a ratio, because machines differ fourfold in speed. `Measure.times` bounds the ratio to the best of its peers, so nobody
+can choose a weak one. `floor_times` bounds the cost as a multiple of each floor's. `least` and `most` bound the figure
 itself, and are for figures that are ratios already.
 
-Twenty-one figures have a target: those that a user feels. Most stand beside a peer that a user could run instead, on
-the same protocol. The gateway's targets stand beside nginx, which is a floor: it only forwards bytes, and replaces no
-gateway. Two rules need no target: each `count` is exact, and no figure falls below `RELEASE_RATIO_MIN` of the last
-release.
+Only the figures that a user feels have a target. Most stand beside a peer that a user could run instead, on the same
+protocol. The gateway's targets stand beside nginx, which is a floor: it only forwards bytes, and replaces no gateway.
+Each `count` must be exact. A run prints how the figures compare with the last release, and reports that nowhere else.
 """
 
 from dataclasses import dataclass, replace
@@ -21,16 +20,11 @@ Run = Literal["bench", "bench-all", "bench-peers"]
 
 @dataclass(frozen=True, slots=True)
 class Beside:
-    """A peer or a floor of the same run.
-
-    `times` is the target: at least so many times as good as the peer, or a cost of at most so many times the floor's.
-    `phrase` follows that of the `Measure` in a summary.
-    """
+    """A peer, a floor or the last release in the same run. `phrase` follows that of the `Measure` in a summary."""
 
     name: str
     path: str
     is_floor: bool = False
-    times: float | None = None
     is_release: bool = False
     phrase: str = ""
 
@@ -39,7 +33,8 @@ class Beside:
 class Measure:
     """One figure of a benchmark. More is better, unless `is_less_better`.
 
-    Each system has one headline, which opens `/benchmarks`. It needs a `phrase`: plain words with `{}` for the figure.
+    A figure with a `headline` opens `/benchmarks`, the report and the README, where those words name its row. A
+    system's headlines belong to one entry. Each needs a `phrase`: plain words with `{}` for the figure.
     A time brings its unit along, and the phrase names that of a rate. `scale` turns the printed figures into `unit`.
     """
 
@@ -53,7 +48,7 @@ class Measure:
     exactly: float | None = None
     times: float | None = None
     floor_times: float | None = None
-    is_headline: bool = False
+    headline: str = ""
     scale: float = 1
     is_detail: bool = False
     phrase: str = ""
@@ -89,8 +84,8 @@ def count(label: str, path: str, exactly: float) -> Measure:
 
 
 def release(path: str) -> Beside:
-    """The last release as a peer. The report adds the version that the run was measured beside."""
-    return Beside("Quartet", path, is_release=True)
+    """The same figure of the last release."""
+    return Beside("the last release", path, is_release=True)
 
 
 def headlines_of(entry: Entry) -> Entry | None:

@@ -89,7 +89,7 @@ FRONTROW: Final = (
         "checkout",
         "frontrow",
         "Whole purchases",
-        "96 clients hold, order and pay named tickets over HTTP, in seven turns with the release. Processor time is "
+        "96 clients hold, order and pay named tickets over HTTP. Processor time is "
         "that of the host, Postgres and Redis, and includes webhooks, invoices and events. The floor writes the same "
         "rows in five durable commits per purchase, from 8 connections, without HTTP or holds.",
         (
@@ -126,7 +126,7 @@ FRONTROW: Final = (
         "frontrow",
         "Beside pretix",
         "16 clients hold, order and pay seats through each API, on one Postgres and Redis. Then 1,000 buyers ask for "
-        "the last seat, once. pretix runs with five gunicorn workers and Celery, as its manual advises. Neither sends "
+        "the last seat, once. pretix runs with Celery, and with one gunicorn worker per core. Neither sends "
         "e-mails; only FrontRow asks a payment provider and writes invoices. pretix does much that FrontRow does not: "
         "several organisers, add-on products, waiting lists, gift cards, customer accounts and dozens of languages.",
         (
@@ -138,11 +138,11 @@ FRONTROW: Final = (
                     Beside(
                         "pretix",
                         "pretix.purchases_per_s",
-                        times=10,
                         phrase="pretix, which has many more features, completes {}",
                     ),
                 ),
-                is_headline=True,
+                times=10,
+                headline="Ticket purchases per second, 16 clients (pretix has many more features)",
                 phrase="Completes {} purchases per second for 16 clients",
             ),
             Measure(

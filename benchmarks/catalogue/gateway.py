@@ -6,7 +6,7 @@ from typing import Final
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 _SMG: Final = Beside("smg", "smg")
-_NGINX: Final = Beside("nginx", "nginx", is_floor=True, phrase="with nginx, which only forwards, it is {}")
+_NGINX: Final = Beside("nginx", "nginx", is_floor=True, phrase="with the floor nginx, it is {}")
 _RIVALS: Final = (Beside("LiteLLM", "litellm"), Beside("Portkey", "portkey"))
 _ANSWER: Final = Beside("smallest answering app", "answer", is_floor=True)
 _RELEASE: Final = release("release")
@@ -28,9 +28,9 @@ def _cost(label: str, path: str, *others: Beside, unit: str = "µs", phrase: str
 
 def _stream(label: str, path: str, nginx_times_max: float | None = None) -> Measure:
     """A figure of `gateway_streams`, with its target as a multiple of nginx's."""
-    nginx = replace(_NGINX, times=nginx_times_max)
     unit = "ms" if path.endswith("_ms") else "µs"
-    return _cost(label, path, nginx, _RELEASE, unit=unit, phrase=f"{label[0].upper()}{label[1:]}: {{}}")
+    cost = _cost(label, path, _NGINX, _RELEASE, unit=unit, phrase=f"{label[0].upper()}{label[1:]}: {{}}")
+    return replace(cost, floor_times=nginx_times_max)
 
 
 def _streams(label: str, load: str, figure: str, nginx_times_max: float | None = None) -> tuple[Measure, ...]:
@@ -45,18 +45,22 @@ GATEWAY: Final = (
         "gateway",
         "The cost of a request",
         "The provider answers at once. Ours has a key with rate limits and a budget, a request log, Postgres and "
-        "Redis. The others only forward. Processor time is measured with 32 connections, and added time with one.",
+        "Redis. The others only forward. Processor time is measured with 32 connections, and added time with one. "
+        "smg runs on one thread, without retries, circuit breaker, load monitoring and history.",
         (
             _cost("time added to one request per second", "paused_added_us", _SMG, _NGINX, _RELEASE),
             _cost("time added to requests back to back", "added_us", _SMG, _NGINX, _RELEASE),
             _cost("time added to the first token", "added_first_token_us", _SMG, _RELEASE),
-            _cost(
-                "processor time of an agent's request of 125 kB",
-                "agent_cpu_us",
-                _SMG,
-                replace(_NGINX, times=10),
-                _RELEASE,
-                phrase="An agent's request of 125 kB takes {} of processor time",
+            replace(
+                _cost(
+                    "processor time of an agent's request of 125 kB",
+                    "agent_cpu_us",
+                    _SMG,
+                    _NGINX,
+                    _RELEASE,
+                    phrase="The processor time of an agent's request of 125 kB is {}",
+                ),
+                floor_times=10,
             ),
         ),
         ("--only", "ours", "release", "smg", "nginx", "--loads", "agent", "latency", "--rounds", "3", "--starts", "0"),
@@ -69,7 +73,8 @@ GATEWAY: Final = (
         "gateway_peers",
         "gateway",
         "Beside LiteLLM and Portkey",
-        "The same loads. Each gateway runs as one process, with its logs off.",
+        "The same loads. Each gateway runs as one process, with its logs off. LiteLLM runs in production mode on "
+        "uvicorn with uvloop and httptools, and Portkey without its console.",
         (
             replace(
                 _cost(
@@ -77,10 +82,10 @@ GATEWAY: Final = (
                     "paused_added_us",
                     replace(_RIVALS[0], phrase="LiteLLM adds {}"),
                     replace(_SMG, phrase="smg (Rust) adds {}"),
-                    _RIVALS[1],
+                    replace(_RIVALS[1], phrase="Portkey adds {}"),
                     phrase="Adds {} to a request",
                 ),
-                is_headline=True,
+                headline="Time added to a model request, at one per second",
             ),
             _cost("time added to the first token", "added_first_token_us", *_RIVALS),
             _cost("processor time of an agent's request of 125 kB", "agent_cpu_us", *_RIVALS),
@@ -89,7 +94,7 @@ GATEWAY: Final = (
         ),
         (
             *("--only", "ours", "smg", "litellm", "portkey"),
-            *("--loads", "agent", "small", "stream", "latency", "--starts", "0", "--rounds", "3"),
+            *("--loads", "agent", "small", "stream", "latency", "--starts", "0", "--rounds", "5"),
         ),
         quick=_QUICK,
         limit_s=1800,
@@ -142,7 +147,7 @@ GATEWAY: Final = (
         (
             Measure("streams of the full load", "streams"),
             *_streams("first token at full load", "full", "first_token_ms", 10),
-            *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms"),
+            *_streams("a chunk's delay at full load, p99", "full", "delay_p99_ms", 6),
             *_streams("processor time per chunk at full load", "full", "chunk_cpu_us", 2.2),
             replace(
                 _stream("a chunk's delay with 100 streams over TLS, median", "light.text.delay_p50_ms", 3),

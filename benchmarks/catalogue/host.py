@@ -1,20 +1,26 @@
 """The benchmarks of the host: its start, HTTP, and its connections to Postgres and Redis."""
 
+from dataclasses import replace
 from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 
-def _requests(label: str, case: str, *, uvicorn: float | None = None, granian: float | None = None) -> Measure:
-    """A rate of `http_lane`, with its target as a multiple of uvicorn's or granian's."""
+def _requests(label: str, case: str, times: float | None = None) -> Measure:
+    """A rate of `http_lane`."""
     beside = (
-        Beside("uvicorn", f"uvicorn{case}_rps", times=uvicorn, phrase="on uvicorn, it answers {}"),
-        Beside("granian", f"granian{case}_rps", times=granian),
-        Beside("Hypercorn", f"hypercorn{case}_rps"),
+        Beside("uvicorn", f"uvicorn{case}_rps", phrase="on uvicorn, it answers {}"),
+        Beside("granian", f"granian{case}_rps", phrase="on granian, {}"),
         release(f"release{case}_rps"),
     )
-    phrase = "" if case else "A bare ASGI app answers {} HTTP requests per second on one core"
-    return Measure(label, f"native{case}_rps", "per second", beside=beside, is_headline=not case, phrase=phrase)
+    measure = Measure(label, f"native{case}_rps", "per second", beside=beside, times=times)
+    if case:
+        return measure
+    return replace(
+        measure,
+        headline="HTTP requests per second, a bare ASGI app on one core",
+        phrase="A bare ASGI app answers {} HTTP requests per second on one core",
+    )
 
 
 def _delivery(load: str, clients: int, times: float | None = None) -> Measure:
@@ -26,11 +32,21 @@ def _delivery(load: str, clients: int, times: float | None = None) -> Measure:
         "µs",
         is_less_better=True,
         beside=(
-            Beside("Node's ws", f"{load}.{clients}.node_ws.cpu_us", times=times, phrase="Node's ws takes {}"),
+            Beside("Node's ws", f"{load}.{clients}.node_ws.cpu_us", phrase="Node's ws takes {}"),
             release(f"{load}.{clients}.release.cpu_us"),
         ),
+        times=times,
         phrase=f"Sending {words} to {clients:,} WebSockets takes {{}} per delivery",
     )
+
+
+def _on_hypercorn(label: str, path: str, unit: str) -> Measure:
+    """A figure of `engines`."""
+    hypercorn = Beside("on Hypercorn", f"hypercorn.{path}")
+    is_cost = unit != "per second"
+    # The benchmark prints milliseconds of processor time per second.
+    scale = 0.1 if unit == "% of a core" else 1
+    return Measure(label, f"native.{path}", unit, is_less_better=is_cost, beside=(hypercorn,), scale=scale)
 
 
 HOST: Final = (
@@ -101,10 +117,11 @@ HOST: Final = (
         "host",
         "HTTP/1.1 requests",
         "One bare ASGI app on each server, without the host's dispatcher and guards. The server has its own core, and "
-        "32 connections. uvicorn uses uvloop and httptools.",
+        "32 connections. uvicorn uses uvloop and zttp, without proxy headers and its `Server` header. granian uses "
+        "uvloop and only HTTP/1.1. Both run without logs, lifespan and WebSockets.",
         (
-            _requests("requests answered", "", uvicorn=1.2),
-            _requests("requests answered over TLS", "_tls", granian=1.2),
+            _requests("requests answered", "", 1.2),
+            _requests("requests answered over TLS", "_tls", 1.2),
             Measure(
                 "p99",
                 "native_p99_ms",
@@ -130,6 +147,30 @@ HOST: Final = (
         limit_s=900,
         module="http_lane",
         is_detail=True,
+    ),
+    Entry(
+        "engines",
+        "host",
+        "What Hypercorn costs",
+        "The same host on its native engine and with `server.engine` set to Hypercorn, under the loads that each "
+        "system's section describes. Processor time includes Postgres and Redis. A write to the Raft lab also waits "
+        "for the lab's simulated network. The nodes of `quartet raft node` always use the native engine.",
+        (
+            _on_hypercorn("FrontRow: purchases, 96 clients", "frontrow.journeys_per_s", "per second"),
+            _on_hypercorn("FrontRow: p99 of a purchase", "frontrow.p99_ms", "ms"),
+            _on_hypercorn("FrontRow: answering 1,000 buyers of one seat", "frontrow.stampede_ms", "ms"),
+            _on_hypercorn("Raft lab: one write at a time", "raft.write_ms", "ms"),
+            _on_hypercorn("Liveboard: processor time, 100 people", "liveboard.with_storage_cpu_ms", "% of a core"),
+            _on_hypercorn("Liveboard: p99 of a saved stroke", "liveboard.stroke_p99_ms", "ms"),
+            _on_hypercorn("Liveboard: p99 of a cursor", "liveboard.cursor_p99_ms", "ms"),
+            _on_hypercorn("Gateway: time added to one request per second", "gateway.paused_added_us", "µs"),
+            _on_hypercorn("Gateway: processor time of a small request", "gateway.small_cpu_us", "µs"),
+            _on_hypercorn("Gateway: a chunk's delay with 100 streams over TLS, median", "gateway.delay_p50_ms", "ms"),
+            _on_hypercorn("Gateway: a chunk's delay with 100 streams over TLS, p99", "gateway.delay_p99_ms", "ms"),
+            _on_hypercorn("Gateway: processor time per chunk of those streams", "gateway.chunk_cpu_us", "µs"),
+        ),
+        quick=("--rounds", "1", "--seconds", "1"),
+        limit_s=1200,
     ),
     Entry(
         "workers",

@@ -8,7 +8,8 @@ from benchmarks.catalogue.entry import Beside, Entry, Measure, release
 _CORE: Final = "% of a core"
 _NODE: Final = Beside("Node's ws, storing nothing", "node", phrase="a Node relay that stores nothing takes {}")
 _YJS: Final = Beside("Hocuspocus", "yjs", phrase="Hocuspocus (Yjs) takes {}")
-_YJS_TICK: Final = Beside("Hocuspocus, merging for 33 ms", "yjs_tick")
+_YJS_TICK: Final = Beside("Hocuspocus, merging for 33 ms", "yjs_tick", phrase="when it merges for 33 ms, {}")
+_BOTH_YJS: Final = (replace(_YJS, name="Hocuspocus by default"), _YJS_TICK)
 
 
 def _figure(label: str, path: str, phrase: str, *rivals: Beside, unit: str = "ms") -> Measure:
@@ -19,10 +20,10 @@ def _figure(label: str, path: str, phrase: str, *rivals: Beside, unit: str = "ms
     return Measure(label, path.format("ours"), unit, is_less_better=True, beside=beside, phrase=phrase, scale=scale)
 
 
-def _delay(part: str, people: str, name: str) -> Measure:
+def _delay(part: str, people: str, name: str, *rivals: Beside) -> Measure:
     thing = "a saved stroke" if name == "stroke" else "a cursor"
     phrase = f"Among {people} people, {thing} reaches the last screen in {{}} (p99)"
-    return _figure(f"p99 of {thing}, {people} people", f"{part}.{{}}.{name}_p99_ms", phrase)
+    return _figure(f"p99 of {thing}, {people} people", f"{part}.{{}}.{name}_p99_ms", phrase, *rivals)
 
 
 LIVEBOARD: Final = (
@@ -33,18 +34,20 @@ LIVEBOARD: Final = (
         "Each person sends 30 moves and one pen stroke per second. Liveboard commits each stroke to Postgres before "
         "anybody sees it. Hocuspocus stores Yjs "
         "documents in the same Postgres up to ten seconds later, and that work is not counted. Unlike Liveboard, it "
-        "merges any nested data and rich text. It and Node's ws fill their core, so the ratios depend on the machine.",
+        "merges any nested data and rich text. Its option `flushDelay` trades delay for processor time. At 33 ms it "
+        "merges messages for as long as Liveboard merges cursors. By default it sends them at once. Then it fills its "
+        "core, as Node's ws does, so those ratios depend on the machine.",
         (
             replace(
                 _figure(
                     "processor time with storage, 100 people",
                     "busy.{}.with_storage_cpu_ms",
                     "A board with 100 people who move and draw takes {}, storage included",
-                    replace(_YJS, times=1.43),
-                    _YJS_TICK,
+                    *_BOTH_YJS,
                     unit=_CORE,
                 ),
-                is_headline=True,
+                times=2,
+                headline="Processor time of a board with 100 people, storage included",
             ),
             _figure(
                 "the same without Postgres and Redis",
@@ -53,22 +56,31 @@ LIVEBOARD: Final = (
                 _NODE,
                 unit=_CORE,
             ),
-            _delay("busy", "100", "cursor"),
-            _delay("busy", "100", "stroke"),
+            replace(
+                _delay("busy", "100", "stroke", *_BOTH_YJS),
+                headline="On that board, a stroke's delay to the last screen (p99)",
+            ),
+            replace(
+                _delay("busy", "100", "cursor", *_BOTH_YJS),
+                headline="On that board, a cursor's delay to the last screen (p99)",
+            ),
             _figure(
                 "processor time to open a stored board of 10,000 strokes",
                 "join.{}.first.with_storage_cpu_ms",
                 "Opening a stored board of 10,000 strokes takes {} of processor time",
                 _YJS,
             ),
-            _figure(
-                "processor time to join that board",
-                "join.{}.next.with_storage_cpu_ms",
-                "Joining a board of 10,000 strokes takes {} of processor time",
-                replace(_YJS, times=2),
+            replace(
+                _figure(
+                    "processor time to join that board",
+                    "join.{}.next.with_storage_cpu_ms",
+                    "Joining a board of 10,000 strokes takes {} of processor time",
+                    _YJS,
+                ),
+                times=2,
             ),
         ),
-        ("--parts", "busy,join", "--rounds", "5"),
+        ("--parts", "busy,join", "--rounds", "7"),
         quick=("--rounds", "1", "--seconds", "1"),
         limit_s=900,
         brief=("--rounds", "2"),

@@ -1,33 +1,22 @@
 """The benchmarks of Raft."""
 
+from dataclasses import replace
 from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
 
-def _over_grpc(label: str, load: str, times: float | None = None, *, is_headline: bool = False) -> tuple[Measure, ...]:
-    return tuple(
-        Measure(
-            label + words,
-            f"ours.{load}.{rate}",
-            unit,
-            beside=(
-                Beside(
-                    "etcd",
-                    f"etcd.{load}.{rate}",
-                    times=times if rate == "per_s" else None,
-                    phrase="etcd serves {}",
-                ),
-            ),
-            is_detail=not is_headline and rate != "per_s",
-            is_headline=is_headline and rate == "per_s",
-            phrase=f"Over gRPC, three nodes serve {{}} {label.removesuffix(' over gRPC')} {unit}",
-        )
-        for words, rate, unit in (
-            ("", "per_s", "per second"),
-            (", by processor time", "per_cpu_s", "per second of processor time"),
-        )
-    )
+def _over_grpc(label: str, load: str, times: float, *, headline: str = "") -> tuple[Measure, Measure]:
+    """The rate by the clock, which has the target, and the rate by processor time."""
+
+    def rate(words: str, path: str, unit: str) -> Measure:
+        etcd = Beside("etcd", f"etcd.{load}.{path}", phrase="etcd serves {}")
+        phrase = f"Over gRPC, three nodes serve {{}} {label.removesuffix(' over gRPC')} {unit}"
+        return Measure(words, f"ours.{load}.{path}", unit, beside=(etcd,), phrase=phrase)
+
+    by_clock = rate(label, "per_s", "per second")
+    by_cost = rate(f"{label}, by processor time", "per_cpu_s", "per second of processor time")
+    return replace(by_clock, times=times, headline=headline), replace(by_cost, is_detail=not headline)
 
 
 RAFT: Final = (
@@ -35,7 +24,8 @@ RAFT: Final = (
         "raft",
         "raft",
         "Consensus",
-        "Three of our nodes and three of etcd get the same puts over JSON, with an fsync before every answer.",
+        "Three of our nodes and three of etcd get the same puts over JSON, with an fsync before every answer. "
+        "etcd runs with `GOGC=400` and `--snapshot-count=100000`, and logs only errors.",
         (
             Measure(
                 "durable puts, 64 clients", "puts_per_s", "per second", beside=(Beside("etcd", "etcd_puts_per_s"),)
@@ -63,9 +53,15 @@ RAFT: Final = (
         "raft",
         "etcd's gRPC",
         "etcd's Go client sends values of 256 bytes from 64 callers to the leader of three nodes. "
-        "Reads are linearizable, and choose among 10,000 keys.",
+        "Reads are linearizable, and choose among 10,000 keys. etcd has the same settings as over JSON. For ranges and "
+        "transactions, it also gets `--backend-batch-interval=1s` and `--backend-batch-limit=100000`.",
         (
-            *_over_grpc("durable puts over gRPC", "puts", 1.2, is_headline=True),
+            *_over_grpc(
+                "durable puts over gRPC",
+                "puts",
+                1.2,
+                headline="Durable writes per second over gRPC, 64 callers at the leader of three nodes",
+            ),
             *_over_grpc("reads of one key", "reads", 1.2),
             *_over_grpc("ranges of 100 keys", "pages", 1.5),
             *_over_grpc("puts that reach 20 watchers", "watched_puts", 1.2),

@@ -25,7 +25,7 @@ from host.site.measurements import (
     figure_text,
     read_measurements,
 )
-from host.site.standings import Standing, amount, standings
+from host.site.standings import Standing, amount, losses, standings
 
 _STATES: Final = ("met", "missed", TOO_NOISY, "not measured")
 _CHART_DOUBLINGS: Final = 3
@@ -63,7 +63,7 @@ def view(found: Measurements) -> dict[str, Any]:
         ],
         "failed": [{"title": each.title, "anchor": each.name} for each in found.benchmarks if each.error],
         "noisy": [each.title for each in found.benchmarks if each.is_noisy],
-        "headlines": [_card(each) for each in standings(found)],
+        "headlines": [_card(found, each) for each in standings(found)],
         "chart": list(_chart(found)),
         "comparisons": list(_comparisons(found)),
         "systems": list(_systems(found)),
@@ -80,14 +80,15 @@ def _miss(benchmark: Benchmark, result: Result, target: Target) -> dict[str, str
     }
 
 
-def _card(standing: Standing) -> dict[str, Any]:
+def _card(found: Measurements, standing: Standing) -> dict[str, Any]:
     benchmark, result, against = standing.headline
     headline = _comparison(benchmark, result.model_copy(update={"against": standing.rivals}), against)
     for bar, value in zip(headline["bars"], (result.value, *(each.value for each in standing.rivals)), strict=True):
         bar["text"] = amount(value, result.unit).removesuffix(" of a core")
     words = {"figure": amount(result.value, result.unit), "speed": standing.speed, "weakness": standing.weakness}
     counts = {"targets": standing.targets, "missed": standing.missed}
-    return headline | words | counts | {"weakest": _comparison(*standing.weakest)}
+    lost = [{"text": each.sentence, "anchor": _anchor(each.benchmark, each.result)} for each in losses(found, standing)]
+    return headline | words | counts | {"weakest": _comparison(*standing.weakest), "losses": lost}
 
 
 def _chart(found: Measurements) -> Iterator[dict[str, Any]]:

@@ -31,10 +31,8 @@ _TIE: Final = 0.02
 """Two readings that lie so close together around 1 both say that nobody won."""
 TOO_NOISY: Final = "too noisy"
 RELEASE_RATIO_MIN: Final = 0.9
-RULES: Final = {
-    "release": f"No figure is worse than {RELEASE_RATIO_MIN}× the last release",
-    "count": "Every correctness count is exact",
-}
+"""A run prints each figure that falls below this ratio to the last release. The file has no such comparisons."""
+RULES: Final = {"count": "Every correctness count is exact"}
 """These hold for all benchmarks, and do not count as targets."""
 
 
@@ -66,7 +64,7 @@ class Target(_Record):
     """A target and the measured result. `is_met` is None if the baseline was not measured, or is too noisy.
 
     `margin` says how many times better than the target the result is, so it is below 1 for a miss. A count has none.
-    `rule` is a key of `RULES`, or empty for a figure's own target. The release's rule is recorded only where it fails.
+    `rule` is a key of `RULES`, or empty for a figure's own target. Only files of earlier releases have "release".
     """
 
     text: str
@@ -84,7 +82,7 @@ class Target(_Record):
 
 
 class Result(_Record):
-    """One figure. `not_measured` names the peers that are not installed. Each system has one headline.
+    """One figure. `not_measured` names the peers that are not installed. `is_headline` proposes it for a summary.
 
     `phrase`, here and in `Against`, has plain words for a summary, with `{}` for the figure.
     """
@@ -121,6 +119,26 @@ class Result(_Record):
             return False
         low, high = sorted((times, quotient))
         return high > low * DISAGREEMENT_MAX or (low < 1 < high and high - low > _TIE)
+
+    def is_decided(self, against: Against) -> bool:
+        """Whether the comparison has a winner: it is not too noisy, and the lead exceeds `DISAGREEMENT_MAX`."""
+        times = self.times_as_good(against)
+        if not times or self.is_too_noisy(against):
+            return False
+        return max(times, 1 / times) > DISAGREEMENT_MAX
+
+    @property
+    def rivals(self) -> tuple[Against, ...]:
+        """What a summary names beside the figure: all peers, or the floors if there is no peer."""
+        peers = tuple(each for each in self.against if not each.is_floor)
+        return peers or self.against
+
+    @property
+    def is_fit_for_summary(self) -> bool:
+        """Whether a comparison with a rival is decided, and no rival is missing or too noisy."""
+        if self.not_measured or any(map(self.is_too_noisy, self.rivals)):
+            return False
+        return any(map(self.is_decided, self.rivals))
 
     def ratio_to(self, against: Against) -> str:
         """The ratio for people."""
@@ -194,8 +212,8 @@ class Measurements(_Record):
 
     @property
     def headlines(self) -> list[tuple[Benchmark, Result]]:
-        """One comparison per system: its headline, or else its first result that has a peer or a floor."""
-        compared = [(each, result) for each in self.benchmarks for result in each.results if result.against]
+        """One result per system that is fit for a summary: its first headline, or else its first such result."""
+        compared = [(each, row) for each in self.benchmarks for row in each.results if row.is_fit_for_summary]
         compared.sort(key=lambda pair: not pair[1].is_headline)
         first = {each.system: (each, result) for each, result in reversed(compared)}
         return [first[system] for system in SYSTEMS if system in first]

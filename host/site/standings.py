@@ -13,9 +13,23 @@ class Comparison(NamedTuple):
     result: Result
     against: Against
 
+    @property
+    def is_lost(self) -> bool:
+        """Whether the comparison is decided against Quartet."""
+        times = self.result.times_as_good(self.against)
+        return times is not None and times < 1 and self.result.is_decided(self.against)
+
+    @property
+    def sentence(self) -> str:
+        """Both figures in plain words."""
+        return _sentence(self.benchmark, self.result, [self.against])
+
 
 class Standing(NamedTuple):
-    """The catalogue chooses a system's `headline`. Nobody chooses `weakest`: it has the lowest ratio to a peer."""
+    """The catalogue chooses a system's `headline`. Nobody chooses `weakest`.
+
+    It is the worst loss to a peer. If no peer wins, it is the worst loss to a floor, or else the smallest lead.
+    """
 
     headline: Comparison
     weakest: Comparison
@@ -24,29 +38,48 @@ class Standing(NamedTuple):
 
     @property
     def rivals(self) -> tuple[Against, ...]:
-        """The peers and floors that the headline's sentence names."""
-        _, result, first = self.headline
-        return tuple(each for each in result.against if each.phrase) if result.phrase else (first,)
+        """The peers or floors that the headline's sentence names."""
+        return self.headline.result.rivals
+
+    @property
+    def results(self) -> list[Result]:
+        """The headline, and the other headlines of its benchmark, such as the delay that goes with a cost."""
+        first = self.headline.result
+        others = [each for each in self.headline.benchmark.results if each.is_headline and each is not first]
+        return [first, *(each for each in others if each.is_fit_for_summary)]
 
     @property
     def speed(self) -> str:
-        """The headline in plain words."""
-        return _sentence(self.headline.benchmark, self.headline.result, self.rivals)
+        """The headlines in plain words."""
+        return " ".join(_sentence(self.headline.benchmark, each, each.rivals) for each in self.results)
 
     @property
     def weakness(self) -> str:
         """The weakest result in plain words."""
-        return _sentence(self.weakest.benchmark, self.weakest.result, [self.weakest.against])
+        return self.weakest.sentence
 
 
 def standings(found: Measurements) -> Iterator[Standing]:
-    """One standing for each system that has a comparison."""
+    """One standing for each system that has a decided comparison."""
     for benchmark, result in found.headlines:
-        headline = Comparison(benchmark, result, result.against[0])
+        headline = Comparison(benchmark, result, result.rivals[0])
         rows = [(each, row) for each in found.benchmarks if each.system == benchmark.system for row in each.results]
         compared = [Comparison(each, row, against) for each, row in rows for against in row.against]
         states = [target.is_met for _, row in rows for target in row.targets if not target.rule]
         yield Standing(headline, min(compared, key=_rank), len(states), states.count(False))
+
+
+def losses(found: Measurements, standing: Standing) -> list[Comparison]:
+    """Where a system is behind: its weakest result, and each figure that misses its target and loses."""
+    shown = [standing.weakest]
+    for benchmark, result, target in found.targets:
+        if benchmark.system != standing.headline.benchmark.system or target.is_met is not False:
+            continue
+        compared = [Comparison(benchmark, result, each) for each in result.against]
+        lost = [each for each in compared if each.is_lost]
+        if lost and all(each.result is not result for each in shown):
+            shown.append(min(lost, key=_rank))
+    return [each for each in shown if each.is_lost]
 
 
 def amount(value: float, unit: str) -> str:
@@ -60,11 +93,17 @@ def amount(value: float, unit: str) -> str:
 def _sentence(benchmark: Benchmark, result: Result, others: Sequence[Against]) -> str:
     plain = f"{benchmark.title}, {result.label}: {{}}" + " per second" * (result.unit == "per second")
     ours = (result.phrase or plain).replace("{}", amount(result.value, result.unit))
-    theirs = [(each.phrase or f"{each.name}: {{}}").replace("{}", amount(each.value, result.unit)) for each in others]
-    return "; ".join(filter(None, (ours, ", and ".join(theirs)))) + "."
+    theirs = [_phrase(each).replace("{}", amount(each.value, result.unit)) for each in others]
+    return "; ".join((ours, *theirs)) + "."
 
 
-def _rank(comparison: Comparison) -> tuple[bool, float]:
+def _phrase(against: Against) -> str:
+    name = f"{against.name} (floor)" if against.is_floor else against.name
+    return against.phrase or f"{name}: {{}}"
+
+
+def _rank(comparison: Comparison) -> tuple[bool, bool, float]:
     _, result, against = comparison
     times = result.times_as_good(against)
-    return against.is_floor, float("inf") if times is None or result.is_too_noisy(against) else times
+    ratio = float("inf") if times is None or result.is_too_noisy(against) else times
+    return not comparison.is_lost, against.is_floor, ratio

@@ -24,9 +24,9 @@ def test_targets_are_met_or_missed_and_say_what_was_reached() -> None:
     shown = [(t.text, t.reached, t.is_met) for result in found.values() for t in result.targets]
     assert shown == [
         ("at least 900 a second", "1,000 a second", True),
-        ("at least 2.00× as good as the best peer", "2.50×", True),
+        ("at least 2.00× as good as a peer", "2.50×", True),
         ("at most 5 ms", "4 ms", True),
-        ("at least 0.50× as good as the floor", "0.40×", False),
+        ("at least 0.50× as good as the floor (alone)", "0.40×", False),
         ("exactly 0", "0", True),
     ]
 

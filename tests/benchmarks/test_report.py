@@ -9,7 +9,9 @@ from benchmarks.catalogue import CATALOGUE, Entry
 from benchmarks.machine import REPORTS
 from benchmarks.reading import results_of
 from benchmarks.report import markdown
-from benchmarks.summary import ROWS, SENTENCES, with_speed
+from benchmarks.rounds import Rounds
+from benchmarks.summary import SENTENCES, behind, table, with_speed
+from host.site.measurements import SYSTEMS
 from host.site.standings import standings
 from tests.benchmarks.cases import measured, printed, recorded
 
@@ -55,7 +57,7 @@ def test_report_has_figures_peers_targets_and_the_command() -> None:
     text = markdown(measured(printed()))
     assert "| deliveries | 1,000 a second | a peer: 400 (2.50×)<br>raw (floor): 4,000 (0.25×) |" in text
     assert "| p99 | 4 ms | a peer: 6 (1.50×)<br>alone (floor): 1.60 (0.40×) |" in text
-    assert "| A relay, p99 | at least 0.50× as good as the floor | 0.40× | **missed** |" in text
+    assert "| A relay, p99 | at least 0.50× as good as the floor (alone) | 0.40× | **missed** |" in text
     assert "Quartet misses 1 of [its 4 speed targets](#targets)." in text
     assert "`python -m benchmarks.fanout`, 2026-11-22, commit 0feec4eb8b71." in text
     assert "A processor, 2 cores, 23.5 GiB" in text
@@ -74,22 +76,39 @@ def test_a_figure_just_ahead_of_its_peer_is_not_called_far_behind():
     assert "| a peer: 998 (too noisy)<br>raw" in text
 
 
+def gateway_beside(*, litellm, smg, portkey):
+    """Measurements with the gateway's headline alone. Each contestant has three rounds, and ours added 650 µs."""
+    (entry,) = (each for each in CATALOGUE if each.name == "gateway_peers")
+    figures = Rounds()
+    for name, rounds in {"ours": [600, 650, 700], "litellm": litellm, "smg": smg, "portkey": portkey}.items():
+        for added_us in rounds:
+            figures.add(f"{name}.paused_added_us", added_us)
+    results, _ = results_of(entry, figures.output())
+    found = measured({})
+    benchmark = found.benchmarks[0].model_copy(update={"name": entry.name, "system": "gateway", "results": results})
+    return found.model_copy(update={"benchmarks": [benchmark]})
+
+
+def test_a_headline_names_all_its_peers_and_a_loss_is_listed():
+    found = gateway_beside(litellm=[21_000] * 3, smg=[360] * 3, portkey=[900] * 3)
+    speed = "Adds 0.65 ms to a request; LiteLLM adds 21 ms; smg (Rust) adds 0.36 ms; Portkey adds 0.90 ms."
+    assert [each.speed for each in standings(found)] == [speed]
+    assert "| 0.65 ms | LiteLLM: 21 ms; smg: 0.36 ms; Portkey: 0.90 ms |" in table(found)
+    assert "- **LLM gateway:** Adds 0.65 ms to a request; smg (Rust) adds 0.36 ms." in behind(found)
+
+
 @pytest.mark.parametrize(
-    ("peers", "ending"),
+    "peers",
     [
-        (
-            {"litellm": {"paused_added_us": 21_000}, "smg": {"paused_added_us": 360}},
-            "; LiteLLM adds 21 ms, and smg (Rust) adds 0.36 ms.",
-        ),
-        ({"portkey": {"paused_added_us": 900}}, "."),
+        pytest.param({"litellm": [21_000] * 3, "smg": [700, 200, 660], "portkey": [900] * 3}, id="too noisy"),
+        pytest.param({"litellm": [21_000] * 3, "smg": [], "portkey": [900] * 3}, id="not measured"),
+        pytest.param({"litellm": [700] * 3, "smg": [620] * 3, "portkey": [650] * 3}, id="ties"),
     ],
 )
-def test_a_headline_is_a_sentence_with_the_peers_that_were_measured(peers, ending):
-    (entry,) = (each for each in CATALOGUE if each.name == "gateway_peers")
-    results, _ = results_of(entry, {"ours": {"paused_added_us": 649}} | peers)
-    found = measured({})
-    found = found.model_copy(update={"benchmarks": [found.benchmarks[0].model_copy(update={"results": results})]})
-    assert [each.speed for each in standings(found)] == [f"Adds 0.65 ms to a request{ending}"]
+def test_an_undecided_comparison_is_no_headline(peers):
+    found = gateway_beside(**peers)
+    assert list(standings(found)) == []
+    assert " ms" not in table(found)
 
 
 def test_each_headline_has_plain_words_and_a_peer():
@@ -100,24 +119,37 @@ def test_each_headline_has_plain_words_and_a_peer():
 
 
 @pytest.mark.parametrize(
-    ("peer", "weakness"),
+    ("change", "weakness"),
     [
-        ({"rate": 400, "p99_ms": 6}, "A relay, p99: 4 ms; a peer: 6 ms."),
-        ({"rate": 900, "p99_ms": 6}, "A relay, deliveries: 1,000 a second; a peer: 900 a second."),
-        ("not installed", "A relay, deliveries: 1,000 a second; raw: 4,000 a second."),
+        ({"theirs": {"rate": 400, "p99_ms": 3}}, "A relay, p99: 4 ms; a peer: 3 ms."),
+        ({"theirs": {"rate": 400, "p99_ms": 3.9}}, "A relay, deliveries: 1,000 a second; raw (floor): 4,000 a second."),
+        ({"raw": {"rate": 1050}, "alone_ms": 4}, "A relay, p99: 4 ms; a peer: 6 ms."),
     ],
 )
-def test_the_weakest_result_is_the_lowest_ratio_to_a_peer_and_only_without_one_to_a_floor(peer, weakness):
-    assert [each.weakness for each in standings(measured(printed() | {"theirs": peer}))] == [weakness]
+def test_the_weakest_result_is_a_loss_to_a_peer_or_else_to_a_floor_or_else_the_smallest_lead(change, weakness):
+    assert [each.weakness for each in standings(measured(printed() | change))] == [weakness]
+
+
+def test_a_loss_that_misses_its_target_is_listed_beside_the_weakest_result():
+    text = behind(measured(printed() | {"theirs": {"rate": 2000, "p99_ms": 6}}))
+    weakest = "A relay, deliveries: 1,000 a second; a peer: 2,000 a second."
+    assert f"- **The host:** {weakest} A relay, p99: 4 ms; alone (floor): 1.60 ms.\n" in text
+
+
+def test_a_lead_is_not_listed_as_a_loss():
+    text = behind(measured(printed() | {"raw": {"rate": 1050}, "alone_ms": 4}))
+    assert "- **The host:** No measurement shows it clearly behind.\n" in text
 
 
 def test_the_readme_follows_the_measurements():
     readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    headlines = [measure.headline for entry in CATALOGUE for measure in entry.measures if measure.headline]
     assert with_speed(readme, recorded()) == readme
-    assert [words for words, _, _ in ROWS if f"| {words} |" not in readme] == []
+    assert [words for words in headlines if f"| {words} |" not in readme] == []
+    assert [title for title in SYSTEMS.values() if f"- **{title}:** " not in readme] == []
     assert [words for words in SENTENCES if words.partition("{}")[0] not in readme] == []
     without = with_speed(readme, measured(printed()))
-    assert ROWS[0][0] not in without
+    assert headlines[0] not in without
     assert with_speed(without, recorded()) == readme
 
 
@@ -132,7 +164,7 @@ def test_the_report_names_every_benchmark_and_every_miss_also_of_the_details_tha
     found = recorded()
     text = markdown(found)
     assert [each.title for each in found.benchmarks if each.title not in text] == []
-    judged = [*found.targets, *found.breaches("release"), *found.breaches("count")]
+    judged = [*found.targets, *found.breaches("count")]
     assert [result.label for each, result, _ in judged if f"{each.title}, {result.label}" not in text] == []
 
 

@@ -32,7 +32,7 @@ def test_each_contestant_has_one_turn_per_round_and_is_first_once():
 def test_a_change_of_speed_between_two_turns_does_not_move_the_ratio():
     # Ours costs twice the floor. The machine becomes four times slower in the middle of the second round.
     rounds = rounds_of(ours=[2, 2, 8], floor=[1, 4, 4])
-    measure = Measure("cost", "ours", is_less_better=True, beside=(Beside("raw", "floor", is_floor=True, times=1.5),))
+    measure = Measure("cost", "ours", is_less_better=True, beside=(Beside("raw", "floor", is_floor=True),))
     result = result_of(measure, rounds.output())
     assert (result.value, result.against[0].value) == (2, 4)
     assert (result.against[0].ratio, result.against[0].rounds) == (2, 3)
@@ -50,7 +50,7 @@ def test_a_change_of_speed_between_two_turns_does_not_move_the_ratio():
     ],
 )
 def test_noise_meets_no_target_and_hides_no_clear_miss(ours, peer, times, shown, state):
-    measure = Measure("rate", "ours", beside=(Beside("peer", "peer", times=times),))
+    measure = Measure("rate", "ours", beside=(Beside("peer", "peer"),), times=times)
     result = result_of(measure, rounds_of(ours=ours, peer=peer).output())
     assert (result.ratio_to(result.against[0]), result.targets[0].state) == (shown, state)
 
@@ -81,15 +81,16 @@ def test_figures_with_different_numbers_of_rounds_are_not_called_paired():
     ],
 )
 def test_a_target_beside_one_contestant_is_judged_in_the_right_direction(is_less_better, is_floor, ours, text, is_met):
-    beside = (Beside("other", "other", is_floor, times=2),)
-    measure = Measure("work", "ours", is_less_better=is_less_better, beside=beside)
+    beside = (Beside("other", "other", is_floor),)
+    bound = {"floor_times": 2} if is_floor else {"times": 2}
+    measure = Measure("work", "ours", is_less_better=is_less_better, beside=beside, **bound)
     (target,) = result_of(measure, {"ours": ours, "other": 10}).targets
     assert (target.text, target.is_met, target.margin >= 1) == (text, is_met, is_met)
     assert [each.is_met for each in result_of(measure, {"ours": ours}).targets] == [None]
 
 
 def test_a_narrow_miss_shows_enough_digits_to_be_seen():
-    measure = Measure("rate", "ours", beside=(Beside("other", "other", times=1 / 1.1),))
+    measure = Measure("rate", "ours", beside=(Beside("other", "other"),), times=1 / 1.1)
     (target,) = result_of(measure, {"ours": 906, "other": 1000}).targets
     assert (target.text, target.reached, target.is_met) == ("at least 0.909× as good as other", "0.906×", False)
 
@@ -110,8 +111,8 @@ def test_no_target_is_an_absolute_speed():
     assert [each.label for each in bounded if each.unit] == []
 
 
-def test_each_system_has_one_headline():
-    headlines = [entry.system for entry in CATALOGUE for each in entry.measures if each.is_headline and each.beside]
+def test_each_system_has_its_headlines_in_one_entry():
+    headlines = [entry.system for entry in CATALOGUE if any(each.headline for each in entry.measures)]
     assert headlines == list(SYSTEMS)
 
 

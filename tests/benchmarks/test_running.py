@@ -121,8 +121,8 @@ def test_what_is_not_measured_again_keeps_its_figures_date_commit_and_machine(
     assert mixed.benchmarks[1].elsewhere == ""
     report = (tmp_path / "docs/reports/benchmarks.md").read_text()
     assert "`python -m benchmarks.fanout`, 2025-03-04, commit 01d." in report
-    assert "| 2025-03-04, commit 01d | 0.0.7 | other, 64 cores, 1 GiB, x |" in report
-    assert "| 2026-11-22, commit 0feec4eb8b71 | unknown | A processor, 2 cores," in report
+    assert "| 2025-03-04, commit 01d | other, 64 cores, 1 GiB, x |" in report
+    assert "| 2026-11-22, commit 0feec4eb8b71 | A processor, 2 cores," in report
 
 
 def test_a_kept_benchmark_names_its_own_versions_through_several_upgrades() -> None:

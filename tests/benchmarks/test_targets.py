@@ -1,5 +1,7 @@
-"""Few figures have a target, two rules cover the others, and each run measures its own share."""
+"""Few figures have a target, none is lowered, and each run measures its own share."""
 
+import json
+import re
 from dataclasses import replace
 
 import pytest
@@ -9,19 +11,50 @@ from benchmarks import running
 from benchmarks.catalogue import CATALOGUE, Measure
 from benchmarks.catalogue.entry import release
 from benchmarks.live_map import shown_to_all
+from benchmarks.machine import REPORTS
+from benchmarks.reading import results_of
+from benchmarks.regressions import comparison_lines
 from benchmarks.report import markdown
+from host.site.benchmarks_page import view
+from host.site.measurements import parse_measurements
 from tests.benchmarks.cases import ENTRY, measured, printed, recorded
+from tests.released.releases import LAST, code_of
 
 
 def test_few_figures_have_a_target_and_each_stands_beside_another_program():
-    assert len(command.reread(recorded()).targets) <= 21
+    assert len(command.reread(recorded()).targets) <= 22
     for entry in CATALOGUE:
         for measure in entry.measures:
-            assert (measure.least, measure.most, measure.times, measure.floor_times) == (None,) * 4
-            for beside in (each for each in measure.beside if each.times):
-                assert beside.is_floor == (beside.name == "nginx")
-                assert not beside.is_release
+            assert (measure.least, measure.most) == (None, None)
+            if measure.floor_times:
+                assert [each.name for each in measure.beside if each.is_floor] == ["nginx"]
+            if measure.times or measure.floor_times:
                 assert entry.run != "bench-all"
+
+
+def bounds_of(found):
+    return {
+        f"{benchmark.name}: {result.label}": round(float(re.match(r"at least ([\d.]+)×", target.text)[1]), 2)
+        for benchmark, result, target in found.targets
+    }
+
+
+def test_no_target_of_the_last_release_is_lowered_or_dropped():
+    path = code_of(LAST) / REPORTS[1]
+    released = bounds_of(parse_measurements(path.read_text(encoding="utf-8"), path))
+    today = bounds_of(command.reread(recorded()))
+    assert released
+    assert [figure for figure, bound in released.items() if today.get(figure, 0) < bound] == []
+
+
+def test_a_target_is_judged_by_the_best_peer_and_names_it():
+    (entry,) = (each for each in CATALOGUE if each.name == "liveboard")
+    costs = {"ours": 184, "yjs": 983, "yjs_tick": 245}
+    output = {"busy": {name: {"with_storage_cpu_ms": cost} for name, cost in costs.items()}}
+    (result,), _ = results_of(entry, output)
+    (target,) = result.targets
+    assert target.text == "at least 2.00× as good as the best peer (Hocuspocus, merging for 33 ms)"
+    assert (target.reached, target.state) == ("1.33×", "missed")
 
 
 def test_nginx_is_a_floor_in_every_comparison():
@@ -74,23 +107,34 @@ def test_only_the_run_of_the_peers_starts_them():
         ([90], [100], False, None),
         ([89], [100], False, "0.89×"),
         ([125], [100], True, "0.80×"),
-        ([0], [100], False, "0"),
+        ([0], [100], False, "–"),
         ([0], [100], True, None),
         ([30, 20, 30], [10, 10, 15], False, None),
         ([10, 10, 20], [20, 10, 20], False, "too noisy"),
     ],
 )
-def test_a_figure_behind_the_release_is_listed_with_the_version_of_its_run(
-    ours, theirs, is_less_better, listed, monkeypatch
-):
+def test_a_run_prints_a_figure_that_is_behind_the_release(ours, theirs, is_less_better, listed):
     measure = Measure("work", "ours", is_less_better=is_less_better, beside=(release("theirs"),))
-    monkeypatch.setattr(command, "CATALOGUE", (replace(ENTRY, measures=(measure,)),))
-    known = measured({"ours": ours[0], "theirs": theirs[0], "rounds_of": {"ours": ours, "theirs": theirs}})
-    earlier = known.benchmarks[0].model_copy(update={"release": "0.0.7"})
-    found = command.reread(known.model_copy(update={"benchmarks": (earlier,)}))
-    line = f"**Broken by:**\n\n- A relay, work: {listed} beside Quartet 0.0.7"
-    assert f"the last release. {line if listed else 'It holds.'}" in markdown(found)
-    assert found.targets == []
+    output = {"ours": ours[0], "theirs": theirs[0], "rounds_of": {"ours": ours, "theirs": theirs}}
+    counts, *behind = comparison_lines(replace(ENTRY, measures=(measure,)), output)
+    assert counts == f"beside {LAST}: {len(behind)} of 1 figures are below 0.9×"
+    assert behind == ([f"BEHIND: work: {ours[0]}, before {theirs[0]} ({listed})"] if listed else [])
+
+
+def test_a_release_that_was_not_measured_is_not_passed_in_silence():
+    entry = replace(ENTRY, measures=(Measure("work", "ours", beside=(release("theirs"),)),))
+    (counts,) = comparison_lines(entry, {"ours": 1})
+    assert counts.endswith("and 1 were not measured")
+
+
+def test_the_comparison_with_the_release_is_printed_and_stays_out_of_the_results(commands, monkeypatch, capsys):
+    written = []
+    monkeypatch.setattr(command, "write", lambda found, folder: written.append(found))
+    monkeypatch.setattr("sys.argv", ["benchmarks", "--all"])
+    assert command.main() == 0
+    assert f"  beside {LAST}: " in capsys.readouterr().out
+    for text in (markdown(written[-1]), json.dumps(view(written[-1]))):
+        assert re.findall(r"Quartet \d|the (?:last )?release", text) == []
 
 
 def test_a_wrong_count_is_flagged_at_the_top_and_listed():

@@ -66,6 +66,11 @@ async def test_figures_stand_beside_their_peers_dated_with_what_was_missed(web: 
     assert "Noisy" not in page
 
 
+async def test_a_card_says_where_the_system_is_behind(web: Path) -> None:
+    page = await shown(web, measured(printed()))
+    assert '<a href="#fanout-p99"><b>Behind:</b></a> A relay, p99: 4 ms; alone (floor): 1.60 ms.' in page
+
+
 async def test_what_failed_or_was_disturbed_is_told(web: Path) -> None:
     page = await shown(web, measured({}, error="it took <longer> than 2 s", busy_share=0.9))
     assert "<b>Failed.</b> it took &lt;longer&gt; than 2 s" in page
@@ -101,7 +106,7 @@ def test_the_view_is_plain_values() -> None:
     assert json.loads(json.dumps(view(measured(printed()))))["targets"]["missed"] == 1
 
 
-def test_the_page_opens_with_the_headline_of_a_system_beside_its_first_contestant() -> None:
+def test_the_page_opens_with_the_headline_of_a_system_beside_its_peer() -> None:
     found = measured(printed())
     assert [each["label"] for each in view(found)["headlines"]] == ["deliveries"]
     (benchmark,) = found.benchmarks
@@ -109,7 +114,7 @@ def test_the_page_opens_with_the_headline_of_a_system_beside_its_first_contestan
     headline = p99.model_copy(update={"is_headline": True, "against": p99.against[::-1]})
     benchmark = benchmark.model_copy(update={"results": (first, headline, *rest)})
     (shown,) = view(found.model_copy(update={"benchmarks": (benchmark,)}))["headlines"]
-    assert (shown["label"], shown["ratio"], shown["words"]) == ("p99", "0.40×", "as good as the floor (alone)")
+    assert (shown["label"], shown["ratio"], shown["words"]) == ("p99", "1.50×", "as good as a peer")
 
 
 def test_the_chart_has_met_targets_right_of_its_middle_and_missed_ones_left() -> None:
