@@ -71,7 +71,7 @@ def with_speed(readme: str, found: Measurements) -> str:
     place = cores if all(cores in each.elsewhere for each in found.benchmarks if each.elsewhere) else "machine"
     lines = (
         f"## Speed\n\nIn each row, Quartet and the other programs took turns on the same {place}. "
-        "Each of them ran at the best setting that we found for the load.\n",
+        "The other programs ran at the best setting that we found for the load.\n",
         table(found),
         behind(found),
         *sentences,

@@ -62,7 +62,12 @@ FRONTROW: Final = (
                 "ms",
                 is_less_better=True,
                 beside=(
-                    Beside("smallest answering app", "floor.total_ms", is_floor=True),
+                    Beside(
+                        "smallest answering app",
+                        "floor.total_ms",
+                        is_floor=True,
+                        phrase="the floor, an app that only answers, takes {}",
+                    ),
                     release("release.total_ms"),
                 ),
                 phrase="Answering 1,000 buyers over HTTP takes {}",

@@ -268,8 +268,14 @@ HOST: Final = (
                 beside=(
                     Beside("redis-py on asyncio", "clients.redis_py.calls_per_s"),
                     Beside("redis-py on uvloop", "clients.redis_py_uvloop.calls_per_s"),
-                    Beside("one prepared buffer", "clients.raw.calls_per_s", is_floor=True),
+                    Beside(
+                        "one prepared buffer",
+                        "clients.raw.calls_per_s",
+                        is_floor=True,
+                        phrase="the floor, which writes one prepared buffer, makes {}",
+                    ),
                 ),
+                phrase="Its Redis client makes {} calls per second",
             ),
             Measure(
                 "a call, one at a time",

@@ -8,8 +8,10 @@ from benchmarks.catalogue.entry import Beside, Entry, Measure, release
 _CORE: Final = "% of a core"
 _NODE: Final = Beside("Node's ws, storing nothing", "node", phrase="a Node relay that stores nothing takes {}")
 _YJS: Final = Beside("Hocuspocus", "yjs", phrase="Hocuspocus (Yjs) takes {}")
-_YJS_TICK: Final = Beside("Hocuspocus, merging for 33 ms", "yjs_tick", phrase="when it merges for 33 ms, {}")
-_BOTH_YJS: Final = (replace(_YJS, name="Hocuspocus by default"), _YJS_TICK)
+_YJS_TICK: Final = Beside(
+    "Hocuspocus, merging for 33 ms", "yjs_tick", phrase="Hocuspocus takes {} when it merges for 33 ms"
+)
+_BOTH_YJS: Final = (_YJS_TICK, Beside("Hocuspocus by default", "yjs", phrase="by default, Hocuspocus takes {}"))
 
 
 def _figure(label: str, path: str, phrase: str, *rivals: Beside, unit: str = "ms") -> Measure:
@@ -24,6 +26,13 @@ def _delay(part: str, people: str, name: str, *rivals: Beside) -> Measure:
     thing = "a saved stroke" if name == "stroke" else "a cursor"
     phrase = f"Among {people} people, {thing} reaches the last screen in {{}} (p99)"
     return _figure(f"p99 of {thing}, {people} people", f"{part}.{{}}.{name}_p99_ms", phrase, *rivals)
+
+
+def _usual_delay(name: str, thing: str) -> Measure:
+    """The median on the busy board. It is the headline, because the p99 hides how fast Hocuspocus is by default."""
+    phrase = f"Among 100 people, {thing} reaches the last screen in {{}} (median)"
+    figure = _figure(f"median of {thing}, 100 people", f"busy.{{}}.{name}_p50_ms", phrase, *_BOTH_YJS)
+    return replace(figure, headline=f"On that board, a {name}'s delay to the last screen (median)")
 
 
 LIVEBOARD: Final = (
@@ -56,14 +65,10 @@ LIVEBOARD: Final = (
                 _NODE,
                 unit=_CORE,
             ),
-            replace(
-                _delay("busy", "100", "stroke", *_BOTH_YJS),
-                headline="On that board, a stroke's delay to the last screen (p99)",
-            ),
-            replace(
-                _delay("busy", "100", "cursor", *_BOTH_YJS),
-                headline="On that board, a cursor's delay to the last screen (p99)",
-            ),
+            _usual_delay("stroke", "a saved stroke"),
+            _usual_delay("cursor", "a cursor"),
+            _delay("busy", "100", "stroke", *_BOTH_YJS),
+            _delay("busy", "100", "cursor", *_BOTH_YJS),
             _figure(
                 "processor time to open a stored board of 10,000 strokes",
                 "join.{}.first.with_storage_cpu_ms",

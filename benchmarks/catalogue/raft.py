@@ -5,6 +5,13 @@ from typing import Final
 
 from benchmarks.catalogue.entry import Beside, Entry, Measure, count, release
 
+_ELECTION_TIMEOUT: Final = Beside(
+    "the shortest election timeout",
+    "election_timeout_ms",
+    is_floor=True,
+    phrase="the floor is the shortest election timeout, {}",
+)
+
 
 def _over_grpc(label: str, load: str, times: float, *, headline: str = "") -> tuple[Measure, Measure]:
     """The rate by the clock, which has the target, and the rate by processor time."""
@@ -112,7 +119,8 @@ RAFT: Final = (
                     path,
                     "ms",
                     is_less_better=True,
-                    beside=(Beside("the shortest election timeout", "election_timeout_ms", is_floor=True),),
+                    beside=(_ELECTION_TIMEOUT,),
+                    phrase=f"The lab replaces a killed leader in {{}} ({words})",
                 )
                 for words, path in (("median", "failover_p50_ms"), ("p99", "failover_p99_ms"))
             ),
