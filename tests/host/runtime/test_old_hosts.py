@@ -30,7 +30,7 @@ async def old(postgres_url, tmp_path):
 
 
 async def test_host_ends_before_it_migrates(old, postgres_url, tmp_path):
-    with pytest.raises(HostError, match=r"0013_reservations\.sql .* stop all hosts"):
+    with pytest.raises(HostError, match=r"migration \w+\.sql .* stop all hosts"):
         async with running_host({"gateway": GATEWAY}, postgres_url=postgres_url, data_dir=tmp_path):
             pass
     assert await old.fetch_value(NEWEST) == 1
