@@ -70,8 +70,9 @@ async def test_node_elects_and_follows_a_member_that_joined_while_it_was_away(tm
         assert (await nodes.insist(1, "POST", "/members", {"id": 4, "address": str(nodes.peers[4])}))[0] == 202
         await nodes.until(4, lambda members: members.get(4, {}).get("role") == "voter")
         await nodes.remove(4, 1)
+        assert isinstance(await nodes.end_of(1), NodeRemoved)
         await nodes.put(4, "shape", "round")
-        await nodes.stop(1, 2)
+        await nodes.stop(2)
         await nodes.until(4, lambda members: not any(member["is_leader"] for member in members.values()))
         await nodes.start(3, among=(1, 2, 3))
         assert await nodes.get(3, "shape") == "round"
