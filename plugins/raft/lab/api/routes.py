@@ -66,14 +66,12 @@ class RunRequest(BaseModel):
     lesson: str = Field("", max_length=100)
 
 
-class FailoverRequest(BaseModel):
-    """The options of the failover proof. The body may be empty."""
+class _FailoverQuery(BaseModel):
+    """The seed is in the query, because clients call the proof without a body."""
 
-    model_config = ConfigDict(extra="forbid", strict=True)
+    model_config = ConfigDict(extra="forbid")
 
-    seed: int | None = Field(
-        default=None, ge=0, lt=1 << 53, description="Chooses the moment of the kill. It is random by default."
-    )
+    seed: int | None = Field(None, ge=0, lt=1 << 53)
 
 
 class FailoverResult(BaseModel):
@@ -214,13 +212,20 @@ class LabRoutes:
         "POST",
         FAILOVER,
         "Kill the leader in the middle of 300 writes, and read them back from the next",
-        request=FailoverRequest,
+        parameters=(
+            {
+                "name": "seed",
+                "in": "query",
+                "schema": {"type": "integer", "minimum": 0},
+                "description": "Chooses the moment of the kill. It is random by default.",
+            },
+        ),
         responses={200: FailoverResult, 409: "The leader is being killed by somebody else", 429: _BUSY, 503: _DOWN},
     )
     async def failover(self, request: Request) -> Response:
         self.shares.take(request.scope)
-        wish = await _failover_request(request)
-        return json_response(await self.visitors.prove(request.scope, wish.seed))
+        query = request.query_as(_FailoverQuery)
+        return json_response(await self.visitors.prove(request.scope, query.seed))
 
     @Operation(
         "POST",
@@ -375,14 +380,6 @@ class LabRoutes:
     async def page_for(self, request: Request) -> dict[str, Any]:
         """The page's content with the caller's permissions, so that the right buttons are there from the start."""
         return await self.page(request.params) | {"permissions": permissions_of(self._ctx, request).model_dump()}
-
-
-async def _failover_request(request: Request) -> FailoverRequest:
-    """Clients may send no body, or any empty JSON document."""
-    body = await request.body()
-    if not body.strip() or await request.json() in (None, [], ""):
-        return FailoverRequest()
-    return await request.json(FailoverRequest)
 
 
 OPERATIONS: Final = operations_of(LabRoutes, without=[FAILOVER, REPLAYS])

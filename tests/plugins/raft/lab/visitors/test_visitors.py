@@ -97,18 +97,18 @@ async def test_visitor_may_do_nothing_that_loses_data_or_stays(tmp_path: Path, m
 
 @pytest.mark.parametrize("visitors_may_break", [False, True])
 async def test_proof_takes_a_seed_from_anybody_and_needs_no_body(tmp_path: Path, visitors_may_break: bool) -> None:
-    async def prove(client: Any, body: bytes) -> Any:
+    async def prove(client: Any, **query: int) -> Any:
         while True:
-            answer = await client.post("/failover", content=body, headers={"content-type": "application/json"})
+            answer = await client.post("/failover", params=query, headers={"content-type": "application/json"})
             # On a busy machine, the lab can be without a leader.
             if answer.status_code not in (409, 503):
                 return answer.raise_for_status().json()
 
     async with public_lab(tmp_path, visitors_may_break=visitors_may_break) as (admin, visitor, _):
-        assert (await prove(visitor, b'{"seed": 0}'))["seed"] == 0
-        assert (await prove(admin, b'{"seed": 7}'))["seed"] == 7
-        assert (await prove(admin, b""))["seed"] != (await prove(admin, b"null"))["seed"]
-        assert (await admin.post("/failover", json={"seed": -1})).status_code == 422
+        assert (await prove(visitor, seed=0))["seed"] == 0
+        assert (await prove(admin, seed=7))["seed"] == 7
+        assert (await prove(admin))["seed"] != (await prove(admin))["seed"]
+        assert (await admin.post("/failover?seed=-1", json={})).status_code == 422
 
 
 async def test_proof_moves_to_nodes_of_its_own_when_the_shared_lab_has_no_leader(
