@@ -78,6 +78,7 @@ from host.base.polling import OutageLog as OutageLog
 from host.base.polling import SideJob as SideJob
 from host.base.polling import run_polling as run_polling
 from host.base.remarks import Remark as Remark
+from host.base.remarks import Source as Source
 from host.base.remarks import Surroundings as Surroundings
 from host.base.remarks import nearest_name as nearest_name
 from host.base.remarks import without_effect as without_effect

@@ -241,6 +241,7 @@ class Application:
             siblings_of=self._siblings_of,
             is_postgres_embedded=settings.postgres.url.is_embedded,
             check_routes=lambda routes: refuse_private_folders(routes, self.settings),
+            sources_of=lambda plugin, path: self.settings.raw.sources_of(("plugins", plugin), path),
         )
         self.supervisor = Supervisor(host_services, plugins, self._run_ended)
         self.supervisor.subscribe(lambda unit: self.dispatcher.explain(unit.name, unit.awaited))

@@ -13,6 +13,7 @@ from host.base.authorization import is_authorized
 from host.base.errors import HostError, PluginError
 from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
+from host.base.remarks import SourcesOf
 
 if TYPE_CHECKING:
     import httpx
@@ -87,7 +88,7 @@ class PluginContext:
     `siblings` is the same plugin in the other workers, where it runs in every one; then each has a `data_dir` of its
     own, and `shared_dir` belongs to all of them.
     `open_host_client(**options)` is for commands: an `httpx.AsyncClient` of the host that runs beside them, as its
-    administrator.
+    administrator. `sources_of(path)` says where the operator has given a value or a table of the plugin's section.
     """
 
     name: str
@@ -105,6 +106,7 @@ class PluginContext:
     siblings: Siblings = field(default_factory=Siblings)
     shared_dir: Path = Path()
     extensions_of: Callable[[str], Extensions[Any]] = Extensions
+    sources_of: SourcesOf = lambda path: []
 
     @property
     def postgres(self) -> "Postgres":

@@ -363,6 +363,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",
     "plugins.gateway.realtime.reservations:SessionReservations.renew": "quartet.former.gateway",
     "plugins.gateway.request_log.routes:OPERATIONS": "quartet.former.gateway:REQUEST_LOG_OPERATIONS",
+    "plugins.gateway.admin.change_warnings:value_warnings": "quartet.former.gateway",
     "plugins.gateway.request_log.table:insert": "quartet.former.gateway",
     "plugins.gateway.responses.store:KEPT_DAYS ResponseStore.belong_to_others": "quartet.former.gateway",
     "plugins.gateway.service:METRICS_INTERVAL_S": "plugins.gateway.service:SWEEP_INTERVAL_S",

@@ -17,6 +17,11 @@ class Siblings:
         """Whether this worker leads now. At most one does, so it can do work that is needed only once."""
         return True
 
+    @property
+    def count(self) -> int:
+        """How many workers the host has, this one included."""
+        return 1
+
     def answer(self, answer: Answer) -> None:
         """Register `answer(question)` to handle other workers' queries. Its result must be JSON-serializable."""
 

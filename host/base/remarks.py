@@ -1,7 +1,7 @@
 """What a review of the configuration is given, and what it says about a setting."""
 
 import difflib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
@@ -28,6 +28,21 @@ class Remark:
 
 
 @dataclass(frozen=True, slots=True)
+class Source:
+    """Where the operator has given a setting: a line of the file, an environment variable or `--set`."""
+
+    place: str
+    is_variable: bool = False
+
+    def __str__(self) -> str:
+        return self.place
+
+
+SourcesOf = Callable[[Sequence[str]], list[Source]]
+"""Gives the sources of a value or a table, by its path inside the plugin's section."""
+
+
+@dataclass(frozen=True, slots=True)
 class Surroundings:
     """What a plugin's review knows beside the plugin's own section.
 
@@ -39,6 +54,7 @@ class Surroundings:
         path_prefix: the fixed path below which a proxy serves the site, or "".
         websocket_message_bytes_max: the host's limit of that name.
         extensions: for each hook's name, the enabled plugins that implement it.
+        sources_of: where a value or a table of the section was given.
     """
 
     shared_dir: Path
@@ -48,6 +64,7 @@ class Surroundings:
     path_prefix: str = ""
     websocket_message_bytes_max: int = 2**20
     extensions: Mapping[str, list[str]] = field(default_factory=dict)
+    sources_of: SourcesOf = lambda path: []
 
 
 def without_effect(table: BaseModel, keys: str, reason: str, *, below: tuple[str | int, ...] = ()) -> Iterator[Remark]:

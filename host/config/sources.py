@@ -4,6 +4,7 @@ All three give plain data. Later ones win: a table merges into a table, and anyt
 An empty table and a reference to a secret count as single values.
 """
 
+import copy
 import datetime
 import os
 import re
@@ -14,6 +15,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from host.base.errors import ConfigError, HostError
+from host.base.remarks import Source
 from host.base.text_files import Flaw, decode_text, editor_flaw, old_mac_line_end
 from host.config.toml_text import dotted
 
@@ -33,6 +35,24 @@ _KEY_PART: Final = r"""(?:[A-Za-z0-9_-]+|"(?:[^"\\]|\\.)*"|'[^']*')"""
 _KEY: Final = re.compile(rf"\s*({_KEY_PART}(?:\s*\.\s*{_KEY_PART})*)\s*")
 
 
+@dataclass(frozen=True, slots=True)
+class _Given:
+    keys: Keys
+    value: Any
+    source: str
+
+    def has(self, keys: Keys) -> bool:
+        """Whether it gives the value at `keys`, or a part of it."""
+        if self.keys[: len(keys)] != keys[: len(self.keys)]:
+            return False
+        value = self.value
+        for key in keys[len(self.keys) :]:
+            if not isinstance(value, dict) or key not in value:
+                return False
+            value = value[key]
+        return True
+
+
 @dataclass(slots=True)
 class RawConfig:
     """The merged data, and for each value the place where it was last given.
@@ -46,6 +66,9 @@ class RawConfig:
     problems: list[str] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
     secret_files: dict[str, bytes] = field(default_factory=dict, repr=False)
+    in_file: "RawConfig | None" = field(default=None, repr=False)
+    """What the file alone says."""
+    given: list[_Given] = field(default_factory=list, repr=False)
 
     def source(self, keys: Sequence[str | int]) -> str:
         """Where the value at `keys`, or else the nearest table around it or value in it, was given; else empty."""
@@ -54,6 +77,20 @@ class RawConfig:
             if path[:length] in self.sources:
                 return self.sources[path[:length]]
         return next((source for known, source in self.sources.items() if known[: len(path)] == path), "")
+
+    def sources_of(self, section: Keys, path: Sequence[str]) -> list[Source]:
+        """Each place that gives the value at `path` or a part of it, even if overridden. The file counts once."""
+        keys = (*section, *path)
+        sources = [Source(each.source, each.source.startswith(ENV_SOURCE)) for each in self.given if each.has(keys)]
+        if self.in_file is not None and _Given((), self.in_file.data, "").has(keys):
+            inside = (line for known, line in self.in_file.sources.items() if known[: len(keys)] == keys)
+            sources.insert(0, Source(next(inside, None) or self.in_file.source(keys)))
+        return sources
+
+    def override(self, keys: Keys, value: Any, source: str) -> None:
+        """`put` what a variable or `--set` gives, and remember it for `sources_of`."""
+        self.given.append(_Given(keys, copy.deepcopy(value), source))
+        self.put(keys, value, source)
 
     def put(self, keys: Keys, value: Any, source: str) -> None:
         """Set or overwrite one value, or merge a table into a table. Parent tables are created as needed."""
@@ -120,6 +157,7 @@ def read_sources(path: Path | None, env: Mapping[str, str], sets: Sequence[str])
         text = _read_text(path)
         raw.data = _parse(text, path)
         raw.sources = {keys: f"{path}:{line}" for keys, line in key_lines(text)}
+        raw.in_file = RawConfig(path, copy.deepcopy(raw.data), dict(raw.sources))
     # Sorted, so that a table given whole comes before what is given inside it.
     for name in sorted(env):
         if name.startswith(ENV_PREFIX):
@@ -128,7 +166,7 @@ def read_sources(path: Path | None, env: Mapping[str, str], sets: Sequence[str])
         key, equals, text = item.partition("=")
         parsed = parse_key(key)
         if equals and parsed:
-            raw.put(parsed, parse_value(text), SET_SOURCE)
+            raw.override(parsed, parse_value(text), SET_SOURCE)
         else:
             raw.problems.append(f"--set {key!r}: expected SECTION.KEY=VALUE, found no such key")
     return raw
@@ -160,7 +198,7 @@ def _put_variable(raw: RawConfig, name: str, text: str) -> None:
             raw.problems.append(f"{source}: expected one key, found {named} — use --set instead")
             return
         table = existing.get(keys[-1])
-    raw.put(tuple(keys), parse_value(text), source)
+    raw.override(tuple(keys), parse_value(text), source)
 
 
 def _as_variable(key: str) -> str:

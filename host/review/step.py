@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 
 import structlog
 
@@ -83,6 +84,7 @@ def _surroundings(name: str, settings: Settings, inventory: Inventory) -> Surrou
         path_prefix="" if prefix == FORWARDED else prefix,
         websocket_message_bytes_max=settings.server.limits.websocket_message_bytes_max,
         extensions=extensions,
+        sources_of=partial(settings.raw.sources_of, ("plugins", name)),
     )
 
 

@@ -6,7 +6,7 @@ nothing of the plugin is left. The supervisor decides when there is another run.
 
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -24,6 +24,7 @@ from host.base.data_dir import ensure_directory
 from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
+from host.base.remarks import Source
 from host.base.running_plugin import RUNNING_PLUGIN, separate_threads
 from host.base.ticks import next_tick
 from host.context import Lent, PluginContext
@@ -70,6 +71,7 @@ class HostServices:
     siblings_of: Callable[[str], Siblings] = lambda plugin: Siblings()
     is_postgres_embedded: bool = False
     check_routes: Callable[[list[Mount | Page]], None] = lambda routes: None
+    sources_of: Callable[[str, Sequence[str]], list[Source]] = lambda plugin, path: []
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,6 +226,7 @@ class PluginRun:
             authorize=self._services.authorize,
             service_of=self._service_of,
             extensions_of=self._extensions_of,
+            sources_of=partial(self._services.sources_of, name),
         )
 
     async def _migrate(self, lent: Lent, folder: Path) -> None:

@@ -130,6 +130,10 @@ class _WorkerSiblings(Siblings):
     def is_leader(self) -> bool:
         return self._link.leads
 
+    @property
+    def count(self) -> int:
+        return self._link.assignment.worker_count
+
     def answer(self, answer: Answer) -> None:
         self._answers[self._plugin] = answer
 

@@ -214,10 +214,11 @@ def quartet_commands() -> Iterable[Command]:
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: Gateway) -> Iterable[HealthCheck]:
-    """Checks of prices, filters, standbys, stored keys and Redis. None is required."""
+    """Checks of prices, filters, standbys, clashes, stored keys and Redis. None is required."""
     yield HealthCheck("prices", state.prices.check, interval_s=PRICE_CHECK_INTERVAL_S)
     yield HealthCheck("filters", state.filters.check)
     yield HealthCheck("standbys", state.check_standbys)
+    yield HealthCheck("clashes", state.keys.check_clashes)
     if state.starts_without_postgres:
         yield HealthCheck("keys", state.keys.check_loaded)
     if state.redis is not None:

@@ -2,7 +2,7 @@
 
 import os
 import socket
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import cache, partial
 from typing import TYPE_CHECKING, Any, Final
@@ -15,6 +15,7 @@ from host.api import (
     PluginContext,
     PoolLimits,
     Receive,
+    Remark,
     Request,
     Scope,
     Send,
@@ -46,7 +47,7 @@ from plugins.gateway.budgets.redis_book import RedisBook
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
-from plugins.gateway.config.settings import Settings
+from plugins.gateway.config.settings import LimitedSettings, Settings
 from plugins.gateway.core.usage import Price, Usage
 from plugins.gateway.demo.keyless import Keyless
 from plugins.gateway.demo.routes import DemoRoutes
@@ -70,6 +71,8 @@ from plugins.gateway.realtime.opener import SessionOpener, connect_directly
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.responses.store import ResponseStore
+from plugins.gateway.review.known_models import KnownModels
+from plugins.gateway.review.limits import review_limits
 from plugins.gateway.shared_redis import SharedRedis
 from plugins.gateway.stored_summary import KEYS_MARK, SummaryWriter
 from plugins.gateway.telemetry.counters import Telemetry
@@ -114,8 +117,9 @@ class Gateway:
         self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
         self._open_book = self._book(postgres)
         stored_mark = ctx.shared_dir / KEYS_MARK
-        self._summary = SummaryWriter(ctx, self.admission, lambda: self.settings)
+        self._summary = SummaryWriter(ctx, self.admission)
         self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._open_book, stored_mark)
+        self.keys.on_change = self._summary.write_as_leader
         self.owned_keys = OwnedKeys(self.admission, self.keys)
         # Several workers set `use_postgres` too. A gateway that would refuse its stored keys must not look ready.
         relies_on_postgres = "use_postgres" in settings.model_fields_set or stored_mark.exists()
@@ -199,6 +203,7 @@ class Gateway:
             self.keys,
             self.simulated,
             self.keyless.sandbox.shared.store,
+            self._review_limits,
         )
         self.requests = RequestLogRoutes(ctx, self.request_log, self.admin.router, self.admin.is_admin, self._price_of)
         self.spend = SpendRoutes(ctx, self.keys, self._price_of)
@@ -243,6 +248,7 @@ class Gateway:
         self.filters.warn_of_gaps(self.admission)
         self._renew(settings)
         self.keyless.configure(settings)
+        self._summary.write_as_leader()
         return True
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -310,6 +316,10 @@ class Gateway:
 
     def _renew_prices(self, price_list: PriceList) -> None:
         self._renew(self.settings, price_list)
+
+    def _review_limits(self, limits: LimitedSettings) -> Iterable[Remark]:
+        models = KnownModels(self.settings, self.current.targets.price_list)
+        return review_limits(limits, self.settings, models)
 
     def _price_of(self, name: str) -> Price:
         return self.current.targets.price_of(name)

@@ -1,7 +1,7 @@
 """A file in the plugin's folder that says what the gateway has stored, and where.
 
-The review of a configuration reads it, because `check-config` opens no database. The file has names, but no secrets
-and no amounts. It lacks what other hosts have changed since this one last ran.
+The review of a configuration reads it, because `check-config` opens no database. The file has names and short hashes,
+but no secrets and no amounts. It lacks what other hosts have changed since this one last ran.
 """
 
 import hashlib
@@ -16,7 +16,8 @@ from pydantic import BaseModel
 from host.api import PluginContext, ServiceError, next_tick
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.keys.admission import TEAM, Admission, Key
+from plugins.gateway.keys.clashes import Limits
 
 Store = Literal["Postgres", "Redis", "memory"]
 
@@ -24,17 +25,44 @@ KEYS_MARK: Final = "has-stored-keys"
 """This file exists while Postgres has keys. Earlier releases write it too."""
 _FILE_NAME: Final = "stored.json"
 _INTERVAL_S: Final = 2.0
+_FINGERPRINT_CHARS: Final = 12
 _HAS_SPEND: Final = "SELECT EXISTS (SELECT FROM gateway.ledger) OR EXISTS (SELECT FROM gateway.spent)"
 
 
+class StoredAccount(BaseModel):
+    """A key or a team in Postgres. `fingerprint` is that of a key's secret, or of a team's limits and groups."""
+
+    fingerprint: str
+    models: tuple[str, ...] = ()
+    tools: tuple[str, ...] = ()
+
+
+class Details(BaseModel):
+    """The keys and teams of this host's last run, by tenant. `clashing` are configured ones with a stored twin."""
+
+    stored: dict[str, StoredAccount] = {}
+    configured: list[str] = []
+    clashing: list[str] = []
+
+
 class Summary(BaseModel):
-    """`keys` has the team of each key in Postgres, or "". `teams` are those in Postgres."""
+    """`keys` has the team of each key in Postgres, or "". `teams` are those in Postgres.
+
+    A file of an earlier release has no `details`.
+    """
 
     spend_in: Store | None = None
     keys: dict[str, str] = {}
     teams: list[str] = []
     configured_keys_with_spend: list[str] = []
     configured_teams_with_spend: list[str] = []
+    details: Details | None = None
+
+
+def fingerprint_of(account: Key) -> str:
+    """See `StoredAccount`."""
+    digest = account.digest or hashlib.sha256(repr(Limits.of(account)).encode()).digest()
+    return digest.hex()[:_FINGERPRINT_CHARS]
 
 
 def store_of(settings: Settings) -> Store:
@@ -53,17 +81,20 @@ def read_summary(folder: Path) -> Summary:
 
 
 class SummaryWriter:
-    """Keeps the file current during one run."""
+    """Keeps the file current during one run. `settings` is for programs of earlier releases, and is not read."""
 
-    def __init__(self, ctx: PluginContext, admission: Admission, settings: Callable[[], Settings]) -> None:
+    def __init__(
+        self, ctx: PluginContext, admission: Admission, settings: Callable[[], Settings] | None = None
+    ) -> None:
         self._ctx = ctx
         self._admission = admission
-        self._settings = settings
         self._store = store_of(ctx.config)
         self._written = read_summary(ctx.shared_dir)
         self._had_postgres_data = (ctx.shared_dir / KEYS_MARK).exists() or self._written.spend_in == "Postgres"
         self._spend_in = self._written.spend_in
         self._is_loaded = self._store != "Postgres"
+        self._details = self._written.details
+        self._details_revision = -1
 
     async def run(self) -> None:
         """Write each change until cancelled. Start it after the stored keys' first load was tried."""
@@ -72,10 +103,10 @@ class SummaryWriter:
                 if not self._is_loaded and not self._admission.awaits_stored_keys:
                     with suppress(ServiceError):
                         await self._examine_postgres()
-                self._write_as_leader()
+                self.write_as_leader()
                 await next_tick(_INTERVAL_S)
         finally:
-            self._write_as_leader()
+            self.write_as_leader()
 
     def note_bill(self) -> None:
         """The store has spend from now on. Any worker may be the only one that knows."""
@@ -88,12 +119,13 @@ class SummaryWriter:
         self._is_loaded = True
         if has_spend:
             self._spend_in = "Postgres"
-        elif self._had_postgres_data and not self._stored_keys():
+        elif self._had_postgres_data and not self._admission.stored_keys:
             remedy = "if postgres.url has changed, set it back, or move the data with `quartet dump` and `restore`"
             self._ctx.log.warning("Postgres has none of the keys and spend of this host's last run", remedy=remedy)
 
-    def _write_as_leader(self) -> None:
-        if self._ctx.siblings.is_leader and self._store != "memory":
+    def write_as_leader(self) -> None:
+        """Call it after each change of keys, teams or the configuration, so that the next review knows of it."""
+        if self._ctx.siblings.is_leader:
             self._write()
 
     def _write(self) -> None:
@@ -101,7 +133,7 @@ class SummaryWriter:
         if summary == self._written:
             return
         folder = self._ctx.shared_dir
-        if read_summary(folder).spend_in == self._store:
+        if self._store != "memory" and read_summary(folder).spend_in == self._store:
             self._spend_in = self._store
             summary.spend_in = self._store
         draft = folder / f"{_FILE_NAME}.{os.getpid()}"
@@ -115,21 +147,34 @@ class SummaryWriter:
         admission = self._admission
         summary = self._written.model_copy()
         summary.spend_in = self._spend_in
-        if not self._is_loaded:
+        if self._store == "Postgres" and admission.awaits_stored_keys:
             return summary
-        summary.configured_keys_with_spend = _with_spend(admission.configured, admission.by_name)
-        summary.configured_teams_with_spend = _with_spend(admission.configured_teams, admission.teams)
+        summary.details = self._current_details()
+        if self._store != "memory":
+            summary.configured_keys_with_spend = _with_spend(admission.configured, admission.by_name)
+            summary.configured_teams_with_spend = _with_spend(admission.configured_teams, admission.teams)
         if self._store == "Postgres":
-            summary.keys = self._stored_keys()
-            # A configured team hides the stored one of its name.
-            only_configured = admission.configured_teams.difference(self._written.teams)
-            summary.teams = sorted(admission.teams.keys() - only_configured)
+            summary.keys = {name: key.team_name for name, key in admission.stored_keys.items()}
+            summary.teams = sorted(admission.stored_teams)
         return summary
 
-    def _stored_keys(self) -> dict[str, str]:
-        secrets = [key.key.reveal().encode() for key in self._settings().virtual_keys.values()]
-        configured = {hashlib.sha256(secret).digest() for secret in secrets}
-        return {name: key.team_name for name, key in self._admission.by_name.items() if key.digest not in configured}
+    def _current_details(self) -> Details:
+        admission = self._admission
+        if self._details is None or self._details_revision != admission.revision:
+            self._details_revision = admission.revision
+            configured = [*admission.configured, *(TEAM + name for name in admission.configured_teams)]
+            self._details = Details(configured=sorted(configured))
+            if self._store == "Postgres":
+                self._details.clashing = sorted(account.tenant for account in admission.clashing())
+                self._details.stored = _described([*admission.stored_keys.values(), *admission.stored_teams.values()])
+        return self._details
+
+
+def _described(accounts: Iterable[Key]) -> dict[str, StoredAccount]:
+    return {
+        account.tenant: StoredAccount(fingerprint=fingerprint_of(account), models=account.models, tools=account.tools)
+        for account in accounts
+    }
 
 
 def _with_spend(names: Iterable[str], accounts: Mapping[str, Key]) -> list[str]:

@@ -4,9 +4,11 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
+from pydantic import BaseModel
 from pydantic_core import to_json
 
 from host.api import Postgres, operations_of
+from plugins.gateway.admin.change_warnings import sentences_of
 from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.model_rules import Accepted
@@ -25,6 +27,7 @@ from plugins.gateway.request_log.entries import COLUMNS, Logged
 from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.request_log.table import insert_rows
 from plugins.gateway.responses import store
+from plugins.gateway.review.limits import review_values
 from plugins.gateway.telemetry.counters import Telemetry, in_ms
 
 ADMIN_OPERATIONS: Final = operations_of(AdminRoutes)
@@ -112,3 +115,8 @@ def has_lost_thoughts(turns: list[Turn]) -> bool:
     last = [turn for turn in turns if turn.role == "assistant"][-1:]
     has_call = any(isinstance(part, ToolCall) for turn in last for part in turn.parts)
     return has_call and continues_without_thoughts(last)
+
+
+def value_warnings(given: BaseModel) -> list[str]:
+    """One sentence for each name that is probably a mistake, and one for a last day in the past."""
+    return sentences_of((remark for remark in review_values(given) if not remark.refuses), given)

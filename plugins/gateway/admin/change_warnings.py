@@ -1,13 +1,14 @@
 """Tells the sender of a change to a key or a team about effects that the request does not show."""
 
 import json
-from datetime import UTC, datetime
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from pydantic import BaseModel
 
+from host.api import HttpProblem, Remark
+from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.settings import LimitedSettings, TeamSettings
-from plugins.gateway.keys.admission import GROUPS
 from plugins.gateway.keys.teams import names_a_limit
 
 
@@ -33,23 +34,27 @@ def replacement_warnings(before: TeamSettings, given: TeamSettings) -> list[str]
     return []
 
 
-def value_warnings(given: BaseModel) -> list[str]:
-    """One sentence for each list with a name that is probably a mistake, and one for a last day in the past."""
-    warnings = []
-    for field, names in given.model_dump(include={"models", "tools", *GROUPS}, exclude_none=True).items():
-        # The commas of an LDAP name, such as cn=staff,dc=example, are no mistake.
-        doubtful = [name for name in names if "," in name and "=" not in name]
-        if doubtful:
-            warnings.append(f'In {field}, "{doubtful[0]}" counts as one name. If you meant several, list each alone.')
-        if "" in names:
-            warnings.append(f"In {field}, the empty name matches nothing. To allow all, leave {field} out.")
-        padded = [name for name in names if name != name.strip()]
-        if padded:
-            warnings.append(f'In {field}, the spaces around "{padded[0]}" are part of the name.')
-    last_day = getattr(given, "expires", None)
-    if last_day and last_day < datetime.now(UTC).date().isoformat():
-        warnings.append(f"The key's last day was {last_day}, so its requests get 401.")
-    return warnings
+def sentences_of(remarks: Iterable[Remark], given: BaseModel) -> list[str]:
+    """The review's remarks about the limits that a request names. Raises `HttpProblem` 422 if one of them refuses."""
+    sentences = []
+    for remark in remarks:
+        (field,) = remark.key
+        if field not in given.model_fields_set:
+            continue
+        if remark.refuses:
+            raise HttpProblem(422, f"{field}: {remark.text}")
+        ending = "" if remark.text.endswith("?") else "."
+        sentences.append(f"In {field}, {remark.text}{ending}")
+    return sentences
+
+
+def filter_warnings(filters: Mapping[str, FilterSettings], key: str, former_team: str, team: str) -> list[str]:
+    """One sentence for each filter that a key has left behind in its former team."""
+    return [
+        f"The filter {name} no longer guards this key."
+        for name, required in filters.items()
+        if required.guards(key, former_team) and not required.guards(key, team)
+    ]
 
 
 def _limits_in(team: TeamSettings) -> dict[str, Any]:

@@ -6,6 +6,7 @@ from typing import Any, Final, TypeVar
 from pydantic import BaseModel, ConfigDict, Field, create_model, field_validator
 
 from host.api import EditConflict, FieldConflict, merge_edit
+from plugins.gateway.admin.listed_members import OF_A_KEY, OF_A_TEAM, with_listed_members
 from plugins.gateway.config.settings import NUMBER_LIMITS, LimitedSettings, TeamSettings
 from plugins.gateway.core.truth_values import refuse_truth_value
 from plugins.gateway.core.usage import NANO
@@ -15,23 +16,25 @@ _Limits = TypeVar("_Limits", bound=LimitedSettings)
 _SHOWN: Final = "The values that the sender has seen. If a changed member has another value by now, the answer is 409."
 
 
-def _change_model(kind: str, limits: type[LimitedSettings]) -> type[BaseModel]:
+def _change_model(kind: str, limits: type[LimitedSettings], listed: tuple[str, ...]) -> type[BaseModel]:
     members: dict[str, Any] = {
         name: (field.rebuild_annotation() | None, None) for name, field in limits.model_fields.items()
     }
     config = ConfigDict(extra="forbid", frozen=True)
     validators: dict[str, Any] = {"numbers": field_validator(*NUMBER_LIMITS, mode="before")(refuse_truth_value)}
     values = create_model(f"{kind}Values", __config__=config, __validators__=validators, **members)
-    return create_model(
+    change = create_model(
         f"{kind}Change",
         __base__=values,
         __doc__="The limits to change. A member that is not sent stays as it is, and null removes a limit.",
         shown=(values | None, Field(default=None, description=_SHOWN)),
     )
+    return with_listed_members(change, listed)
 
 
-KeyChange: Final = _change_model("Key", KeyLimits)
-TeamChange: Final = _change_model("Team", TeamSettings)
+KeyChange: Final = _change_model("Key", KeyLimits, OF_A_KEY)
+TeamChange: Final = _change_model("Team", TeamSettings, OF_A_TEAM)
+WholeTeam: Final = with_listed_members(TeamSettings, OF_A_TEAM)
 
 
 def changed(limits: _Limits, change: BaseModel) -> _Limits:

@@ -1,6 +1,5 @@
 """Stores the keys, teams and spend of LiteLLM. A later import takes only what has changed there."""
 
-import hashlib
 import json
 import re
 from dataclasses import asdict, dataclass
@@ -15,7 +14,9 @@ from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
-from plugins.gateway.keys.manager import KEYS_MAX, NewKey
+from plugins.gateway.keys.key import Maker, digest_of
+from plugins.gateway.keys.manager import KEYS_MAX
+from plugins.gateway.keys.stored_keys import RECORD_THAT_KEYS_EXISTED, NewKey, insert_key
 from plugins.gateway.keys.teams import LIMITS_SQL, TEAMS_MAX, stored
 from plugins.gateway.litellm.accounts import Account, Accounts
 from plugins.gateway.litellm.proxy_settings import PROXY_TEAM
@@ -47,6 +48,9 @@ ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + exc
 _REVOKE: Final = f"""WITH gone AS (
 DELETE FROM gateway.keys WHERE encode(digest, 'hex') = ANY(%s) RETURNING digest, {LIMITS_SQL} AS had
 ) UPDATE gateway.imported SET revoked_limits = had FROM gone WHERE source = encode(digest, 'hex') RETURNING tenant"""
+_INSERT_TEAM: Final = """INSERT INTO gateway.teams (name, limits, weekly_limits)
+VALUES (%(name)s, %(limits)s, %(weekly)s) ON CONFLICT DO NOTHING"""
+_MAKER: Final = Maker("", "the import from LiteLLM")
 _TOO_MANY: Final = (
     "SELECT 1 WHERE (SELECT count(*) FROM gateway.keys) > %s OR (SELECT count(*) FROM gateway.teams) > %s"
 )
@@ -58,7 +62,6 @@ class _Kind:
 
     prefix: str
     select: str
-    insert: str
     update: str
 
 
@@ -66,15 +69,11 @@ _THIS_KEY: Final = "name = %(name)s AND digest = decode(%(source)s, 'hex')"
 _KEYS: Final = _Kind(
     prefix="",
     select=f"SELECT {LIMITS_SQL} FROM gateway.keys WHERE {_THIS_KEY} FOR UPDATE",
-    insert="""INSERT INTO gateway.keys (name, digest, limits, weekly_limits)
-        VALUES (%(name)s, decode(%(source)s, 'hex'), %(limits)s, %(weekly)s) ON CONFLICT DO NOTHING""",
     update=f"UPDATE gateway.keys SET limits = %(limits)s, weekly_limits = %(weekly)s WHERE {_THIS_KEY}",
 )
 _TEAMS: Final = _Kind(
     prefix=TEAM,
     select=f"SELECT {LIMITS_SQL} FROM gateway.teams WHERE name = %(name)s FOR UPDATE",
-    insert="""INSERT INTO gateway.teams (name, limits, weekly_limits)
-        VALUES (%(name)s, %(limits)s, %(weekly)s) ON CONFLICT DO NOTHING""",
     update="UPDATE gateway.teams SET limits = %(limits)s, weekly_limits = %(weekly)s WHERE name = %(name)s",
 )
 
@@ -108,7 +107,7 @@ class _Charge(NamedTuple):
 
 async def import_accounts(ctx: PluginContext, accounts: Accounts, *, applies: bool) -> list[str]:
     """One line per change, and per key that stays out. Stores all changes or none, and only if it `applies`."""
-    configured = {hashlib.sha256(key.key.reveal().encode()).hexdigest() for key in ctx.config.virtual_keys.values()}
+    configured = {digest_of(key.key.reveal().encode()).hex() for key in ctx.config.virtual_keys.values()}
     keys: list[Account] = []
     left_out: list[str] = []
     for key in accounts.keys:
@@ -189,7 +188,7 @@ class _Import:
             raise HostError(f"the gateway holds at most {KEYS_MAX} keys and {TEAMS_MAX} teams — delete some first")
 
     async def finish(self) -> None:
-        await self._connection.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
+        await self._connection.execute(RECORD_THAT_KEYS_EXISTED)
         # Last, because running gateways wait for this lock.
         await self._connection.execute("SELECT pg_advisory_xact_lock(hashtext('gateway.settle'))")
         await self._connection.cursor().executemany(_CHARGE, self._charges)
@@ -223,10 +222,14 @@ class _Import:
         except ValidationError as error:
             limit = error.errors()[0]["loc"][0]
             raise HostError(f"{limit} of {last.tenant} is out of range — change it in LiteLLM") from None
-        text, weekly_text = stored(checked)
-        statement = kind.update if current else kind.insert
-        written = await self._connection.execute(statement, {**identity, "limits": text, "weekly": weekly_text})
-        if written.rowcount:
+        if isinstance(checked, NewKey) and not current:
+            is_written = await insert_key(self._connection, checked, bytes.fromhex(account.source), _MAKER)
+        else:
+            text, weekly_text = stored(checked)
+            statement = kind.update if current else _INSERT_TEAM
+            cursor = await self._connection.execute(statement, {**identity, "limits": text, "weekly": weekly_text})
+            is_written = cursor.rowcount > 0
+        if is_written:
             verb = "change" if current else "create"
             self.lines.append(f"{verb} {last.tenant} {json.dumps(limits)} {account.remark}".strip())
 

@@ -1,6 +1,6 @@
 """`/api/gateway`: dashboard data, fault controls for the simulated providers, and virtual keys."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
 from host.api import (
@@ -8,21 +8,23 @@ from host.api import (
     HttpProblem,
     Operation,
     PluginContext,
+    Remark,
     Request,
     Response,
     Router,
     json_response,
 )
-from plugins.gateway.admin.change_warnings import removed_limits, replacement_warnings, value_warnings
+from plugins.gateway.admin.change_warnings import filter_warnings, removed_limits, replacement_warnings, sentences_of
 from plugins.gateway.admin.dashboard import Dashboard
-from plugins.gateway.admin.key_change import KeyChange, TeamChange, changed
+from plugins.gateway.admin.key_change import KeyChange, TeamChange, WholeTeam, changed
+from plugins.gateway.admin.listed_members import OF_A_KEY, OF_A_TEAM, check_name, ignored_members
 from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
-from plugins.gateway.config.settings import Settings, TeamSettings
+from plugins.gateway.config.settings import LimitedSettings, Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyLimits, KeyManager, NewKey
-from plugins.gateway.keys.people import make_own_key
+from plugins.gateway.keys.people import make_own_key, maker_of
 from plugins.gateway.keys.teams import NAME
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
@@ -48,7 +50,10 @@ def _warning(*sentences: str) -> dict[str, Any]:
 
 
 class AdminRoutes:
-    """The handlers, over one run of the gateway. The plugin passes no `proof`, because its demo has that route."""
+    """The handlers, over one run of the gateway. The plugin passes no `proof`, because its demo has that route.
+
+    `review` is what the review of the configuration would say about a key's or a team's limits.
+    """
 
     def __init__(
         self,
@@ -60,7 +65,9 @@ class AdminRoutes:
         keys: KeyManager,
         simulated: dict[str, SimulatedProvider],
         visitors_store: Store | None = None,
+        review: Callable[[LimitedSettings], Iterable[Remark]] = lambda limits: (),
     ) -> None:
+        self._review = review
         self._ctx = ctx
         self._dashboard = dashboard
         self._workers = workers
@@ -191,16 +198,18 @@ class AdminRoutes:
         """Make a key."""
         viewer = Viewer(self._ctx, self._keys, request)
         wanted = await request.json(NewKey)
+        self._require_shared_store()
+        warnings = sentences_of(self._review(wanted), wanted)
         async with self._keys.changing():
             if viewer.is_admin:
-                name, text = wanted.name, await self._keys.make(wanted)
+                name, text = wanted.name, await self._keys.make(wanted, maker_of(viewer.person))
             elif wanted.name.startswith("sign-in-"):
                 raise HttpProblem(422, "name: the gateway makes the keys that begin with sign-in-. Choose another name")
             elif viewer.person is not None and wanted.team in viewer.own_teams:
                 name, text = await make_own_key(self._keys, viewer.person, wanted)
             else:
                 raise HttpProblem(403, f"team: name one of your teams ({', '.join(viewer.own_teams) or 'none'})")
-        document = {"name": name, "key": text} | _warning(*value_warnings(wanted), *self._storage_warnings("key"))
+        document = {"name": name, "key": text} | _warning(*warnings, *self._storage_warnings("key"))
         return json_response(document, 201, {"Cache-Control": "no-store"})
 
     @Operation(
@@ -216,6 +225,9 @@ class AdminRoutes:
         viewer = Viewer(self._ctx, self._keys, request)
         name = request.params["name"]
         change = await request.json(KeyChange)
+        check_name(change, name)
+        self._require_shared_store()
+        warnings: list[str] = []
 
         def revise(before: KeyLimits) -> KeyLimits:
             refusal = HttpProblem(403, "only the team's lead can edit this key, and only an administrator can move it")
@@ -224,6 +236,8 @@ class AdminRoutes:
             wanted = changed(before, change)
             if wanted.team != before.team and not viewer.is_admin:
                 raise refusal
+            warnings[:] = sentences_of(self._review(wanted), change)
+            warnings.extend(filter_warnings(self._ctx.config.filters, name, before.team, wanted.team))
             return wanted
 
         # Another host may have made the key, or its next team, a moment ago.
@@ -232,20 +246,44 @@ class AdminRoutes:
             viewer.key(name)
             await self._keys.edit(name, revise)
             listed = viewer.key(name)
-        return json_response(listed | _warning(*value_warnings(change)), headers={"Cache-Control": "no-store"})
+        warnings += ignored_members(change, listed, OF_A_KEY)
+        return json_response(listed | _warning(*warnings), headers={"Cache-Control": "no-store"})
 
     @Operation(
-        "DELETE", f"{BASE}/keys/{{name}}", "Revoke a key", responses={204: "Revoked", 404: "Unknown"}, admin_or=MEMBERS
+        "DELETE",
+        f"{BASE}/keys/{{name}}",
+        "Revoke a key",
+        responses={
+            200: "Revoked, and a `warning` says that a configured key of this name remains",
+            204: "Revoked",
+            404: "Unknown",
+            409: "It is in the configuration",
+        },
+        admin_or=MEMBERS,
     )
     async def revoke_key(self, request: Request) -> Response:
         """Revoke a key."""
         viewer = Viewer(self._ctx, self._keys, request)
+        name = request.params["name"]
         if not viewer.is_admin:
             await self._keys.refresh()
-            viewer.key(request.params["name"])
+            viewer.key(name)
+        elif configured := self._keys.configured_as(name):
+            raise HttpProblem(409, self._where_configured(configured))
+        self._require_shared_store()
         async with self._keys.changing():
-            await self._keys.revoke(request.params["name"])
+            await self._keys.revoke(name)
+        if viewer.is_admin and name in self._ctx.config.virtual_keys:
+            return json_response(_warning(f"The stored key is revoked, but {self._where_configured(name)}."))
         return Response(204)
+
+    def _where_configured(self, name: str) -> str:
+        """Name every source of a configured key. A variable keeps the key alive when its table is deleted."""
+        sources = self._ctx.sources_of(("virtual_keys", name))
+        text = f"the key {name} is in the configuration: remove it from {' and from '.join(map(str, sources))}"
+        if self._keys.is_also_stored(name):
+            text += ", reload, and then revoke the stored key that has the same secret"
+        return text
 
     @Operation("GET", f"{BASE}/teams", "The teams and their use", responses={200: "Teams"}, admin_or=MEMBERS)
     async def list_teams(self, request: Request) -> Response:
@@ -258,7 +296,7 @@ class AdminRoutes:
         "PUT",
         f"{BASE}/teams/{{name}}",
         "Create a team, or replace all its limits if the body names one. With `If-None-Match: *`, only create it",
-        request=TeamSettings,
+        request=WholeTeam,
         responses={200: "The teams, and the `removed` limits", 409: "It is in the configuration", 412: "It exists"},
         admin=True,
     )
@@ -268,15 +306,21 @@ class AdminRoutes:
         name = request.params["name"]
         if NAME.fullmatch(name) is None:
             raise HttpProblem(422, "a team's name must have 1 to 64 characters: letters, digits and ._-")
-        limits = await request.json(TeamSettings)
+        given = await request.json(WholeTeam)
+        check_name(given, name)
+        self._require_shared_store()
+        limits = TeamSettings.model_validate(given.model_dump(exclude_unset=True))
+        warnings = sentences_of(self._review(limits), limits)
         before = TeamSettings()
         async with self._keys.changing():
             if request.headers.get("if-none-match") == "*":
                 await self._keys.teams.create(name, limits)
             else:
                 before = await self._keys.teams.put(name, limits) or before
+            listed = self._listed_team(name)
         document = {"teams": self._keys.teams.listed(), "removed": removed_limits(before, limits)}
-        warnings = [*replacement_warnings(before, limits), *value_warnings(limits), *self._storage_warnings("team")]
+        warnings = [*replacement_warnings(before, limits), *warnings, *ignored_members(given, listed, OF_A_TEAM)]
+        warnings += self._storage_warnings("team")
         return json_response(document | _warning(*warnings), headers={"Cache-Control": "no-store"})
 
     @Operation(
@@ -292,12 +336,30 @@ class AdminRoutes:
         self._ctx.require_admin(request.scope)
         name = request.params["name"]
         change = await request.json(TeamChange)
+        check_name(change, name)
+        self._require_shared_store()
+        warnings: list[str] = []
+
+        def revise(before: TeamSettings) -> TeamSettings:
+            wanted = changed(before, change)
+            warnings[:] = sentences_of(self._review(wanted), change)
+            return wanted
+
         # The answer lists the keys and the spend of all hosts.
         await self._keys.refresh()
         async with self._keys.changing():
-            await self._keys.teams.edit(name, lambda before: changed(before, change))
-            listed = next(team for team in self._keys.teams.listed() if team["name"] == name)
-        return json_response(listed | _warning(*value_warnings(change)), headers={"Cache-Control": "no-store"})
+            await self._keys.teams.edit(name, revise)
+            listed = self._listed_team(name)
+        warnings += ignored_members(change, listed, OF_A_TEAM)
+        return json_response(listed | _warning(*warnings), headers={"Cache-Control": "no-store"})
+
+    def _listed_team(self, name: str) -> dict[str, Any]:
+        return next(team for team in self._keys.teams.listed() if team["name"] == name)
+
+    def _require_shared_store(self) -> None:
+        if self._ctx.siblings.count > 1 and not self._keys.is_stored:
+            remedy = "Set plugins.gateway.use_postgres = true, or change keys and teams in the configuration"
+            raise HttpProblem(409, f"Without Postgres, this change would reach only one of the workers. {remedy}")
 
     def _storage_warnings(self, kind: str) -> list[str]:
         return [] if self._keys.is_stored else [NOT_STORED.format(kind)]
@@ -306,14 +368,21 @@ class AdminRoutes:
         "DELETE",
         f"{BASE}/teams/{{name}}",
         "Delete a team that has no keys",
-        responses={204: "Deleted", 404: "No such team", 409: "It has keys"},
+        responses={204: "Deleted", 404: "No such team", 409: "It has keys, or a filter names it"},
         admin=True,
     )
     async def delete_team(self, request: Request) -> Response:
         """Delete a team."""
         self._ctx.require_admin(request.scope)
+        self._require_shared_store()
+        name = request.params["name"]
+        settings: Settings = self._ctx.config
+        guards = [guard for guard, required in settings.filters.items() if name in required.teams]
         async with self._keys.changing():
-            await self._keys.teams.delete(request.params["name"])
+            if guards and name not in settings.teams and self._keys.teams.exists(name):
+                remedy = f"remove the name from plugins.gateway.filters.{guards[0]}.teams first"
+                raise HttpProblem(409, f"the filter {guards[0]} guards the team {name}: {remedy}")
+            await self._keys.teams.delete(name)
         return Response(204)
 
     @Operation("GET", f"{BASE}/usage", "Tokens and money by key, team and model", responses={200: "Usage"}, admin=True)

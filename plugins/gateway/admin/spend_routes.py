@@ -7,16 +7,18 @@ from urllib.parse import urlencode
 
 from pydantic import ValidationError
 
-from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response
+from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response, nearest_name
 from plugins.gateway.admin.spend import COLUMNS, SpendQuery, csv_of, note_of, summed, total_of
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.budgets.ledger import DayLine
 from plugins.gateway.core.usage import Price
 from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.keys.teams import NAME
 
 PATH: Final = "/api/gateway/spend"
 ROWS_SHOWN: Final = 50
 """The page shows this many keys, teams and models, the most expensive first. The CSV has all."""
+_NAME_CHARS_MAX: Final = 100
 _PERSON: Final = ("person", "person_name")
 _PARAMETERS: Final = tuple(
     {"name": name, "in": "query", "description": field.description, "schema": {"type": "string"}}
@@ -25,7 +27,7 @@ _PARAMETERS: Final = tuple(
 
 
 def _operation(path: str, summary: str, answer: str) -> Operation:
-    responses = {200: answer, 422: "Invalid period"}
+    responses = {200: answer, 404: "Unknown key, team or person", 422: "Invalid period"}
     return Operation("GET", path, summary, responses=responses, parameters=_PARAMETERS, admin_or=MEMBERS)
 
 
@@ -49,6 +51,8 @@ class SpendRoutes:
         document |= {"total": total_of(lines), "lines": summed(lines, query.by)}
         if note := note_of(document["total"]):
             document["warning"] = note
+        elif query.model and not lines:
+            document["warning"] = f"No request of this report went to a model whose name contains {query.model!r}."
         return json_response(document, headers={"Cache-Control": "no-store"})
 
     @_operation(f"{PATH}.csv", "The spend as CSV", "text/csv")
@@ -65,7 +69,7 @@ class SpendRoutes:
         return Response(200, text.encode(), headers)
 
     async def page(self, request: Request) -> Mapping[str, Any]:
-        """The page's data. An invalid period keeps the form, and shows the reason."""
+        """The page's data. An invalid period or an unknown name keeps the form, and shows the reason."""
         try:
             viewer = Viewer(self._ctx, self._keys, request)
         except HttpProblem:
@@ -74,12 +78,12 @@ class SpendRoutes:
         asked = {name: value for name, value in request.query.items() if value and name in SpendQuery.model_fields}
         try:
             query = _with_period(SpendQuery.model_validate(asked))
+            lines = await self._lines(query, viewer)
         except ValidationError:
             return {**role, "asked": asked, "fault": "write each day as 2027-01-31"}
         except HttpProblem as problem:
             return {**role, "asked": asked, "fault": problem.detail}
         asked = query.model_dump(mode="json", exclude_defaults=True, exclude={"by"})
-        lines = await self._lines(query, viewer)
         tables = {column: summed(lines, (column,)) for column in COLUMNS}
         tables["person"] = summed(lines, _PERSON)
         by = {"by": ",".join((*COLUMNS, *_PERSON))} if any(line.person for line in lines) else {}
@@ -99,7 +103,42 @@ class SpendRoutes:
 
     async def _lines(self, query: SpendQuery, viewer: Viewer) -> list[DayLine]:
         lines = map(self._with_owner, await self._keys.ledger.by_day(*query.period()))
-        return [self._judged(line) for line in lines if query.finds(line) and viewer.sees(line.team, line.person)]
+        seen = [line for line in lines if viewer.sees(line.team, line.person)]
+        await self._check_names(query, viewer, seen)
+        return [self._judged(line) for line in seen if query.finds(line)]
+
+    async def _check_names(self, query: SpendQuery, viewer: Viewer, lines: list[DayLine]) -> None:
+        """Raise `HttpProblem` 404 for a name that means nothing, so that nobody takes $0 for its spend."""
+        for column in ("key", "team", "person"):
+            name = getattr(query, column)
+            if not name or any(getattr(line, column) == name for line in lines):
+                continue
+            # Another host may have created it a moment ago.
+            await self._keys.refresh()
+            known = self._names(column, viewer)
+            if name not in known and not await self._had_spend(column, name, viewer):
+                near = nearest_name(name, known)
+                hint = f". Did you mean {near}?" if near else ""
+                raise HttpProblem(404, f"{column}: the gateway knows no {column} {name[:_NAME_CHARS_MAX]!r}{hint}")
+
+    def _names(self, column: str, viewer: Viewer) -> set[str]:
+        if column == "team":
+            return {team["name"] for team in viewer.teams()}
+        keys = viewer.keys()
+        if column == "key":
+            return {key["name"] for key in keys}
+        owners = {key["person"] for key in keys}
+        return owners if viewer.person is None else {*owners, viewer.person.id}
+
+    async def _had_spend(self, column: str, name: str, viewer: Viewer) -> bool:
+        """Whether the caller could see the name in a report of another period."""
+        if column == "person":
+            return viewer.is_admin and self._keys.has_had_key(name)
+        # Postgres refuses some texts that are no names.
+        if not NAME.fullmatch(name):
+            return False
+        payers = await self._keys.ledger.payers(**{column: name})
+        return any(viewer.sees(payer.team, self._keys.owner_of(payer.key)[0]) for payer in payers)
 
     def _with_owner(self, line: DayLine) -> DayLine:
         person, name = self._keys.owner_of(line.key)

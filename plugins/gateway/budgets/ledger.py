@@ -51,6 +51,13 @@ class DayLine(NamedTuple):
     """The key's owner. Only the reports fill these two."""
 
 
+class Payer(NamedTuple):
+    """A key, and a team that it was in when it was billed."""
+
+    key: str
+    team: str
+
+
 class Ledger:
     """Without Postgres all lines stay in memory. With it, `flush` has every worker write the lines that it has."""
 
@@ -89,6 +96,14 @@ class Ledger:
             return sorted(_read(line) for line in self._in_memory() if first <= line.day <= last)
         await self._flush()
         return sorted(_read(DayLine(*row)) for row in await self._postgres.fetch_all(_BY_DAY, (first, last)))
+
+    async def payers(self, key: str = "", team: str = "") -> set[Payer]:
+        """The payers of all days that have this key or this team."""
+        if self._postgres is None:
+            lines = (line for line in self._in_memory() if key in ("", line.key) and team in ("", line.team))
+            return {Payer(line.key, line.team) for line in lines}
+        query = f"SELECT DISTINCT tenant, team FROM gateway.ledger WHERE {'tenant' if key else 'team'} = %s"
+        return {Payer(*row) for row in await self._postgres.fetch_all(query, (key or team,))}
 
     def _in_memory(self) -> list[DayLine]:
         return [

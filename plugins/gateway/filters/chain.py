@@ -84,7 +84,7 @@ class Filters:
         """The key's filters: the required ones in their order, then all others that are loaded."""
         loaded = self.calls.extensions.names
         known = {name: self.required.get(name, _FOR_ALL) for name in (*self.required, *loaded)}
-        chosen = [name for name, each in known.items() if each.guards(key.tenant, key.team_name)]
+        chosen = [name for name, each in known.items() if _guards(each, key)]
         return tuple(Guard(name, known[name], self.calls, partial(self._is_needed, key, chosen)) for name in chosen)
 
     async def ready_for(self, key: Key) -> tuple[Guard, ...]:
@@ -130,6 +130,10 @@ class Filters:
             unknown = {*each.keys} - admission.by_name.keys() | {*each.teams} - admission.teams.keys()
             if unknown and not admission.awaits_stored_keys:
                 log.warning("a filter names keys or teams that do not exist", filter=name, names=sorted(unknown))
+
+
+def _guards(settings: FilterSettings, key: Key) -> bool:
+    return any(settings.guards(each.tenant, each.team_name) for each in (key, *key.twins))
 
 
 def expect_none(result: object) -> None:

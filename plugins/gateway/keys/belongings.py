@@ -28,10 +28,18 @@ class OwnedKeys(Belongings):
 
     async def holders(self) -> Sequence[Holder]:
         await self._keys.read_stored()
-        counts = Counter(map(self._admission.owner_of, self._admission.by_name))
+        counts: Counter[str] = Counter()
+        names: dict[str, str] = {}
+        for key in self._admission.by_name.values():
+            owner_id, owner_name = self._admission.owner_of(key.tenant)
+            people = {owner_id: owner_name}
+            if key.maker is not None:
+                people.setdefault(key.maker.person_id, key.maker.name)
+            counts.update(people.keys())
+            names |= people
         return [
-            Holder(Person(person_id, name), "1 key" if count == 1 else f"{count} keys")
-            for (person_id, name), count in counts.items()
+            Holder(Person(person_id, names[person_id]), "1 key" if count == 1 else f"{count} keys")
+            for person_id, count in counts.items()
             if person_id
         ]
 
@@ -40,13 +48,34 @@ class OwnedKeys(Belongings):
         # First, so that a token from before the removal cannot make another key.
         await self.learn(Person(person_id), time.time())
         owned = [name for name in self._admission.by_name if self._owner_id(name) == person_id]
-        configured = [name for name in owned if name in self._admission.configured]
-        revoked = [name for name in owned if name not in configured]
+        revoked = [name for name in owned if not self._keys.configured_as(name)]
         async with self._keys.changing():
             await self._keys.revoke_all(revoked)
-        sentences = [f"The key {name} is in the configuration. Remove it there." for name in configured]
+        sentences = []
         if revoked:
-            sentences.insert(0, f"Revoked these keys: {', '.join(revoked)}. Their spend keeps its owner.")
+            sentences.append(f"Revoked these keys: {', '.join(revoked)}. Their spend keeps its owner.")
+        for name in owned:
+            if configured := self._keys.configured_as(name):
+                sentences.append(f"The key {configured} is in the configuration. Remove it there.")
+        return [*sentences, *self._sentences_on_known_secrets(person_id)]
+
+    def _sentences_on_known_secrets(self, person_id: str) -> list[str]:
+        """An administrator creates keys for apps and for other people, which must not stop without a decision."""
+        made = []
+        of_unknown_makers = []
+        for name, key in sorted(self._admission.stored_keys.items()):
+            if key.maker is None and not self._owner_id(name):
+                of_unknown_makers.append(name)
+            elif key.maker is not None and key.maker.person_id == person_id:
+                made.append(name)
+        sentences = []
+        if made:
+            sentences.append(f"These keys keep working, although the person has created them: {', '.join(made)}.")
+        if of_unknown_makers:
+            names = ", ".join(of_unknown_makers)
+            sentences.append(f"The gateway does not know who has created these keys, which keep working: {names}.")
+        if sentences:
+            sentences.append("Revoke or rotate each key whose secret the person may have kept.")
         return sentences
 
     async def learn(self, person: Person, known_at: float) -> None:

@@ -11,11 +11,10 @@ from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import date
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import structlog
 import trio
-from pydantic import Field
 from pydantic_core import from_json
 
 from host.api import HttpProblem, Person, Secret, ServiceError, ServiceUnavailable, next_tick
@@ -25,11 +24,16 @@ from plugins.gateway.budgets.periods import start_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
 from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.clock import now_ms
-from plugins.gateway.config.settings import KeySettings, LimitedSettings, Name
+from plugins.gateway.config.settings import KeySettings, LimitedSettings
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
+from plugins.gateway.keys.clashes import is_mere_copy, sentence_about
+from plugins.gateway.keys.key import ADMINISTRATOR, Maker, digest_of
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.memberships import Memberships
+from plugins.gateway.keys.stored_keys import RECORD_THAT_KEYS_EXISTED, insert_key
+from plugins.gateway.keys.stored_keys import KeyLimits as KeyLimits
+from plugins.gateway.keys.stored_keys import NewKey as NewKey
 from plugins.gateway.keys.teams import LIMITS_SQL, NAME, TeamManager, check_storable, limits_of, stored
 from plugins.gateway.workers import Workers
 
@@ -45,28 +49,17 @@ KEYS_MAX: Final = 10_000
 TAG_CHARS: Final = 10
 SETTLED: Final = "(interrupted requests)"
 """Stands in the ledger for the model of what an administrator has settled."""
+_LOAD: Final = f"SELECT name, digest, {LIMITS_SQL}::text, maker_id, maker_name FROM gateway.keys"
+_DROP_COPY: Final = f"DELETE FROM gateway.keys WHERE digest = %s AND {LIMITS_SQL}::text = %s"
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
-
-
-class KeyLimits(LimitedSettings):
-    """All that can be changed of a key; limits as in the configuration."""
-
-    team: str = ""
-    expires: Annotated[str, Field(pattern=r"^(\d{4}-\d\d-\d\d)?$")] = ""
-
-
-class NewKey(KeyLimits):
-    """A key to be made."""
-
-    name: Name
 
 
 class KeyManager:
     """Makes, lists and revokes keys, and keeps their `budgets` and the `ledger`. `run` must be running.
 
     `book` is where spend is recorded; by default that is Postgres, or else memory. The file `stored_mark` exists while
-    Postgres has keys.
+    Postgres has keys. `on_change` is called when keys or teams may have changed.
     """
 
     def __init__(
@@ -94,6 +87,7 @@ class KeyManager:
         self._loaded: dict[str, str] = {}
         self.owner_of = admission.owner_of
         self.has_left = admission.has_left
+        self.on_change: Callable[[], None] = lambda: None
 
     @property
     def is_stored(self) -> bool:
@@ -102,8 +96,8 @@ class KeyManager:
 
     def warn_of_restart(self) -> None:
         """Log the keys and teams that a restart of the plugin is about to delete."""
-        keys = sorted(self._admission.by_name.keys() - self._admission.configured)
-        teams = sorted(self._admission.teams.keys() - self._admission.configured_teams)
+        keys = sorted(self._admission.stored_keys)
+        teams = sorted(self._admission.stored_teams)
         if not self.is_stored and (keys or teams):
             text = "the reload restarts the gateway, which deletes the keys and teams in memory"
             log.warning(text, keys=keys, teams=teams, remedy="set plugins.gateway.use_postgres = true")
@@ -116,6 +110,11 @@ class KeyManager:
     async def check_loaded(self) -> None:
         """`require_loaded` as a health check."""
         self.require_loaded()
+
+    async def check_clashes(self) -> None:
+        """A health check: no configured key or team has a twin in the store."""
+        if self._admission.clashing():
+            raise ServiceUnavailable("configured keys or teams clash with stored ones: /gateway/keys names them")
 
     def bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None = None) -> None:
         """An upstream has worked for a key. `team` is the one that reserved: the key may have left it since."""
@@ -141,10 +140,11 @@ class KeyManager:
         # A load that began before the change would undo it in memory.
         async with self._loading:
             yield
+        self.on_change()
         if self._postgres is not None:
             await self._workers.call_others("reload_keys")
 
-    async def make(self, wanted: NewKey) -> str:
+    async def make(self, wanted: NewKey, maker: Maker = ADMINISTRATOR) -> str:
         """Create a key and return its text, which cannot be shown again.
 
         Raises:
@@ -156,16 +156,15 @@ class KeyManager:
         if len(self._admission.by_name) >= KEYS_MAX:
             raise HttpProblem(429, f"there are {KEYS_MAX} keys already")
         text = PREFIX + secrets.token_urlsafe(32)
-        digest = hashlib.sha256(text.encode()).digest()
-        key = self._checked(wanted, digest)
+        digest = digest_of(text.encode())
+        key = self._checked(wanted, digest, maker)
         if self._postgres is not None:
-            query = "INSERT INTO gateway.keys (name, digest, limits, weekly_limits) VALUES (%s, %s, %s, %s)"
-            query += " ON CONFLICT DO NOTHING"
             async with self._postgres.transaction() as connection:
                 await self._lock_team(connection, wanted.team)
-                cursor = await connection.execute(query, (wanted.name, digest, *stored(wanted)))
-                if not cursor.rowcount:
+                if not await insert_key(connection, wanted, digest, maker):
                     raise HttpProblem(409, f"there is a key named {wanted.name}")
+                if not any(self.owner_of(wanted.name)):
+                    await connection.execute(RECORD_THAT_KEYS_EXISTED)
             self._mark_stored(has_keys=True)
         self._admission.add(key)
         self._loaded.pop(wanted.name, None)
@@ -199,6 +198,10 @@ class KeyManager:
         async with self.changing() if is_newest else self._loading:
             await self._memberships.load()
 
+    def has_had_key(self, person_id: str) -> bool:
+        """Whether this person owns a key, or once did."""
+        return any(owner_id == person_id for owner_id, _ in self._admission.owners.values())
+
     def limits_of_key(self, name: str) -> KeyLimits:
         """A key's limits as they are. Raises `HttpProblem` 404 if there is none."""
         key = self._named(name)
@@ -219,12 +222,13 @@ class KeyManager:
 
         Raises like `change` and like `revise`.
         """
-        digest = self._named(name).digest
+        known = self._named(name)
+        digest = known.digest
         if name in self._admission.configured:
             raise HttpProblem(409, f"the key {name} is in the configuration: change it there")
         if self._postgres is None:
             wanted = _with_name(name, revise(self.limits_of_key(name)))
-            key = self._checked(wanted, digest)
+            key = self._checked(wanted, digest, known.maker)
         else:
             async with self._postgres.transaction() as connection:
                 query = f"SELECT ({LIMITS_SQL} - 'name')::text FROM gateway.keys WHERE digest = %s FOR UPDATE"
@@ -234,7 +238,7 @@ class KeyManager:
                     raise HttpProblem(404, f"there is no key named {name}")
                 before = KeyLimits.model_validate_json(row[0])
                 wanted = _with_name(name, revise(before))
-                key = self._checked(wanted, digest)
+                key = self._checked(wanted, digest, known.maker)
                 if wanted.team != before.team:
                     await self._lock_team(connection, wanted.team)
                 query = "UPDATE gateway.keys SET limits = %s, weekly_limits = %s WHERE digest = %s"
@@ -326,21 +330,34 @@ class KeyManager:
         if first:
             raise HttpProblem(409, f"settle these keys of the team first: {', '.join(first)}")
 
+    def configured_as(self, name: str) -> str:
+        """The configured key that has the secret which revoking `name` would have to end, or ""."""
+        if stored_key := self._admission.stored_keys.get(name):
+            return self._admission.configured_as(stored_key)
+        return name if name in self._admission.configured else ""
+
+    def is_also_stored(self, configured: str) -> bool:
+        """Whether the store has the secret of this configured key too."""
+        key = self._admission.by_name[configured]
+        return any(twin.digest == key.digest for twin in key.twins)
+
     async def revoke(self, name: str) -> None:
-        """Revoke a key at once.
+        """Revoke a stored key at once. A configured key of the same name stays, if it has another secret.
 
         Raises:
-            HttpProblem: 404 there is none, 409 it is in the configuration.
+            HttpProblem: 404 there is none, 409 its secret is in the configuration.
         """
-        if name in self._admission.configured:
-            raise HttpProblem(409, f"the key {name} is in the configuration: remove it there")
+        if configured := self.configured_as(name):
+            raise HttpProblem(409, f"the key {configured} is in the configuration: remove it there")
         deleted = 0
         # Another host may have made it a moment ago. Postgres refuses some texts that are no names.
         if self._postgres is not None and NAME.fullmatch(name):
-            # First: with the last key gone nothing else would say that there was one.
-            if not any(self.owner_of(name)):
-                await self._postgres.execute("INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING")
-            deleted = await self._postgres.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
+            async with self._postgres.transaction() as connection:
+                cursor = await connection.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
+                deleted = cursor.rowcount
+                # A host of the last release does not record this when it creates a key.
+                if deleted and not any(self.owner_of(name)):
+                    await connection.execute(RECORD_THAT_KEYS_EXISTED)
         was_known = self._admission.remove(name)
         if not (was_known or deleted):
             raise HttpProblem(404, f"there is no key named {name}")
@@ -361,6 +378,8 @@ class KeyManager:
                 "team": key.team_name,
                 **dict(zip(("person", "person_name"), self.owner_of(name), strict=True)),
                 "owner_has_left": key.owner_has_left,
+                "made_by": key.maker.name if key.maker else "",
+                "clash": sentence_about(key),
                 **limits_of(key),
                 "expires": key.expires.isoformat() if key.expires else None,
             }
@@ -397,6 +416,7 @@ class KeyManager:
         if self._postgres is not None:
             async with self._loading:
                 await self._load()
+            self.on_change()
 
     async def run(
         self, may_load_later: bool = False, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
@@ -433,24 +453,45 @@ class KeyManager:
         if self._admission.awaits_stored_keys and isinstance(self._book, PostgresBook):
             await self._book.open()
         await self.teams.load()
-        rows = await self._postgres.fetch_all(f"SELECT name, digest, {LIMITS_SQL}::text FROM gateway.keys")
+        rows = await self._postgres.fetch_all(_LOAD)
         people = await self._postgres.fetch_all("SELECT tag, id, name FROM gateway.people")
         self._admission.owners = {tag: (person, name) for tag, person, name in people}
         await self._memberships.load()
-        if await self._postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
-            self._admission.remember_keys_existed()
         self._mark_stored(has_keys=bool(rows))
-        present = {row[0] for row in rows} | self._admission.configured
-        for name, digest, limits in rows:
-            known = self._admission.by_name.get(name)
-            if known is None or known.digest != bytes(digest) or self._loaded.get(name) != limits:
-                self._admission.add(_key(NewKey.model_validate(from_json(limits)), bytes(digest)))
-        self._loaded = {name: limits for name, _, limits in rows}
-        for name in [name for name in self._admission.by_name if name not in present]:
-            self._admission.remove(name)
+        self._take_over(rows)
+        await self._share_that_keys_existed(self._postgres)
+        await self._drop_copies(self._postgres)
         if isinstance(self._book, PostgresBook) and self._accounts():
             await self.budgets.update_spend(self._book.read_spend, self._accounts)
         self._admission.awaits_stored_keys = False
+
+    def _take_over(self, rows: Sequence[Any]) -> None:
+        admission = self._admission
+        for name, digest, limits, maker_id, maker_name in rows:
+            known = admission.stored_keys.get(name)
+            if known is None or known.digest != bytes(digest) or self._loaded.get(name) != limits:
+                maker = None if maker_id is None else Maker(maker_id, maker_name)
+                admission.add(_key(NewKey.model_validate(from_json(limits)), bytes(digest), maker))
+        self._loaded = {name: limits for name, _, limits, *_ in rows}
+        for name in admission.stored_keys.keys() - self._loaded.keys():
+            admission.remove(name)
+
+    async def _share_that_keys_existed(self, postgres: "Postgres") -> None:
+        """Postgres must know of a configured key too, or a restored dump would serve requests without keys again."""
+        if await postgres.fetch_all("SELECT FROM gateway.has_had_keys"):
+            self._admission.remember_keys_existed()
+        elif self._admission.has_had_keys:
+            await postgres.execute(RECORD_THAT_KEYS_EXISTED)
+
+    async def _drop_copies(self, postgres: "Postgres") -> None:
+        """A key that has moved into the configuration must not live on in the store when its entry is removed."""
+        for name, configured in list(self._admission.configured_keys.items()):
+            copy = self._admission.stored_keys.get(name)
+            if copy is None or not is_mere_copy(copy, configured):
+                continue
+            if await postgres.execute(_DROP_COPY, (copy.digest, self._loaded[name])):
+                self._admission.remove(name)
+                log.warning("a key was both configured and stored, and is now only in the configuration", key=name)
 
     def _mark_stored(self, *, has_keys: bool) -> None:
         mark = self._stored_mark
@@ -470,12 +511,12 @@ class KeyManager:
             raise HttpProblem(404, f"there is no key named {name}")
         return key
 
-    def _checked(self, wanted: NewKey, digest: bytes) -> Key:
+    def _checked(self, wanted: NewKey, digest: bytes, maker: Maker | None) -> Key:
         check_storable(wanted)
         if wanted.team and wanted.team not in self._admission.teams:
             raise HttpProblem(422, f"team: there is no team named {wanted.team}")
         try:
-            return _key(wanted, digest)
+            return _key(wanted, digest, maker)
         except ValueError as error:
             raise HttpProblem(422, f"expires: {error}") from None
 
@@ -505,6 +546,8 @@ def _with_name(name: str, limits: KeyLimits) -> NewKey:
     return NewKey(name=name, **limits.model_dump(exclude={"name"}))
 
 
-def _key(wanted: NewKey, digest: bytes) -> Key:
+def _key(wanted: NewKey, digest: bytes, maker: Maker | None) -> Key:
     limits = wanted.model_dump(exclude={"name"})
-    return key_of(wanted.name, KeySettings(key=Secret("never shown"), **limits), digest)
+    key = key_of(wanted.name, KeySettings(key=Secret("never shown"), **limits), digest)
+    key.maker = maker
+    return key

@@ -11,11 +11,17 @@ from host.api import ASGIApp, HttpProblem, Person, Receive, Scope, Send, Service
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import SIGNED_IN, Admission
 from plugins.gateway.keys.belongings import OwnedKeys
+from plugins.gateway.keys.key import ADMINISTRATOR, Maker
 from plugins.gateway.keys.manager import TAG_CHARS, KeyManager, NewKey, tag_of
 
 _KEYS_PER_PERSON_MAX: Final = 50
 _LIMITS_CHARS_MAX: Final = 8192
 _NAME_CHARS_MAX: Final = 63 - TAG_CHARS
+
+
+def maker_of(person: Person | None) -> Maker:
+    """The maker of a key that this caller creates. Only an administrator can do so without signing in."""
+    return ADMINISTRATOR if person is None else Maker(person.id, person.name)
 
 
 async def make_own_key(keys: KeyManager, person: Person, wanted: NewKey) -> tuple[str, str]:
@@ -30,7 +36,7 @@ async def make_own_key(keys: KeyManager, person: Person, wanted: NewKey) -> tupl
     if keys.has_left(person.id, wanted.team):
         raise HttpProblem(403, f"You have left the team {wanted.team}. If you are back, sign in again in a minute.")
     name = f"{wanted.name}.{tag_of(person)}"
-    return name, await keys.make(wanted.model_copy(update={"name": name}))
+    return name, await keys.make(wanted.model_copy(update={"name": name}), maker_of(person))
 
 
 def with_people(app: ASGIApp, admission: Admission, keys: KeyManager, owned: OwnedKeys | None = None) -> ASGIApp:

@@ -11,6 +11,7 @@ from host.api import HttpProblem, Person
 from plugins.gateway.config.settings import LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import GROUPS, Admission, Key, period_of
+from plugins.gateway.keys.clashes import sentence_about
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -125,18 +126,30 @@ class TeamManager:
         listed = {**limits_of(team), **team.groups}
         return TeamSettings.model_validate({field: listed[field] for field in TeamSettings.model_fields})
 
+    def exists(self, name: str) -> bool:
+        return name in self._admission.teams
+
     def of(self, person: Person, *roles: str) -> list[str]:
         """The teams in which the person has one of these `GROUPS`, by default any."""
         own, teams = set(person.groups), self._admission.teams.items()
         return [name for name, team in teams if any(own.intersection(team.groups[role]) for role in roles or GROUPS)]
 
     async def delete(self, name: str) -> None:
-        """Have a team no more.
+        """Delete a stored team. If the configuration has a team of that name too, the keys stay in that one.
 
         Raises:
-            HttpProblem: 404 there is none, 409 it has keys, or is in the configuration.
+            HttpProblem: 404 there is none, 409 it has keys, or is only in the configuration.
         """
-        self._check_own(name)
+        if name in self._admission.configured_teams and name in self._admission.stored_teams:
+            if self._postgres is not None:
+                await self._postgres.execute("DELETE FROM gateway.teams WHERE name = %s", (name,))
+        else:
+            self._check_own(name)
+            await self._delete_if_empty(name)
+        self._admission.remove_team(name)
+        self._loaded.pop(name, None)
+
+    async def _delete_if_empty(self, name: str) -> None:
         keys = self._admission.keys_of(name)
         if self._postgres is None:
             if name not in self._admission.teams:
@@ -152,8 +165,6 @@ class TeamManager:
                 stored_keys = [key for (key,) in await cursor.fetchall()]
                 configured_keys = [key for key in keys if key in self._admission.configured]
                 _check_empty(name, configured_keys + stored_keys)
-        self._admission.remove_team(name)
-        self._loaded.pop(name, None)
 
     def listed(self) -> list[dict[str, Any]]:
         """The teams with their limits, their keys and what they have spent in their present periods."""
@@ -161,6 +172,7 @@ class TeamManager:
             {
                 "name": name,
                 "configured": name in self._admission.configured_teams,
+                "clash": sentence_about(team),
                 "keys": self._admission.keys_of(name),
                 **limits_of(team),
                 **team.groups,
@@ -174,11 +186,10 @@ class TeamManager:
         query = f"SELECT name, {_SETTINGS_SQL} FROM gateway.teams"
         rows = dict[str, str](await self._postgres.fetch_all(query))
         for name, limits in rows.items():
-            if self._loaded.get(name) != limits and name not in self._admission.configured_teams:
+            if self._loaded.get(name) != limits:
                 self._admission.add_team(name, TeamSettings.model_validate_json(limits))
-        for name in [name for name in self._admission.teams if name not in rows]:
-            if name not in self._admission.configured_teams:
-                self._admission.remove_team(name)
+        for name in self._admission.stored_teams.keys() - rows.keys():
+            self._admission.remove_team(name)
         self._loaded = rows
 
     def _check_own(self, name: str) -> None:

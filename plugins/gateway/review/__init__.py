@@ -10,13 +10,14 @@ from collections.abc import Iterator
 from host.api import Remark, Surroundings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.price_updates import stored_price_list
-from plugins.gateway.review.accounts import review_accounts
+from plugins.gateway.review.accounts import review_accounts, review_bare_keys
 from plugins.gateway.review.features import review_features
 from plugins.gateway.review.known_models import KnownModels
 from plugins.gateway.review.prices import review_prices
 from plugins.gateway.review.routing import review_routing
 from plugins.gateway.review.storage import review_storage
 from plugins.gateway.review.vertex import review_vertex
+from plugins.gateway.review.wildcards import review_wildcards
 from plugins.gateway.stored_summary import read_summary
 
 
@@ -24,6 +25,8 @@ def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark
     """All remarks about `[plugins.gateway]`."""
     stored = read_summary(around.shared_dir)
     yield from review_storage(settings, around, stored)
+    yield from review_wildcards(settings)
+    yield from review_bare_keys(settings, around)
     yield from review_features(settings, around)
     models = KnownModels(settings, stored_price_list(around.shared_dir))
     yield from review_accounts(settings, models, stored)

@@ -6,6 +6,7 @@ from typing import Final
 
 from host.api import Remark, Surroundings
 from plugins.gateway.config.settings import Settings
+from plugins.gateway.review.clashes import review_clashes
 from plugins.gateway.stored_summary import KEYS_MARK, Summary, store_of
 
 _NAMES_SHOWN_MAX: Final = 5
@@ -16,12 +17,13 @@ def review_storage(settings: Settings, around: Surroundings, stored: Summary) ->
     yield from _change_of_store(settings, around, stored)
     yield from _removed_budgets(settings, stored)
     if settings.use_postgres:
-        yield from _stored_names(settings, stored)
+        yield from review_clashes(settings, stored)
+        yield from _missing_teams(settings, stored)
     if around.workers > 1 and not settings.use_redis:
         limits = "rate limits" if settings.use_postgres else "rate limits and budgets"
         yield Remark(("use_redis",), f"each of the {around.workers} workers counts {limits} for itself — remove it")
     if around.workers > 1 and not settings.use_postgres:
-        yield Remark(("use_postgres",), "a key that is created at run time works in only one of the workers")
+        yield Remark(("use_postgres",), "the workers share no store, so keys and teams cannot be created at run time")
 
 
 def _change_of_store(settings: Settings, around: Surroundings, stored: Summary) -> Iterator[Remark]:
@@ -57,14 +59,7 @@ def _removed_budgets(settings: Settings, stored: Summary) -> Iterator[Remark]:
             yield Remark(("teams",), f'the team "{name}" {text}')
 
 
-def _stored_names(settings: Settings, stored: Summary) -> Iterator[Remark]:
-    for name in settings.virtual_keys:
-        if name in stored.keys:
-            text = "a stored key has this name, and only one of the two works — choose another name"
-            yield Remark(("virtual_keys", name), text)
-    for name in settings.teams:
-        if name in stored.teams:
-            yield Remark(("teams", name), "it replaces all limits and groups of the stored team with this name")
+def _missing_teams(settings: Settings, stored: Summary) -> Iterator[Remark]:
     missing = set(stored.keys.values()).difference([""], settings.teams, stored.teams)
     for team in sorted(missing):
         keys = [name for name, own in stored.keys.items() if own == team]

@@ -63,8 +63,8 @@ function remove(button) {
     return;
   }
   void attempt(async () => {
-    await requestJson(String(button.dataset.deleteUrl), { method: "DELETE" });
-    tell("");
+    const { data } = await requestJson(String(button.dataset.deleteUrl), { method: "DELETE" });
+    tell(data?.warning ?? "");
     await show(location.href);
   });
 }

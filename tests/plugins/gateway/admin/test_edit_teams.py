@@ -100,5 +100,5 @@ def test_commands_keep_names_with_commas_and_say_what_they_removed(tmp_path):
         )
         wanted = {"budget_usd": 5, "models": [], "tools": ["t"], "member_groups": [LDAP, "a", "b"]}
         assert json.loads(edited.stdout).items() >= wanted.items()
-        assert edited.stderr == "--remove tools is ignored, because the command also gives a new value.\n"
+        assert edited.stderr.startswith("--remove tools is ignored, because the command also gives a new value.\n")
         assert "Removed from the team: budget_usd = 5.0." in teams("set search --tool t").stderr

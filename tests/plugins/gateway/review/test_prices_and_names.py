@@ -67,7 +67,6 @@ def test_the_effective_configuration_keeps_a_price_partial(tmp_path, capsys):
         ({"prices": {"opnai/gpt-4o": WHOLE}}, 'did you mean "openai/gpt-4o"'),
         ({"prices": {"openai/nothing": WHOLE}}, "matches no model"),
         ({"prices": {"groq/llama": WHOLE}}, "groq needs GROQ_API_KEY"),
-        ({"prices": {"open/*": WHOLE}}, "no wildcards"),
         ({"prices": {"fast": WHOLE}, "models": {"fast": "openai/gpt-4o"}}, "it names a group"),
         ({"prices": {"open/m": {"cached": 1}}}, "input and output tokens would be free"),
         ({"prices": {"open/m": {"input": 1}}}, "its output tokens would be free"),

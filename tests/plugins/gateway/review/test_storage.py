@@ -1,16 +1,13 @@
 """No setting takes stored keys or spend out of use without a word."""
 
-from contextlib import asynccontextmanager
-
-import httpx
 import pytest
 from structlog.testing import capture_logs
 
 from host.testing_servers import fresh_database
 from tests.host.review.kit import check, failures, reload, site_with, started, write
+from tests.plugins.gateway.review.kit import SECRET, ask, serving
 from tests.waiting import eventually
 
-SECRET = "a-key-that-nobody-can-guess"
 SMALL = {"key": {"file": "key"}, "budget_usd": 0.001, "budget_period": "total"}
 COSTLY = {"first_token": 0, "token_interval": 0, "price_per_million": 1000}
 
@@ -25,17 +22,6 @@ def configure(tmp_path, postgres_url, redis_url):
         return write(tmp_path, site | {"postgres": {"url": postgres_url}})
 
     return with_keys
-
-
-@asynccontextmanager
-async def serving(path):
-    async with started(path) as application, httpx.AsyncClient(base_url=application.urls[0], timeout=60) as http:
-        yield application, http
-
-
-async def ask(http, key=SECRET):
-    body = {"model": "simulated/echo", "max_tokens": 1, "messages": [{"role": "user", "content": "hi"}]}
-    return (await http.post("/v1/chat/completions", json=body, headers={"x-api-key": key})).status_code
 
 
 async def test_use_redis_alone_is_refused_while_postgres_has_spend_and_the_advice_works(configure):
@@ -82,10 +68,7 @@ async def test_the_check_knows_the_stored_names(configure):
         assert await ask(http) == 200
     assert (await check(configure(teams=teams, virtual_keys={"small": SMALL | {"team": "stored"}}))).lines == []
     assert "its stored keys get 401, such as app" in (await check(configure())).text
-    assert "of the stored team" in (await check(configure(teams=teams | {"stored": {}}))).text
-    renamed = await check(configure(teams=teams, virtual_keys={"app": SMALL}))
-    assert "a stored key has this name" in renamed.text
-    assert 'the key "small" is gone' in renamed.text
+    assert 'the key "small" is gone' in (await check(configure(teams=teams, virtual_keys={"web": SMALL}))).text
 
 
 async def test_a_start_on_another_database_warns(configure, postgres_server_url):

@@ -1,0 +1,159 @@
+"""A key or a team as a running gateway has it: its limits, and what it has used of them."""
+
+import hashlib
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import UTC, date, datetime
+from fnmatch import fnmatchcase
+from typing import Final, NamedTuple
+
+from plugins.gateway.budgets.periods import period_of
+from plugins.gateway.budgets.refusals import TEAM
+from plugins.gateway.config.settings import KeySettings, LimitedSettings
+from plugins.gateway.core.limits import Bucket, Spending
+from plugins.gateway.core.usage import NANO
+
+GROUPS: Final = ("member_groups", "lead_groups")
+
+
+class Maker(NamedTuple):
+    """Who has created a stored key, and so has seen its secret. `person_id` is "" if nobody was signed in."""
+
+    person_id: str
+    name: str
+
+
+ADMINISTRATOR: Final = Maker("", "an administrator")
+
+
+@dataclass(slots=True)
+class Key:
+    """A virtual key. `tenant` is "" for the open gateway. `digest` identifies the key, which is never stored.
+
+    A team is one, too, without a digest: its `tenant` is `team:` and its name, and nobody can show it.
+    """
+
+    tenant: str
+    digest: bytes = b""
+    models: tuple[str, ...] = ()
+    tools: tuple[str, ...] = ()
+    requests: Bucket | None = None
+    tokens: Bucket | None = None
+    spending: Spending = field(default_factory=lambda: Spending(None))
+    budget_period: str = "month"
+    expires: date | None = None
+    is_open: bool = False
+    team_name: str = ""
+    team: "Key | None" = None
+    parallel_requests_max: int | None = None
+    groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Of a team: its settings of `GROUPS`."""
+    owner_has_left: bool = False
+    """Whether its owner is known to be in none of its team's groups. `Accounts` keeps this current."""
+    maker: Maker | None = None
+    """None for a configured key, and for a key that an earlier release has stored."""
+    twins: "tuple[Key, ...]" = ()
+    """Of a configured key or team: the stored ones that have its name or its secret. See `clashes`."""
+
+    @property
+    def accounts(self) -> "tuple[Key, ...]":
+        """The accounts whose limits apply to this key's requests: the key and its team."""
+        return (self,) if self.team is None else (self, self.team)
+
+    @property
+    def has_limits(self) -> bool:
+        """Whether it, or its team, may not use as much as it likes."""
+        return self.is_limited or (self.team is not None and self.team.is_limited)
+
+    @property
+    def is_limited(self) -> bool:
+        """Whether it has limits of its own."""
+        return self.requests is not None or self.tokens is not None or self.spending.budget_nano_usd is not None
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether it, or its team, may spend so much and no more."""
+        return self.spending.budget_nano_usd is not None or (self.team is not None and self.team.has_budget)
+
+    @property
+    def is_spent(self) -> bool:
+        """Whether it, or its team, has used up its budget."""
+        return any(each.spending.is_exhausted(period_of(each.budget_period)) for each in self.accounts)
+
+    @property
+    def needs_reservations(self) -> bool:
+        """Whether it, or its team, has a budget or a limit on parallel requests."""
+        is_own = self.spending.budget_nano_usd is not None or self.parallel_requests_max is not None
+        return is_own or (self.team is not None and self.team.needs_reservations)
+
+    @property
+    def has_expired(self) -> bool:
+        """Whether its last day is over."""
+        return self.expires is not None and datetime.now(UTC).date() > self.expires
+
+    @property
+    def is_valid(self) -> bool:
+        """Whether it has not expired, its team still exists, and its owner has not left that team."""
+        return not self.has_expired and not self.owner_has_left and (self.team is not None or not self.team_name)
+
+    def inherit_usage(self, before: "Key") -> None:
+        """Take over what another key has used."""
+        if self.requests is not None and before.requests is not None:
+            self.requests.inherit_usage(before.requests)
+        if self.tokens is not None and before.tokens is not None:
+            self.tokens.inherit_usage(before.tokens)
+        if self.budget_period == before.budget_period:
+            self.spending.inherit_usage(before.spending)
+
+    def may_use(self, *names: str) -> bool:
+        """Whether it may ask for a model that has these names."""
+        if self.twins and not all(_is_among(twin.models, *names) for twin in self.twins):
+            return False
+        return _is_among(self.models, *names) and (self.team is None or self.team.may_use(*names))
+
+    def may_call(self, tool: str) -> bool:
+        """Whether it may call this tool."""
+        if not all(_is_among(each.tools, tool) for each in (self, *self.twins)):
+            return False
+        return self.team is None or self.team.may_call(tool)
+
+
+def key_of(name: str, settings: KeySettings, digest: bytes) -> Key:
+    """The key that a section of the configuration, or a request to the admin API, describes."""
+    key = account_of(name, settings)
+    key.digest = digest
+    key.team_name = settings.team
+    key.expires = date.fromisoformat(settings.expires) if settings.expires else None
+    return key
+
+
+def account_of(tenant: str, settings: LimitedSettings) -> Key:
+    """The account data common to keys and teams: models and limits."""
+    budget = None if settings.budget_usd is None else round(settings.budget_usd * NANO)
+    return Key(
+        tenant,
+        models=settings.models,
+        tools=settings.tools,
+        requests=Bucket(settings.requests_per_minute) if settings.requests_per_minute else None,
+        tokens=Bucket(settings.tokens_per_minute) if settings.tokens_per_minute else None,
+        spending=Spending(budget),
+        budget_period=settings.budget_period,
+        parallel_requests_max=settings.parallel_requests_max,
+    )
+
+
+def team_of(name: str, settings: LimitedSettings) -> Key:
+    """The team that a section of the configuration, or a request to the admin API, describes."""
+    team = account_of(f"{TEAM}{name}", settings)
+    team.groups = {role: getattr(settings, role, ()) for role in GROUPS}
+    return team
+
+
+def digest_of(secret: bytes) -> bytes:
+    """What the gateway keeps of a key's secret."""
+    return hashlib.sha256(secret).digest()
+
+
+def _is_among(patterns: tuple[str, ...], *names: str) -> bool:
+    """Whether one of these names fits; no patterns allow all."""
+    return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns for name in names)

@@ -1,0 +1,1 @@
+"""The laws of `tests/laws.py`, for the gateway's keys, teams, filters, routes, prices and cache."""

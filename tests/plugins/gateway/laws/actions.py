@@ -1,0 +1,154 @@
+"""What an operator does. `do` returns the action that reverses it, or None if the site has refused it."""
+
+import copy
+from dataclasses import dataclass, field
+
+from tests.plugins.gateway.laws.site import price_list
+
+_NO_LIMITS = {"models": None, "budget_usd": None, "budget_period": None}
+
+
+@dataclass
+class Irreversible:
+    """What `do` returns for an accepted action that cannot be reversed and then repeated."""
+
+
+@dataclass
+class Configure:
+    """Set values in `[plugins.gateway]` by their paths, such as "teams.t", and reload. None removes a value."""
+
+    values: dict
+
+    async def do(self, site):
+        typed = copy.deepcopy(site.typed)
+        former = {}
+        for path, value in self.values.items():
+            *above, name = path.split(".")
+            table = typed.section
+            for part in above:
+                table = table.setdefault(part, {})
+            former[path] = table.pop(name, None)
+            if value is not None:
+                table[name] = copy.deepcopy(value)
+        return Configure(former) if await site.reload(typed) else None
+
+
+@dataclass
+class Rename:
+    """Rename a table of `virtual_keys` or `teams`. The configured keys of a team follow it."""
+
+    kind: str
+    old: str
+    new: str
+
+    async def do(self, site):
+        tables = site.typed.section.get(self.kind, {})
+        if self.old not in tables or self.new in tables:
+            return None
+        values = {f"{self.kind}.{self.old}": None, f"{self.kind}.{self.new}": tables[self.old]}
+        for name, key in site.typed.section.get("virtual_keys", {}).items():
+            if self.kind == "teams" and key.get("team") == self.old:
+                values[f"virtual_keys.{name}.team"] = self.new
+        return await Configure(values).do(site)
+
+
+@dataclass
+class WritePriceFile:
+    usd: float
+
+    async def do(self, site):
+        typed = copy.deepcopy(site.typed)
+        former, typed.price_in_file = typed.price_in_file, self.usd
+        return WritePriceFile(former) if await site.reload(typed) else None
+
+
+@dataclass
+class UploadPrices:
+    """None resets the prices."""
+
+    usd: float | None
+
+    async def do(self, site):
+        if self.usd is None:
+            answer = await site.order("DELETE", "/prices")
+        else:
+            answer = await site.order("PUT", "/prices", price_list(self.usd))
+        if answer is None:
+            return None
+        former, site.typed.uploaded_price = site.typed.uploaded_price, self.usd
+        return UploadPrices(former)
+
+
+@dataclass
+class CreateKey:
+    """The secret of the first key named "a" gets the label "a 0", unless `label` gives one."""
+
+    name: str
+    limits: dict = field(default_factory=dict)
+    label: str = field(default="", repr=False)
+
+    async def do(self, site):
+        answer = await site.order("POST", "/keys", {"name": self.name, **self.limits})
+        if answer is None:
+            return None
+        earlier = sum(label.startswith(f"{self.name} ") for label in site.secrets)
+        label = self.label or f"{self.name} {earlier}"
+        site.secrets[label] = answer.json()["key"]
+        site.typed.keys[self.name] = self.limits
+        site.typed.labels[self.name] = label
+        return Irreversible()
+
+
+@dataclass
+class EditKey:
+    """Give a stored key exactly these limits."""
+
+    name: str
+    limits: dict
+
+    async def do(self, site):
+        if await site.order("PATCH", f"/keys/{self.name}", {"team": None, **_NO_LIMITS, **self.limits}) is None:
+            return None
+        former, site.typed.keys[self.name] = site.typed.keys[self.name], self.limits
+        return EditKey(self.name, former)
+
+
+@dataclass
+class RevokeKey:
+    name: str
+
+    async def do(self, site):
+        if await site.order("DELETE", f"/keys/{self.name}") is None:
+            return None
+        del site.typed.keys[self.name], site.typed.labels[self.name]
+        return Irreversible()
+
+
+@dataclass
+class SetTeam:
+    """Give a stored team exactly these limits. None deletes it."""
+
+    name: str
+    limits: dict | None
+
+    async def do(self, site):
+        if self.limits is None:
+            answer = await site.order("DELETE", f"/teams/{self.name}")
+        else:
+            answer = await site.order("PUT", f"/teams/{self.name}", {"budget_usd": None, **self.limits})
+        if answer is None:
+            return None
+        former = site.typed.teams.pop(self.name, None)
+        if self.limits is not None:
+            site.typed.teams[self.name] = self.limits
+        return SetTeam(self.name, former)
+
+
+@dataclass
+class SpendMuch:
+    """One request that uses up a budget of a few dollars."""
+
+    secret: str
+
+    async def do(self, site):
+        return Irreversible() if self.secret in site.secrets and await site.spend_much(self.secret) else None

@@ -1,0 +1,116 @@
+"""Draws short sequences of actions. Each has few names and few kinds of action, so that its actions meet."""
+
+from random import Random
+
+from tests.plugins.gateway.laws.actions import (
+    Configure,
+    CreateKey,
+    EditKey,
+    Rename,
+    RevokeKey,
+    SetTeam,
+    SpendMuch,
+    UploadPrices,
+    WritePriceFile,
+)
+
+_KEYS = ("a", "a", "b")
+_TEAMS = ("t", "t", "t", "u")
+_SECRETS = ("text 1", "text 2", "a 0")
+_LIMITS = (
+    {},
+    {"budget_usd": 0},
+    {"budget_usd": 5},
+    {"budget_usd": 5, "budget_period": "day"},
+    {"budget_usd": 1000, "budget_period": "total"},
+    {"models": ["one/*"]},
+    {"models": ["two/m", "group"]},
+)
+_GUARDED = ({}, {"keys": ["a"]}, {"teams": ["t"]}, {"except_keys": ["a"]})
+_PRICES = ({"input": 2, "output": 2}, {"input": 30, "output": 30}, None)
+
+
+class _Dice(Random):
+    def limits_of_key(self):
+        return self.choice(_LIMITS) | self.choice([{}, {}, {"team": "t"}])
+
+    def configure_key(self):
+        table = {"key": self.choice(_SECRETS), **self.limits_of_key()}
+        return Configure({f"virtual_keys.{self.choice(_KEYS)}": self.choice([table, table, None])})
+
+    def rename_key(self):
+        return Rename("virtual_keys", *self.sample(["a", "b"], 2))
+
+    def create_key(self):
+        return CreateKey(self.choice(_KEYS), self.limits_of_key())
+
+    def edit_key(self):
+        return EditKey(self.choice(_KEYS), self.limits_of_key())
+
+    def revoke_key(self):
+        return RevokeKey(self.choice(_KEYS))
+
+    def configure_team(self):
+        return Configure({f"teams.{self.choice(_TEAMS)}": self.choice([*_LIMITS[:3], None])})
+
+    def rename_team(self):
+        return Rename("teams", *self.sample(["t", "u"], 2))
+
+    def set_team(self):
+        return SetTeam(self.choice(_TEAMS), self.choice([*_LIMITS[:3], None]))
+
+    def guard(self):
+        return Configure({"filters.personal_data": self.choice(_GUARDED)})
+
+    def spend_much(self):
+        return SpendMuch(self.choice(_SECRETS))
+
+    def route(self):
+        return Configure({"models.group": self.choice([["one/m"], ["two/m"], ["two/m", "one/m"], ["one/n"], None])})
+
+    def move_provider(self):
+        return Configure({"providers.one.base_url": self.choice(["one", "two"])})
+
+    def override(self):
+        overrides = self.choice([{"m": {"set": {"top_p": 0.5}}}, {"*": {"remove": ["max_tokens"]}}, None])
+        return Configure({f"providers.{self.choice(['one', 'two'])}.overrides": overrides})
+
+    def confine(self):
+        return Configure({"direct_models": self.choice([["one/*"], [], None])})
+
+    def configure_price(self):
+        return Configure({"prices.two/m": self.choice(_PRICES)})
+
+    def name_price_file(self):
+        return Configure({"price_updates": self.choice([{}, {}, None])})
+
+    def write_price_file(self):
+        return WritePriceFile(self.choice([7, 8, 9]))
+
+    def upload_prices(self):
+        return UploadPrices(self.choice([3, 4, None]))
+
+
+def draw(seed):
+    """A few actions that set the scene, and four to seven from one theme."""
+    dice = _Dice(seed)
+    free_key = CreateKey("b")
+    team = dice.choice([SetTeam("t", dice.choice(_LIMITS)), Configure({"teams.t": dice.choice(_LIMITS)})])
+    stored_member = CreateKey("a", {"team": "t"})
+    configured_member = Configure({"virtual_keys.a": {"key": "text 1", "team": "t"}})
+    member = dice.choice([stored_member, configured_member])
+    themes = [
+        ([], [dice.configure_key, dice.create_key, dice.revoke_key]),
+        ([], [dice.configure_key, dice.rename_key, dice.spend_much]),
+        ([team, stored_member], [dice.configure_key, dice.edit_key, dice.spend_much]),
+        ([team, member], [dice.configure_team, dice.set_team, dice.spend_much]),
+        ([team, member], [dice.guard, dice.rename_team, dice.rename_key, dice.set_team, dice.edit_key]),
+        ([free_key, CreateKey("a", dice.choice(_LIMITS))], [dice.route, dice.move_provider, dice.override, dice.confine]),
+        ([free_key], [dice.name_price_file, dice.write_price_file, dice.upload_prices, dice.configure_price]),
+    ]
+    scene, kinds = themes[seed % len(themes)]
+    return [*scene, *(dice.choice(kinds)() for _ in range(dice.randint(4, 7)))]
+
+
+def workers_for(seed):
+    return 2 if seed % 5 == 4 else 1

@@ -1,0 +1,48 @@
+"""A few random sequences, and the shortest sequences that have broken a law."""
+
+import pytest
+
+from tests.examples import seeds
+from tests.laws import BrokenLawError, Tally, shrink
+from tests.plugins.gateway.laws.actions import Configure, CreateKey, RevokeKey, UploadPrices
+from tests.plugins.gateway.laws.judge import verdict_on
+from tests.plugins.gateway.laws.sequences import draw, workers_for
+
+SHRUNK = {
+    "a revocation of no key": [RevokeKey("a")],
+    "a stored secret moves into the file": [CreateKey("a"), Configure({"virtual_keys.a": {"key": "a 0"}})],
+    "an uploaded price list": [CreateKey("b"), UploadPrices(3)],
+}
+
+
+@pytest.fixture
+def keeps_the_laws(tmp_path, postgres_server_url):
+    async def check(actions, workers=1):
+        tally = Tally()
+        broken = await verdict_on(actions, tmp_path, postgres_server_url, workers, tally)
+        assert broken is None, f"{actions}\n{broken}"
+        assert tally.counts["answers compared: restore"]
+
+    return check
+
+
+@pytest.mark.parametrize("seed", seeds(14))
+async def test_a_random_sequence_keeps_the_laws(keeps_the_laws, seed):
+    await keeps_the_laws(draw(seed), workers_for(seed))
+
+
+@pytest.mark.parametrize("name", SHRUNK)
+async def test_a_shrunk_sequence_keeps_the_laws(keeps_the_laws, name):
+    await keeps_the_laws(SHRUNK[name])
+
+
+def test_a_different_answer_breaks_a_law():
+    with pytest.raises(BrokenLawError, match="key: 429 became 200"):
+        Tally().compare("restart", {"key": 429}, {"key": 200})
+
+
+async def test_shrinking_keeps_only_the_actions_that_matter():
+    async def breaks(actions):
+        return {2, 5} <= set(actions)
+
+    assert await shrink(list(range(7)), breaks) == [2, 5]
