@@ -105,7 +105,10 @@ def draw(seed):
         ([team, stored_member], [dice.configure_key, dice.edit_key, dice.spend_much]),
         ([team, member], [dice.configure_team, dice.set_team, dice.spend_much]),
         ([team, member], [dice.guard, dice.rename_team, dice.rename_key, dice.set_team, dice.edit_key]),
-        ([free_key, CreateKey("a", dice.choice(_LIMITS))], [dice.route, dice.move_provider, dice.override, dice.confine]),
+        (
+            [free_key, CreateKey("a", dice.choice(_LIMITS))],
+            [dice.route, dice.move_provider, dice.override, dice.confine],
+        ),
         ([free_key], [dice.name_price_file, dice.write_price_file, dice.upload_prices, dice.configure_price]),
     ]
     scene, kinds = themes[seed % len(themes)]
