@@ -16,7 +16,7 @@ from host.commands.options import add_config_options, settings_from
 from host.commands.start_lines import start_lines
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
-from host.config.sources import CONFIG_NAME, ENV_CONFIG
+from host.config.sources import CONFIG_NAME, ENV_CONFIG, find_config
 from host.loader.inventory import take_inventory
 from host.services.logs import configure_logging
 
@@ -54,11 +54,18 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if assignment is not None:
         # A worker is in the terminal's background, where `stty tostop` would stop it at its first log line.
         signal.signal(signal.SIGTTOU, signal.SIG_IGN)
+    original = find_config(arguments.config, os.environ)
     if assignment is not None and assignment.config:
         # What the manager has read: the file may be in the middle of a change.
         arguments.config = Path(assignment.config)
     secret_files = assignment.secret_contents if assignment is not None else dict
-    settings = _settings(arguments, secret_files())
+
+    def read() -> Settings:
+        settings = _settings(arguments, secret_files())
+        settings.raw.name_original(original)
+        return settings
+
+    settings = read()
     worker = assignment.number if assignment is not None else None
     crash_file = settings.data.dir / ("crashes.log" if worker is None else f"crashes-worker-{worker}.log")
     configure_logging(settings.log.format, settings.log.level, crash_file=crash_file, worker=worker)
@@ -66,7 +73,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     options = Options(
         safe_mode=arguments.safe_mode,
         strict_plugins=arguments.strict_plugins,
-        reload=lambda: _settings(arguments, secret_files()),
+        reload=read,
         announce=say,
         link=WorkerLink(assignment) if assignment is not None else None,
         servers=parent,

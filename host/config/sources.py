@@ -87,6 +87,14 @@ class RawConfig:
             sources.insert(0, Source(next(inside, None) or self.in_file.source(keys)))
         return sources
 
+    def name_original(self, original: Path) -> None:
+        """The file that was read is a copy. From now on, sources name the file that the operator edits."""
+        for keys, source in self.sources.items():
+            if source.startswith(f"{self.path}:"):
+                self.sources[keys] = f"{original}{source.removeprefix(str(self.path))}"
+        if self.in_file is not None:
+            self.in_file.name_original(original)
+
     def override(self, keys: Keys, value: Any, source: str) -> None:
         """`put` what a variable or `--set` gives, and remember it for `sources_of`."""
         self.given.append(_Given(keys, copy.deepcopy(value), source))

@@ -202,7 +202,8 @@ class AdminRoutes:
         warnings = sentences_of(self._review(wanted), wanted)
         async with self._keys.changing():
             if viewer.is_admin:
-                name, text = wanted.name, await self._keys.make(wanted, maker_of(viewer.person))
+                name = wanted.name
+                text = await self._keys.make(wanted, maker_of(viewer.person))
             elif wanted.name.startswith("sign-in-"):
                 raise HttpProblem(422, "name: the gateway makes the keys that begin with sign-in-. Choose another name")
             elif viewer.person is not None and wanted.team in viewer.own_teams:

@@ -37,8 +37,8 @@ class Limits(NamedTuple):
         return cls(
             models=sorted(account.models),
             tools=sorted(account.tools),
-            requests_per_minute=account.requests.per_minute if account.requests else None,
-            tokens_per_minute=account.tokens.per_minute if account.tokens else None,
+            requests_per_minute=_per_minute(account.requests),
+            tokens_per_minute=_per_minute(account.tokens),
             parallel_requests_max=account.parallel_requests_max,
             budget_nano_usd=budget,
             budget_period=None if budget is None else account.budget_period,
@@ -53,23 +53,22 @@ def with_twins(configured: Key, twins: Sequence[Key]) -> Key:
     if not twins:
         return configured
     both = [Limits.of(account) for account in (configured, *twins)]
-    requests_per_minute = _lowest(each.requests_per_minute for each in both)
-    tokens_per_minute = _lowest(each.tokens_per_minute for each in both)
-    periods = [each.budget_period for each in both if each.budget_period]
-    return replace(
-        configured,
-        twins=tuple(twins),
+    strictest = replace(configured, twins=tuple(twins))
+    for twin in twins:
         # Two lists of patterns cannot be joined, so `Key` asks its twins too.
-        models=configured.models or next((twin.models for twin in twins if twin.models), ()),
-        tools=configured.tools or next((twin.tools for twin in twins if twin.tools), ()),
-        requests=Bucket(requests_per_minute) if requests_per_minute else None,
-        tokens=Bucket(tokens_per_minute) if tokens_per_minute else None,
-        parallel_requests_max=_lowest(each.parallel_requests_max for each in both),
-        spending=Spending(_lowest(each.budget_nano_usd for each in both)),
-        budget_period=max(periods, key=_PERIODS.index, default=configured.budget_period),
-        expires=_lowest(each.expires for each in both),
-        team_name=next((each.team for each in both if each.team), ""),
-    )
+        strictest.models = strictest.models or twin.models
+        strictest.tools = strictest.tools or twin.tools
+        strictest.team_name = strictest.team_name or twin.team_name
+    if requests_per_minute := _lowest(each.requests_per_minute for each in both):
+        strictest.requests = Bucket(requests_per_minute)
+    if tokens_per_minute := _lowest(each.tokens_per_minute for each in both):
+        strictest.tokens = Bucket(tokens_per_minute)
+    strictest.parallel_requests_max = _lowest(each.parallel_requests_max for each in both)
+    strictest.expires = _lowest(each.expires for each in both)
+    strictest.spending = Spending(_lowest(each.budget_nano_usd for each in both))
+    periods = [each.budget_period for each in both if each.budget_period]
+    strictest.budget_period = max(periods, key=_PERIODS.index, default=configured.budget_period)
+    return strictest
 
 
 def is_mere_copy(stored: Key, configured: Key) -> bool:
@@ -95,11 +94,18 @@ def sentence_about(account: Key) -> str:
         if twin.digest != account.digest:
             sentences.append(f"A stored key is named {name} too. Both secrets work, with the stricter limits.")
             sentences.append("Revoke the stored key, or rename the configured key.")
+        elif twin.tenant == name:
+            sentences.append(f"The key {name} is both configured and stored, so the stricter limits apply.")
+            sentences.append("Remove it from the configuration, or copy the stored limits there.")
         else:
             sentences.append(f"The configured key {name} has the secret of the stored key {twin.tenant}.")
             sentences.append("The stricter limits apply.")
             sentences.append("Remove the configured key, or give it the name and the limits of the stored key.")
     return " ".join(sentences)
+
+
+def _per_minute(bucket: Bucket | None) -> int | None:
+    return None if bucket is None else bucket.per_minute
 
 
 def _lowest(limits: Iterable[_Limit | None]) -> _Limit | None:

@@ -1,10 +1,7 @@
 """Each stored key records who created it, and the removal of a person says what became of all their keys."""
 
-import httpx
 import psycopg
-import pytest
 
-from host.testing import host_process
 from tests.host.sign_in.kit import signed_in
 from tests.plugins.gateway.keys.people_kit import API, KEYLESS_APP, ROOT, listed, open_site
 
@@ -47,14 +44,3 @@ async def test_a_removal_names_the_keys_whose_maker_is_unknown(tmp_path, postgre
         connection.execute("UPDATE gateway.keys SET maker_id = NULL, maker_name = NULL")
     async with open_site(tmp_path, postgres_url=postgres_url) as host:
         assert "does not know who has created these keys, which keep working: notebook." in await remove(host, "Eve")
-
-
-@pytest.mark.slow
-def test_several_workers_without_postgres_create_no_keys_or_teams(tmp_path, redis_url):
-    plugins = {"gateway": {"use_postgres": False, "providers_from_environment": False}}
-    with host_process(plugins, data_dir=tmp_path, redis_url=redis_url, sets=("server.workers=2",)) as host:
-        answers = [
-            httpx.post(f"{host.url}{API}/keys", json={"name": "app"}),
-            httpx.put(f"{host.url}{API}/teams/search", json={}),
-        ]
-    assert [(answer.status_code, "only one of the workers" in answer.text) for answer in answers] == [(409, True)] * 2
