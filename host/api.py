@@ -88,6 +88,7 @@ from host.base.text_files import decode_text as decode_text
 from host.base.ticks import next_tick as next_tick
 from host.base.token_bucket import TokenBucket as TokenBucket
 from host.base.units import Duration as Duration
+from host.base.units import Retention as Retention
 from host.base.units import Size as Size
 from host.context import Metrics as Metrics
 from host.context import PluginContext as PluginContext
@@ -143,7 +144,7 @@ if TYPE_CHECKING:
     from host.services.redis.pubsub import Missed as Missed
     from host.services.redis.pubsub import PubSubMessage as PubSubMessage
 
-API_VERSION = "1.7"
+API_VERSION = "1.8"
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {

@@ -1,4 +1,4 @@
-"""Numbers that carry their unit in a configuration: `Duration` ("1h30m") and `Size` ("16MiB").
+"""Numbers that carry their unit in a configuration: `Duration` ("1h30m"), `Retention` ("30d") and `Size` ("16MiB").
 
 They are plain numbers to the program, seconds and bytes, and text with a unit to people. Both ways are exact: what
 `format_*` writes, `parse_*` reads back as the same number.
@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from decimal import Decimal
 from typing import Annotated, Final
 
-from pydantic import BeforeValidator, PlainSerializer, WithJsonSchema
+from pydantic import BeforeValidator, PlainSerializer, ValidationInfo, WithJsonSchema
 from pydantic_core import PydanticCustomError
 
 # Largest first: a duration names each unit once, in this order.
@@ -39,6 +39,9 @@ _EXPECTED_SIZE: Final = 'a size such as "512B", "64KiB" or "16MiB", or a number 
 _DURATION_PART: Final = re.compile(r"(\d+(?:\.\d+)?) ?(us|ms|[smhd])", re.ASCII)
 _SIZE: Final = re.compile(r"(\d+(?:\.\d+)?) ?([A-Za-z]+)", re.ASCII)
 _NUMBER_CHARS_MAX: Final = 40
+
+_BARE_RETENTION_MIN: Final = 1000
+"""A smaller number without a unit is more likely to mean days or hours than seconds."""
 
 
 def unusable(expected: str, found: str = "") -> PydanticCustomError:
@@ -87,6 +90,15 @@ def format_duration(seconds: float) -> str:
     return f"{text}{_plain(exact)}s" if exact else text
 
 
+def _refuse_small_bare_number(value: object, info: ValidationInfo) -> object:
+    # Only a configuration is read with a context. A program that builds the model passes seconds.
+    if info.context is None:
+        return value
+    if isinstance(value, int | float) and not isinstance(value, bool) and 0 < value < _BARE_RETENTION_MIN:
+        raise unusable(f'a duration with its unit, such as "{value}d" for days or "{value}s" for seconds')
+    return value
+
+
 def parse_size(value: object) -> int:
     """Bytes from text with a unit ("16MiB" is binary, "16MB" decimal) or from a whole number of bytes.
 
@@ -121,6 +133,18 @@ Duration = Annotated[
     ),
 ]
 """Seconds as a float; "5s", "250ms", "1h30m" or a number of seconds in the configuration; never negative."""
+
+RETENTION_CHECK: Final = BeforeValidator(_refuse_small_bare_number)
+"""By this part of an annotation, the review recognises a `Retention`."""
+
+Retention = Annotated[
+    Duration,
+    RETENTION_CHECK,
+    WithJsonSchema(
+        {"anyOf": [{"type": "string", "examples": ["12h", "30d"]}, {"type": "number", "minimum": _BARE_RETENTION_MIN}]}
+    ),
+]
+"""A `Duration` after which users' data are deleted. In the configuration, a number below 1,000 needs its unit."""
 
 Size = Annotated[
     int,

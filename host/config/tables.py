@@ -20,7 +20,8 @@ HEAD: Final = """# Every key of the configuration
 
 Written by `quartet schema --markdown` from the models that check the
 configuration; [configuration.md](configuration.md) says how it is read. A duration carries its unit (`"250ms"`, `"5s"`,
-`"1h30m"`; a bare number is seconds), and so does a size (`"64KiB"`, `"10MB"`; a bare number is bytes). A secret is a
+`"1h30m"`; a bare number is seconds), and so does a size (`"64KiB"`, `"10MB"`; a bare number is bytes). A retention
+is a duration after which data are deleted, and a number below 1,000 needs its unit there. A secret is a
 reference: `{ env = "NAME" }` or `{ file = "PATH" }`. Names in capitals are yours to choose.
 """
 _COLUMNS: Final = "| key | type | default | bounds | what it is |\n| --- | --- | --- | --- | --- |"
@@ -28,12 +29,13 @@ _UNITS: Final = {"_per_s": "per second", "_per_minute": "per minute", "_usd": "U
 _SPELLED: Final = {"bool": "`true` or `false`", "int": "whole number", "float": "number", "str": "text", "Path": "path"}
 _MARKS: Final = {
     "'1h30m'": "duration",
+    "'30d'": "retention",
     "'16MiB'": "size",
     "'embedded'": '`"embedded"`, a URL or a secret',
     "'env'": "secret",
 }
 """Identifies the host's own types in a JSON Schema."""
-_WRITTEN: Final = {"duration": format_duration, "size": format_size}
+_WRITTEN: Final = {"duration": format_duration, "retention": format_duration, "size": format_size}
 _BOUNDS: Final = {"ge": "≥ {}", "gt": "> {}", "le": "≤ {}", "lt": "< {}"}
 _LENGTHS: Final = {"min_length": "at least {} long", "max_length": "at most {} long"}
 

@@ -17,6 +17,7 @@ from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory
 from host.path_prefix.app import FORWARDED
 from host.review.private_paths import review_paths
+from host.review.retentions import doubtful_retentions
 from host.review.sections import knows_groups, review_sections
 from host.review.site_map import RoutesByPlugin
 from host.review.truth_values import read_as_numbers
@@ -48,7 +49,9 @@ async def review(settings: Settings, inventory: Inventory, running: RoutesByPlug
     found.add(await review_paths(settings, inventory, running or {}), settings.raw, ("sign_in",))
     for plugin in inventory.ordered:
         _, config = inventory.configured[plugin.name]
-        found.add(read_as_numbers(settings.plugins.get(plugin.name), config), settings.raw, ("plugins", plugin.name))
+        written = settings.plugins.get(plugin.name)
+        found.add(read_as_numbers(written, config), settings.raw, ("plugins", plugin.name))
+        found.add(doubtful_retentions(written, config), settings.raw, ("plugins", plugin.name))
         if plugin.info.migrations is not None:
             found.notes += [f"plugins.{plugin.name}: {line}" for line in ignored_files(plugin.info.migrations)]
         if plugin.info.review is not None:

@@ -5,7 +5,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from host.api import Duration, Secret
+from host.api import Duration, Retention, Secret
 
 
 class Settings(BaseModel):
@@ -103,7 +103,7 @@ class Settings(BaseModel):
 
     audit_interval: Duration = Field(60.0, gt=0, description="How often the invariants across all events are counted.")
 
-    idempotency_ttl: Duration = Field(86_400.0, gt=0, description="How long an Idempotency-Key is remembered.")
+    idempotency_ttl: Retention = Field(86_400.0, gt=0, description="How long an Idempotency-Key is remembered.")
 
     breaker_failures: int = Field(
         3, ge=1, description="FrontRow stops calling Redis after this many failures in a row."

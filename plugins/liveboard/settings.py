@@ -6,7 +6,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
-from host.api import Duration, Remark, Size, Surroundings, without_effect
+from host.api import Duration, Remark, Retention, Size, Surroundings, without_effect
 
 _ORIGIN: Final = re.compile(r"https?://(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)*(:\d{1,5})?", re.ASCII)
 _SHARES: Final = {
@@ -48,7 +48,7 @@ class Settings(BaseModel):
     rooms_max: int = Field(
         10_000, ge=1, description="The most rooms that may exist. Visitors' landing boards are counted apart."
     )
-    room_ttl: Duration = Field(
+    room_ttl: Retention = Field(
         30 * 86_400.0, gt=0, description="The host deletes a room that nobody has opened for this long."
     )
     kept_rooms_max: int = Field(
@@ -137,7 +137,7 @@ class Settings(BaseModel):
         ge=0,
         description="The pause between crashes of the plugin, or of demo boards by one visitor. 0 forbids both.",
     )
-    site_ttl: Duration = Field(
+    site_ttl: Retention = Field(
         7 * 86_400.0, gt=0, description="Deleted objects move to the board's history after this long."
     )
 

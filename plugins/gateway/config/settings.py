@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
-from host.api import Duration, Secret, Size
+from host.api import Duration, Retention, Secret, Size
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.part import Part as Part
 from plugins.gateway.config.prices import PriceSettings as PriceSettings
@@ -284,7 +284,7 @@ class RequestLogSettings(Part):
         description="Whether to log the key, model, duration and cost of each request. Administrators search the log "
         "at /gateway/requests.",
     )
-    kept: Duration = Field(default=7 * 86_400.0, gt=0, description="How long entries are kept.")
+    kept: Retention = Field(default=7 * 86_400.0, gt=0, description="How long entries are kept.")
     bodies: bool = Field(
         default=False, description="Whether prompts and answers are kept with them, for all administrators to read."
     )
@@ -308,13 +308,13 @@ class BatchSettings(Part):
         description="The size of all files together. Further uploads are refused. Without use_postgres, files are in "
         "memory.",
     )
-    kept: Duration = Field(default=30 * 86_400.0, gt=0, description="How long files and finished batches are kept.")
+    kept: Retention = Field(default=30 * 86_400.0, gt=0, description="How long files and finished batches are kept.")
 
 
 class StoredResponsesSettings(Part):
     """The responses that clients can fetch and continue."""
 
-    kept: Duration = Field(default=30 * 86_400.0, gt=0, description="How long the gateway stores a response.")
+    kept: Retention = Field(default=30 * 86_400.0, gt=0, description="How long the gateway stores a response.")
     unknown_ids: Literal["refuse", "pass"] = Field(
         default="refuse",
         description="Whether a key may continue a response that was made outside the gateway, and whose owner is "

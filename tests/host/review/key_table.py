@@ -78,7 +78,7 @@ class Row:
         ends = [_number(text) for text in re.findall(r"[≥≤] ([\w.,]*\w)", self.bounds)]
         odd = [math.inf, math.nan] if kind.startswith("number") else []
         # A timeout of one second would race with a busy machine.
-        small = 30 if kind == "duration" else 1
+        small = {"duration": 30, "retention": "30s"}.get(kind, 1)
         return list(dict.fromkeys([0, small, *ends, _HUGE, *odd]))
 
 
