@@ -13,10 +13,13 @@ from psycopg.conninfo import conninfo_to_dict, make_conninfo
 from host.base.crashes import unwrap_single_error
 from host.base.errors import ConfigError, HostError, ServiceUnavailable
 from host.commands.options import settings_from
+from host.commands.postgres_choice import check_choice_of_postgres
+from host.commands.terminal import Terminal
 from host.config.settings import Settings
+from host.runtime.last_postgres import database_at, record_postgres
 from host.services.embedded import TakenByAnotherHost, run_embedded_postgres
 from host.services.embedded.binaries import find_postgres
-from host.services.embedded.directories import has_run
+from host.services.embedded.cluster import has_database
 from host.services.embedded.owner import server_user
 from host.services.logs import configure_logging
 from host.services.postgres.examination import examine
@@ -53,32 +56,51 @@ def use_database(
     make: bool = False,
     beside_host: bool = True,
     needs_session: bool = True,
+    terminal: Terminal | None = None,
 ) -> int:
-    """Call `use` with the database and return its result.
+    """Say which database the configuration names, call `use` with it, and return its result.
 
     The embedded database is that of the host which runs, else a server runs for the length of the call. `make`: it need
-    not exist yet. Without `beside_host`, a host that runs on it is an error. With `needs_session`, a transaction
-    pooler is an error: PostgreSQL's tools change settings, which would stay behind for the pooler's other clients.
+    not exist yet, and becomes the data folder's database if `use` succeeds.
+
+    Without `beside_host`, a host that runs on it is an error. With `needs_session`, a transaction pooler is an error:
+    PostgreSQL's tools change settings, which would stay behind for the pooler's other clients.
 
     Raises:
-        ConfigError: the host's part of the configuration cannot be used.
+        ConfigError: the host's part of the configuration cannot be used, or it lacks the folder's usual database.
         HostError: there is no such database, its server does not start, or it has no session to give.
     """
     settings, problems = settings_from(arguments)
     if problems:
         raise ConfigError(problems)
     configure_logging(settings.log.format, "warning")
+    terminal = terminal or Terminal()
+    check_choice_of_postgres(settings, terminal, may_move=make)
     programs = find_postgres(server_user(), None).folder
     if not settings.postgres.url.is_embedded:
         url = settings.postgres.reveal_session_url() or settings.postgres.url.reveal()
+        terminal.note(f"Using {database_at(url)}")
         pooler = trio.run(_find_pooler, url)
         if needs_session and pooler.is_shared:
             raise HostError(f"this command needs a session, and Postgres is {pooler.value}: {SESSION_URL_REMEDY}")
         return use(Database(url, programs, pooler.is_shared))
-    if not make and not has_run(settings.data.dir, "postgres"):
-        raise HostError(f"there is no embedded database in {settings.data.dir.absolute()}: see [data] dir, or --config")
+    data_dir = settings.data.dir.absolute()
+    is_new = not has_database(data_dir)
+    if is_new and not make:
+        raise HostError(f"there is no embedded database in {data_dir}: see [data] dir, or --config")
+
+    def use_embedded(url: str) -> int:
+        if is_new:
+            terminal.note(f"Using a new database, because there was none in {data_dir}")
+        else:
+            terminal.note(f"Using the embedded database in {data_dir}")
+        return use(Database(url, programs))
+
     with unwrap_single_error():
-        return trio.run(_use_embedded, settings, lambda url: use(Database(url, programs)), beside_host)
+        code = trio.run(_use_embedded, settings, use_embedded, beside_host)
+    if make:
+        record_postgres(settings)
+    return code
 
 
 async def _find_pooler(url: str) -> Pooler:

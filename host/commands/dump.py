@@ -29,7 +29,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if str(file) == "-":
         if sys.stdout.isatty():
             raise HostError("a dump is not text for a terminal: name a file, or send it to another program")
-        return use_database(arguments, lambda database: _dump(database, sys.stdout.fileno()))
+        return use_database(arguments, lambda database: _dump(database, sys.stdout.fileno()), terminal=terminal)
     if os.path.exists(file) and not arguments.replace:
         raise HostError(f"{file} exists: name another file, or say --replace")
 
@@ -46,7 +46,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
             raise HostError(f"cannot write {file}: {error.strerror}") from error
         return Exit.OK
 
-    return use_database(arguments, dump)
+    return use_database(arguments, dump, terminal=terminal)
 
 
 def _is_stream(file: Path) -> bool:

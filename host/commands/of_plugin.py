@@ -17,6 +17,7 @@ from host.base.data_dir import ensure_directory
 from host.commands import Exit
 from host.commands.options import add_config_options, settings_from
 from host.commands.plugin_help import plugin_parser
+from host.commands.postgres_choice import check_choice_of_postgres
 from host.commands.repeated_options import parse_noting
 from host.commands.running_host import open_host_client
 from host.commands.terminal import Terminal
@@ -28,6 +29,7 @@ from host.loader.inventory import take_valid_inventory
 from host.runtime.plugin_run import RunSettings
 from host.runtime.plugin_services import Lender
 from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_postgres, run_embedded_redis
+from host.services.embedded.cluster import has_database
 from host.services.logs import configure_logging
 from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
@@ -60,8 +62,9 @@ def run(
     configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
     # Not `arguments.command`, which an option of the command may have replaced.
     command = next(commands[word] for word in words if word in commands)
+    _, config = inventory.configured[plugin.name]
     with unwrap_single_error(), _hangup_terminates():
-        code = trio.run(_run_command, settings, plugin, inventory.configured[plugin.name][1], command, arguments)
+        code = trio.run(_run_command, settings, plugin, config, command, arguments, terminal)
     # The system keeps only the lowest byte of an exit code, which would turn 256 into a success.
     is_lost = isinstance(code, int) and code != 0 and code % 256 == 0
     return Exit.FAILURE if is_lost else code
@@ -107,20 +110,25 @@ def parser_of(plugin: LoadedPlugin, commands: Mapping[str, Command]) -> Argument
 
 
 async def _run_command(
-    settings: Settings, plugin: LoadedPlugin, config: Any, command: Command, arguments: Namespace
+    settings: Settings, plugin: LoadedPlugin, config: Any, command: Command, arguments: Namespace, terminal: Terminal
 ) -> int:
     """Run one command in a context like that of a running plugin; its services close when it returns."""
     services = plugin.services(config)
     if command.services is not None:
         services &= command.services
+    if "postgres" in services:
+        check_choice_of_postgres(settings, terminal)
     data_dir = ensure_directory(settings.data.dir.absolute())
     async with AsyncExitStack() as stack:
         nursery = await stack.enter_async_context(trio.open_nursery())
         stack.callback(nursery.cancel_scope.cancel, "the command has ended")
         urls = {"postgres": settings.postgres.url.reveal(), "redis": settings.redis.url.reveal()}
         if "postgres" in services and settings.postgres.url.is_embedded:
+            is_new = not has_database(data_dir)
             # The host upgrades old data: that may take minutes, and this may be a matter of a moment.
             urls["postgres"] = await _embedded(nursery, partial(run_embedded_postgres, upgrades=False), data_dir)
+            if is_new:
+                terminal.note(f"Using a new database, because there was none in {data_dir}")
         if "redis" in services and settings.redis.url.is_embedded:
             urls["redis"] = await _embedded(nursery, run_embedded_redis, data_dir)
         lender = Lender.configured(settings, urls.__getitem__)

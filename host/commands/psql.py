@@ -52,7 +52,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     # Ctrl-C is for psql, which cancels a statement by it; a handler, unlike SIG_IGN, is not passed on to psql.
     signal.signal(signal.SIGINT, lambda *_: None)
     needs_session = any(_needs_session(sql, arguments.options) for sql in arguments.sql or [None])
-    return use_database(arguments, talk, needs_session=needs_session)
+    return use_database(arguments, talk, needs_session=needs_session, terminal=terminal)
 
 
 def _needs_session(sql: str | None, options: list[str]) -> bool:

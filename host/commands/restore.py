@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import subprocess
 from argparse import ArgumentParser, Namespace
 from pathlib import Path
@@ -37,6 +38,10 @@ _OTHER_SESSIONS: Final = """
     SELECT count(*) FROM pg_stat_activity
      WHERE datname = current_database() AND usename IS NOT NULL AND pid <> pg_backend_pid()"""
 
+# Lines of `pg_restore --list`. Every site has this table, in which the host records its plugins' migrations.
+_OWN_TABLE: Final = re.compile(rb"^\d+; \d+ \d+ TABLE quartet migrations ", re.MULTILINE)
+_OWN_ROWS: Final = re.compile(rb"^\d+; \d+ \d+ TABLE DATA quartet migrations ", re.MULTILINE)
+
 
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="a file that quartet dump or pg_dump -Fc wrote")
@@ -63,8 +68,15 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         raise HostError(f"{file} was written by a newer PostgreSQL than {pg_restore}: restore it with a newer Quartet")
     if listed.returncode != 0:
         raise HostError(f"{file} is not a dump of quartet dump or pg_dump -Fc")
+    is_of_site = bool(_OWN_TABLE.search(listed.stdout) and _OWN_ROWS.search(listed.stdout))
+    foreign = f"{file} is not the dump of a Quartet site, because it lacks the table quartet.migrations or its rows"
+    if not is_of_site and arguments.replace:
+        raise HostError(f"{foreign}. Nothing was changed: name a file that quartet dump wrote")
 
     def restore(database: Database) -> int:
+        # Without --replace, this deletes nothing. A site whose plugins have no migrations has such dumps.
+        if not is_of_site:
+            terminal.note(f"note: {foreign}")
         schemas = _deletable(database, replace=arguments.replace)
         before = _tables(database)
         _restore(database, file, schemas)
@@ -73,7 +85,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
             terminal.note(f"These tables stay, because neither the dump nor a plugin has them: {', '.join(kept)}")
         return Exit.OK
 
-    return use_database(arguments, restore, make=True, beside_host=False)
+    return use_database(arguments, restore, make=True, beside_host=False, terminal=terminal)
 
 
 def _deletable(database: Database, *, replace: bool) -> list[str]:

@@ -13,6 +13,7 @@ from host.loader.inventory import Inventory
 from host.path_prefix.app import FORWARDED
 from host.review.sign_in import review_sign_in
 from host.runtime.external_servers import users_of
+from host.runtime.last_postgres import change_of_postgres
 from host.services.embedded.directories import has_run
 
 _DEFAULT_PORT: Final = re.compile(r"http://.*:80|https://.*:443")
@@ -133,6 +134,8 @@ def _postgres(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
     for name in ("acquire_timeout", "response_timeout"):
         if getattr(postgres, name) == 0:
             yield Remark((*below, name), _NO_TIME, refuses=True)
+    if change := change_of_postgres(settings):
+        yield change
     if postgres.url.is_embedded:
         yield from without_effect(postgres, "session_url", 'while postgres.url is "embedded"', below=below)
     elif os.access(settings.data.dir, os.X_OK) and has_run(settings.data.dir, "postgres"):

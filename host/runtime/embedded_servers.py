@@ -11,6 +11,7 @@ from host.base.data_dir import ensure_directory
 from host.config.settings import Settings
 from host.loader.inventory import Inventory
 from host.runtime.external_servers import connections_per_worker, users_of
+from host.runtime.last_postgres import record_postgres
 from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded_redis
 from host.system.start_report import start_line
 
@@ -34,6 +35,8 @@ class EmbeddedServers:
     async def start(self, nursery: trio.Nursery, settings: Settings, inventory: Inventory) -> None:
         """Start those that an enabled plugin needs and that do not run yet, and wait until they answer.
 
+        The data folder then records which Postgres the plugins use, embedded or not.
+
         Raises:
             HostError: (or a group of them) one cannot be started, or the folder for their data cannot be made.
         """
@@ -42,6 +45,8 @@ class EmbeddedServers:
         # One more worker runs while they are replaced.
         connections = connections_per_worker(inventory, settings) * (settings.server.worker_count + 1)
         await self.start_these(nursery, ensure_directory(settings.data.dir.absolute()), needed, connections)
+        if "postgres" in used:
+            record_postgres(settings)
 
     async def start_these(self, nursery: trio.Nursery, data_dir: Path, services: set[str], connections: int) -> None:
         """Start those of `services` that do not run yet. The plugins open up to `connections` to Postgres."""

@@ -19,7 +19,7 @@ from host.base.durable import sync_folder
 from host.base.errors import HostError
 from host.services.embedded.binaries import PostgresBinaries
 from host.services.embedded.child import run_tool
-from host.services.embedded.directories import ServerDirectories, log
+from host.services.embedded.directories import ServerDirectories, log, possible_homes
 
 SUPERUSER = "postgres"
 DATA = "pgdata"
@@ -34,6 +34,16 @@ def recover(home: Path) -> None:
         (home / _REPLACED).rename(home / DATA)
     for unfinished in home.glob(f"{DATA}.new-*"):
         shutil.rmtree(unfinished, ignore_errors=True)
+
+
+def has_database(data_dir: Path) -> bool:
+    """Whether a start on this data folder would open an existing database instead of making a new one."""
+    for home in possible_homes(data_dir, "postgres"):
+        # The start tells this user why the folder is closed.
+        is_closed = os.path.isdir(home) and not os.access(home, os.X_OK)
+        if is_closed or os.path.isdir(home / DATA) or os.path.isdir(home / _REPLACED):
+            return True
+    return False
 
 
 def data_version(home: Path) -> int | None:

@@ -92,6 +92,14 @@ def has_run(data_dir: Path, service: str) -> bool:
     return _lock_file(data_dir, service).exists()
 
 
+def possible_homes(data_dir: Path, service: str) -> list[Path]:
+    """The folders in which a server that this user starts would look for its data."""
+    homes = [data_dir / service]
+    if os.geteuid() == 0:
+        homes.append(SYSTEM_HOME / _token_of(data_dir.resolve()) / service)
+    return homes
+
+
 @contextlib.contextmanager
 def claim_directories(data_dir: Path, service: str, socket_name: str, *, marker: str) -> Iterator[ServerDirectories]:
     """Own `service` in `data_dir` for the length of the block, with its directories made.
@@ -109,7 +117,7 @@ def claim_directories(data_dir: Path, service: str, socket_name: str, *, marker:
             data_dir.mkdir(parents=True, exist_ok=True)
             data_dir = data_dir.resolve()
             stack.enter_context(_locked(data_dir, service))
-            token = "quartet-" + hashlib.sha256(os.fsencode(data_dir)).hexdigest()[:12]
+            token = _token_of(data_dir)
             home, owner = _choose_home(data_dir, service, token, marker)
             make_private(home, owner)
             run_dir = _choose_run_dir(home, service, socket_name, token, owner)
@@ -144,6 +152,10 @@ def _locked(data_dir: Path, service: str) -> Iterator[None]:
         yield
     finally:
         os.close(handle)
+
+
+def _token_of(data_dir: Path) -> str:
+    return "quartet-" + hashlib.sha256(os.fsencode(data_dir)).hexdigest()[:12]
 
 
 def _lock_file(data_dir: Path, service: str) -> Path:

@@ -41,7 +41,8 @@ MANUAL_ADDRESS: Final = re.compile(r"/-/manual/(?P<page>[\w/-]+)(?P<anchor>#[\w-
 KEY_TABLE_HEAD: Final = """\
 # Every key of the configuration
 
-[Configuration](configuration.md#values) explains durations, retentions, sizes and secrets. Names in capitals are yours to choose.
+[Configuration](configuration.md#values) explains durations, retentions, sizes and secrets.
+Names in capitals are yours to choose.
 `quartet schema --markdown` prints these keys with those of your plugins, and `python -m tests.host.config.regenerate`
 writes this page."""
 
