@@ -31,6 +31,11 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "A health check of {{ $labels.plugin }} fails on {{ $labels.instance }}: /readyz?verbose"
+      - alert: QuartetReloadRefused
+        expr: max by (instance) (quartet_reload_refused) == 1
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} refused a reload, and runs with its old configuration: quartet doctor says why"
       - alert: QuartetServerErrors
         expr: >-
           sum by (instance, plugin) (rate(quartet_http_responses_total{status="5xx"}[5m]))

@@ -43,6 +43,7 @@ from host.runtime.external_servers import refuse_unusable_servers
 from host.runtime.host_metrics import HostCollector
 from host.runtime.plugin_run import HostServices
 from host.runtime.plugin_services import Lender
+from host.runtime.reload_outcome import ReloadOutcome
 from host.runtime.served_folders import refuse_private_folders
 from host.runtime.status import Site
 from host.runtime.supervisor import Supervisor
@@ -99,6 +100,7 @@ class Application:
         self._draining = trio.Event()
         self._change_asked = trio.Event()
         self._reload_asked = False
+        self._reload_outcome = ReloadOutcome(settings.data.dir)
         self._restore_code: Callable[[], None] = lambda: None
         self._abort = trio.CancelScope()
         self._socket_files: list[SocketFile] = []
@@ -143,6 +145,7 @@ class Application:
                     signals.cancel_scope.cancel("the host has stopped")
         finally:
             self._remove_socket_files()
+            self._reload_outcome.close()
         if self._abort.cancelled_caught:
             return EXIT_FORCED
         if self._failure:
@@ -438,7 +441,9 @@ class Application:
             self._restore_code()
         else:
             self._restore_code = forget_edited()
-        found = await read_again(self.options.reload, prepare, safe_mode=self.options.safe_mode)
+        found = await read_again(
+            self.options.reload, prepare, safe_mode=self.options.safe_mode, on_refusal=self._note_reload
+        )
         if found is None:
             self._restore_code()
             return False
@@ -450,5 +455,12 @@ class Application:
             self._restore_code()
             log.error("the new configuration is not used", problems=failures)
             return False
+        self._note_reload([])
         log.info("configuration read again", changed=sorted(changed))
         return True
+
+    def _note_reload(self, problems: list[str]) -> None:
+        """Keep the outcome of a reload. With several workers, their manager keeps it and tells them."""
+        if self._membership is None:
+            self._reload_outcome.note(problems)
+            self.site.refused_reload = problems

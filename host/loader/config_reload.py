@@ -16,10 +16,14 @@ Prepare = Callable[[Settings, Inventory], Awaitable[None]]
 
 
 async def read_again(
-    reload: Callable[[], Settings], prepare: Prepare, *, safe_mode: bool
+    reload: Callable[[], Settings],
+    prepare: Prepare,
+    *,
+    safe_mode: bool,
+    on_refusal: Callable[[list[str]], None] = lambda problems: None,
 ) -> tuple[Settings, Inventory] | None:
     """Reload and validate the configuration, and return it once `prepare` has set up its requirements. If it is
-    unusable (`prepare` raises `HostError`), log that and return None."""
+    unusable (`prepare` raises `HostError`), log the problems, pass them to `on_refusal`, and return None."""
     problems: list[str] = []
     try:
         new = reload()
@@ -29,6 +33,7 @@ async def read_again(
         for error in leaves(group):
             problems += error.problems if isinstance(error, ConfigError) else [str(error)]
     if problems:
+        on_refusal(problems)
         log.error("the new configuration is not used", problems=problems)
         return None
     return new, inventory

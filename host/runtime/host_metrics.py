@@ -45,6 +45,8 @@ class HostCollector(Collector):
         """All metrics as of now."""
         yield from self._plugins()
         yield from self._services()
+        text = "1 while the host runs with an old configuration, because it refused its last reload."
+        yield GaugeMetricFamily("quartet_reload_refused", text, value=float(bool(self._site.refused_reload)))
         restarts = {name: endpoint.restarts() for name, endpoint in self._endpoints.items()}
         text = "Restarts of an embedded server that ended by itself."
         yield _filled(CounterMetricFamily("quartet_embedded_restarts", text, labels=["service"]), restarts)

@@ -21,6 +21,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.site")
 
 FIGURES_TIMEOUT_S = 1.0
 """How long one plugin may take to measure its figures for the overview."""
+REFUSED_RELOAD = "the host refused its last reload, and still uses the configuration from before"
 _HIDDEN = "Only administrators see the reason."
 
 
@@ -44,6 +45,8 @@ class Site:
         """The plugins that were up in a worker that has ended, and that start in another."""
         self.restarting: set[str] = set()
         """The plugins that were up when a reload began. They count as up until it has restarted them."""
+        self.refused_reload: list[str] = []
+        """Why the host refused its last reload. It is empty if there was none, or if the host applied it."""
         self.takes_connections = True
         """Whether visitors come here: not to a worker that still starts beside others."""
         self.proofs: dict[str, dict[str, Any]] = {}
@@ -144,6 +147,7 @@ class Site:
             "draining": self.draining,
             "loop_lag_ms": round(self.loop_lag_s * 1e3, 3),
             "tasks": trio.lowlevel.current_statistics().tasks_living,
+            "refused_reload": self.refused_reload,
             "plugins": self.plugins(),
         }
 
@@ -193,8 +197,13 @@ class Site:
 
 def as_seen(document: Mapping[str, Any], is_admin: bool) -> Mapping[str, Any]:
     """A document with the member `host`, as an administrator or a visitor may see it."""
-    host = document["host"]
-    return document if is_admin else {**document, "host": host | {"plugins": _without_details(host["plugins"])}}
+    if is_admin:
+        return document
+    host = dict(document["host"])
+    host["plugins"] = _without_details(host["plugins"])
+    if host.get("refused_reload"):
+        host["refused_reload"] = [_HIDDEN]
+    return {**document, "host": host}
 
 
 def _without_details(plugins: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:

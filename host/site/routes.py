@@ -16,7 +16,7 @@ from host.base.person import PERSON, REFUSAL
 from host.descriptors import Mount, Operation, Page, Scope
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.static import StaticFolder
-from host.runtime.status import as_seen
+from host.runtime.status import REFUSED_RELOAD, as_seen
 from host.services.metrics import CONTENT_TYPE
 from host.site.benchmarks_page import benchmarks_page
 from host.site.manual.routes import ManualRoutes
@@ -82,6 +82,8 @@ class _SystemRoutes:
             lines = ["[+] the host has started and is not draining" if is_ready else "[-] the host starts or drains"]
         else:
             is_ready, lines = await self._whole.readiness(plugin)
+        if site.refused_reload:
+            lines.append(f"[-] {REFUSED_RELOAD} ({'; '.join(site.refused_reload)})")
         if read_flag(request.query, "verbose") and not self._is_admin(request):
             # The reason stands in brackets.
             lines = [line.partition(" (")[0] if line.startswith("[-]") else line for line in lines]

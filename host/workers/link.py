@@ -90,6 +90,11 @@ class HostState:
     takes_back: bool = False
     restarts: int = 0
 
+    @property
+    def refused_reload(self) -> list[str]:
+        """Why the host refused its last reload. The manager repeats it for each worker."""
+        return max((told.get("refused_reload", []) for told in self.workers.values()), default=[])
+
 
 class WorkerLink:
     """The worker's end of the channel. `run` keeps `state` fresh."""

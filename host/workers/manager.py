@@ -23,6 +23,7 @@ from host.loader.config_reload import Prepare, changed_by, changed_host_keys, ne
 from host.loader.inventory import Inventory, take_valid_inventory
 from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
+from host.runtime.reload_outcome import ReloadOutcome
 from host.services.embedded.directories import socket_folder
 from host.system.listeners import bind_configured, trusts_machine
 from host.system.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, freeze_imports, handle_signals
@@ -58,6 +59,7 @@ class Manager:
         self._socket_files: list[SocketFile] = []
         self._folder = ""
         self._config_text = b""
+        self._reload_outcome = ReloadOutcome(settings.data.dir)
         self._pool = WorkerPool(self._sockets, self._stop, self._assignment, self._shared_state)
 
     async def run(self) -> int:
@@ -80,6 +82,7 @@ class Manager:
                     await signals.start(heard)
                     with (
                         self._abort,
+                        closing(self._reload_outcome),
                         _runtime_folder() as self._folder,
                         closing(SecretFilesCopy()) as self._secret_files,
                     ):
@@ -159,10 +162,18 @@ class Manager:
             before = self.settings, self._config_text
             if not await self._read_again(services, replaces=replaces):
                 continue
+            problems: list[str] = []
             if not replaces:
-                await self._pool.reload_all(partial(self._keep_config, *before))
+                problems = await self._pool.reload_all(partial(self._keep_config, *before))
             elif not await self._pool.replace_all(nursery):
                 self._keep_config(*before)
+                problems = ["a new worker did not become ready; the log says why"]
+            self._note_reload(problems)
+
+    def _note_reload(self, problems: list[str]) -> None:
+        self._reload_outcome.note(problems)
+        self._pool.refused_reload = problems
+        self._pool.notify()
 
     async def _read_again(self, services: trio.Nursery, *, replaces: bool) -> bool:
         """Read the configuration; False if it cannot be used. Only new workers can apply the host's own sections."""
@@ -178,7 +189,9 @@ class Manager:
             await self._servers.start(services, new, inventory)
 
         forget_edited()
-        found = await read_again(self._options.reload, prepare, safe_mode=self._options.safe_mode)
+        found = await read_again(
+            self._options.reload, prepare, safe_mode=self._options.safe_mode, on_refusal=self._note_reload
+        )
         if found is None:
             return False
         self._keep_config(found[0])

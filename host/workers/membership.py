@@ -105,6 +105,7 @@ class Membership:
     def _follow(self) -> None:
         """The manager has said something."""
         state = self._link.state
+        self._site.refused_reload = state.refused_reload
         if state.reloads != self._reloads or self._link.leads != self._led:
             reloads, self._reloads, self._led = self._reloads, state.reloads, self._link.leads
             self._on_order(reload=state.reloads != reloads)

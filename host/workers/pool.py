@@ -54,6 +54,8 @@ class WorkerPool:
     ) -> None:
         self.workers: dict[int, WorkerProcess] = {}
         self.exit_code = EXIT_OK
+        self.refused_reload: list[str] = []
+        """Why the host refused its last reload, for the workers' health and metrics."""
         self._sockets = sockets
         self._stop = stop
         self._assign = assign
@@ -84,8 +86,8 @@ class WorkerPool:
         log.info("all workers are replaced")
         return True
 
-    async def reload_all(self, restore: Callable[[], None]) -> None:
-        """Have the workers reload, one after the other.
+    async def reload_all(self, restore: Callable[[], None]) -> list[str]:
+        """Have the workers reload, one after the other. Returns the problems, which are empty after a good reload.
 
         If one fails, `restore` puts the old configuration back, and the workers that have the new one reload again.
         """
@@ -98,9 +100,10 @@ class WorkerPool:
             del remaining[0]
         else:
             log.info("all workers use the new configuration")
-            return
+            return []
+        problems = [f"the reload failed in worker {worker.number}; the log says why"]
         if self._stop.is_set():
-            return
+            return problems
         restore()
         if not worker.has_reloaded:
             # It may still succeed.
@@ -108,6 +111,7 @@ class WorkerPool:
         for other in [other for other in self.workers.values() if other not in remaining]:
             await self._reload(other, takes_back=True)
         log.error("the reload failed in a worker, so the old configuration stays", worker=worker.number)
+        return problems
 
     def signal_all(self, number: signal.Signals) -> None:
         """Send a signal to every worker."""
@@ -211,7 +215,12 @@ class WorkerPool:
         return {
             "leader": None if self._leader is None else self._leader.number,
             "workers": {
-                number: {"plugins": worker.plugins, "is_settled": worker.is_settled}
+                # A worker of an earlier release accepts a new member here, but none at the top.
+                number: {
+                    "plugins": worker.plugins,
+                    "is_settled": worker.is_settled,
+                    "refused_reload": self.refused_reload,
+                }
                 for number, worker in self.workers.items()
                 if worker.has_reported and not worker.is_retired
             },

@@ -26,6 +26,7 @@ def check_listener(settings: Settings) -> Iterator[Finding]:
     answers = front_door.ask(settings)
     if answers is None or front_door.is_foreign(answers):
         yield check_port(settings)
+        yield from enabled_plugins.check_host_elsewhere(settings)
     else:
         yield RUNNING
         yield check_front_door(settings, answers)

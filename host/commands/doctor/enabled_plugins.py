@@ -14,8 +14,11 @@ from host.commands.running_host import open_host_client
 from host.config.settings import Settings
 from host.loader.inventory import Inventory
 from host.review.step import review
+from host.runtime.reload_outcome import has_refused_reload
+from host.runtime.status import REFUSED_RELOAD
 
 _UNWELL: Final = ("degraded", "backoff", "failed")
+_RELOAD_AGAIN: Final = "correct the configuration and reload again, or restart the host"
 
 
 def check_start(settings: Settings, *, safe_mode: bool) -> Iterator[Finding]:
@@ -35,20 +38,30 @@ def check_start(settings: Settings, *, safe_mode: bool) -> Iterator[Finding]:
 
 
 def check_health(settings: Settings) -> Iterator[Finding]:
-    """The failing health checks and plugins of the host that runs with these settings."""
+    """The failing health checks and plugins of the host that runs with these settings, and its refused reload."""
 
     async def ask() -> httpx.Response:
         with trio.fail_after(TIMEOUT_S):
             async with open_host_client(settings) as client:
                 return await client.get("/-/plugins.json")
 
+    refusal = ""
     try:
-        plugins = trio.run(ask).json()["host"]["plugins"]
-        troubles = [f"{each['name']}: {each['reason']}" for each in plugins if each["state"] in _UNWELL]
+        host = trio.run(ask).json()["host"]
+        troubles = [f"{each['name']}: {each['reason']}" for each in host["plugins"] if each["state"] in _UNWELL]
+        refusal = "; ".join(host.get("refused_reload", ()))
     except (httpx.HTTPError, OSError, trio.TooSlowError, ValueError, LookupError, TypeError):
         troubles = ["the running host did not report the state of its plugins"]
     for trouble in troubles:
         yield Finding("health", "warning", trouble)
+    if refusal:
+        yield Finding("reload", "warning", f"{REFUSED_RELOAD}: {refusal}", _RELOAD_AGAIN)
+
+
+def check_host_elsewhere(settings: Settings) -> Iterator[Finding]:
+    """Finds a host that does not answer at the configured address, because it has refused that configuration."""
+    if has_refused_reload(settings.data.dir):
+        yield Finding("reload", "warning", f"{REFUSED_RELOAD}, at another address; its log says why", _RELOAD_AGAIN)
 
 
 def check_notes(inventory: Inventory, settings: Settings | None = None) -> Iterator[Finding]:
