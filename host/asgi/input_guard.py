@@ -78,7 +78,8 @@ class InputGuard:
         if declaration is None:
             return
         if request.scope["query_string"]:
-            ignored = declaration.inputs.check_query(query_pairs(request.scope))
+            pairs = query_pairs(request.scope, declaration.inputs.has_parameter)
+            ignored = declaration.inputs.check_query(pairs)
             if ignored:
                 request.send = partial(_send_with_ignored, request.send, ignored)
         if declaration.inputs.needs_body or declaration.operation.form:

@@ -1,6 +1,8 @@
 """Reads the texts of a query or a form, and checks each against its JSON Schema."""
 
-from collections.abc import Mapping
+import re
+from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qsl
 
@@ -8,16 +10,24 @@ from pydantic_core import CoreSchema, SchemaValidator, ValidationError, core_sch
 
 from host.base.asgi_types import Scope
 from host.base.errors import HttpProblem
+from host.base.remarks import nearest_name
 from host.base.validation_messages import complaint
 
 # More parameters than this in one query are an attack on the parser, not a question.
 QUERY_FIELDS_MAX: Final = 100
+_NAME_CHARS_MAX: Final = 80
 
 _CLICK_IDS: Final = ("dclid", "fbclid", "gbraid", "gclid", "igshid", "msclkid", "srsltid", "ttclid", "twclid", "wbraid")
 _TRACKERS: Final = ("_ga", "_gl", "_hsenc", "_hsmi", "gad_campaignid", "gad_source", "mc_cid", "mc_eid", "mkt_tok")
 # jQuery adds `_` to get past caches. The host's sign-in reads `page_person` on every route.
 _INCIDENTAL: Final = frozenset(("_", "page_person", *_CLICK_IDS, *_TRACKERS))
 _INCIDENTAL_PREFIXES: Final = ("utm_", "mtm_", "__cf_")
+
+_BUSTER_NAME: Final = re.compile(
+    r"_.*|.*(cache|bust).*|cb|nc|[rtvz]|ts|time|timestamp|now|rnd|rand|random|nonce", re.IGNORECASE
+)
+# A Unix time, or a random number such as that of JavaScript's Math.random().
+_BUSTER_VALUE: Final = re.compile(r"\d{9,}(\.\d+)?|0\.\d{6,}")
 
 _FLAG_SCHEMA: Final = core_schema.union_schema([core_schema.bool_schema(), core_schema.int_schema()])
 _FLAG: Final = SchemaValidator(_FLAG_SCHEMA)
@@ -32,13 +42,87 @@ class Mistake(NamedTuple):
     detail: str
 
 
-def query_pairs(scope: Scope) -> list[tuple[str, str]]:
-    """The names and values of a query. Raises `HttpProblem` 400 if there are too many, or they are not UTF-8."""
+@dataclass(frozen=True, slots=True)
+class _Query:
+    """The values of the `unreadable` names are not UTF-8. In `pairs`, they have replacement characters."""
+
+    pairs: list[tuple[str, str]]
+    unreadable: frozenset[str]
+
+
+class _PartlyReadable(Mapping[str, str]):
+    """Parameters that refuse the request only if somebody reads a value that is not UTF-8."""
+
+    def __init__(self, query: _Query) -> None:
+        self._values = dict(query.pairs)
+        self._unreadable = query.unreadable
+
+    def __getitem__(self, name: str) -> str:
+        if name in self._unreadable:
+            raise _not_utf_8(name)
+        return self._values[name]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._values
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._values)
+
+    def __len__(self) -> int:
+        return len(self._values)
+
+
+def query_pairs(scope: Scope, is_read: Callable[[str], bool] = lambda name: True) -> list[tuple[str, str]]:
+    """The names and values of a query.
+
+    Raises:
+        HttpProblem: 400 if there are too many, or if the value of a name that `is_read` is not UTF-8.
+    """
+    query = _parse_query(scope)
+    for name in sorted(query.unreadable):
+        if is_read(name):
+            raise _not_utf_8(name)
+    return query.pairs
+
+
+def query_values(scope: Scope) -> Mapping[str, str]:
+    """The last value of each name. Raises `HttpProblem` 400 if there are too many; so does reading one not in UTF-8."""
+    query = _parse_query(scope)
+    return _PartlyReadable(query) if query.unreadable else dict(query.pairs)
+
+
+def _parse_query(scope: Scope) -> _Query:
+    text = scope["query_string"].decode(errors="surrogateescape")
     try:
-        query = scope["query_string"].decode("ascii")
-        return parse_qsl(query, keep_blank_values=True, errors="strict", max_num_fields=QUERY_FIELDS_MAX)
+        found = parse_qsl(text, keep_blank_values=True, errors="surrogateescape", max_num_fields=QUERY_FIELDS_MAX)
     except ValueError as error:
         raise HttpProblem(400, f"the query cannot be read: {error}") from None
+    pairs = []
+    unreadable = set()
+    for raw_name, raw_value in found:
+        name = _as_utf_8(raw_name)
+        value = _as_utf_8(raw_value)
+        pairs.append((name, value))
+        if value != raw_value and not is_incidental(name):
+            unreadable.add(name)
+    return _Query(pairs, frozenset(unreadable))
+
+
+def _as_utf_8(text: str) -> str:
+    return text if text.isascii() else text.encode(errors="surrogateescape").decode(errors="replace")
+
+
+def _not_utf_8(name: str) -> HttpProblem:
+    return HttpProblem(400, f"the query cannot be read: the value of {name[:_NAME_CHARS_MAX]} is not UTF-8")
+
+
+def is_cache_buster(name: str, value: str, known: Collection[str]) -> bool:
+    """Whether an unknown parameter only makes the address unique, instead of being a filter that the route lacks."""
+    if _BUSTER_NAME.fullmatch(name):
+        return True
+    if not value:
+        return any(character.isdigit() for character in name)
+    return bool(_BUSTER_VALUE.fullmatch(value)) and nearest_name(name, known) is None
 
 
 def is_incidental(name: str) -> bool:

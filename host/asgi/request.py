@@ -7,7 +7,7 @@ from pydantic import BaseModel, ValidationError
 
 from host.asgi.body import JSON_BYTES_MAX, invalid, parse_json_aside, read_body
 from host.asgi.parameters import QUERY_FIELDS_MAX as QUERY_FIELDS_MAX
-from host.asgi.parameters import is_incidental, query_pairs
+from host.asgi.parameters import is_cache_buster, is_incidental, query_pairs, query_values
 from host.base.asgi_types import Receive, Scope, Send
 from host.base.person import Person, person_of
 
@@ -20,6 +20,15 @@ def header(scope: Scope, name: bytes) -> bytes | None:
         if key == name:
             return bytes(value)
     return None
+
+
+def _input_names(model: type[BaseModel]) -> set[str]:
+    """The names and aliases of a model's fields."""
+    names = set(model.model_fields)
+    for field in model.model_fields.values():
+        if isinstance(field.validation_alias, str):
+            names.add(field.validation_alias)
+    return names
 
 
 class Request:
@@ -37,7 +46,7 @@ class Request:
         self.send = send
         self.params: Mapping[str, str] = params or {}
         self._headers: dict[str, str] | None = None
-        self._query: dict[str, str] | None = None
+        self._query: Mapping[str, str] | None = None
         self._body: bytes | None = None
 
     @property
@@ -82,22 +91,31 @@ class Request:
         """The query's parameters; of a repeated one the last counts.
 
         Raises:
-            HttpProblem: 400 when there are too many, or they are not UTF-8.
+            HttpProblem: 400 when there are too many, and when you read a value that is not UTF-8.
         """
         if self._query is None:
-            self._query = dict(query_pairs(self.scope))
+            self._query = query_values(self.scope)
         return self._query
 
     def query_as(self, model: type[Model]) -> Model:
         """The query, validated. Raises `HttpProblem` 422 with every fault."""
-        query = self.query
-        if model.model_config.get("extra") == "forbid":
-            known = {field.alias or name for name, field in model.model_fields.items()}
-            query = {name: value for name, value in query.items() if name in known or not is_incidental(name)}
         try:
-            return model.model_validate(query)
+            return model.model_validate(self._query_for(model))
         except ValidationError as error:
             raise invalid(error, "query") from None
+
+    def _query_for(self, model: type[BaseModel]) -> dict[str, str]:
+        """The query without the parameters that are not meant for the route."""
+        known = _input_names(model)
+        extra = model.model_config.get("extra") or "ignore"
+        query = dict(query_pairs(self.scope, lambda name: name in known or extra == "allow"))
+        if extra != "forbid":
+            return query
+        is_reading = self.scope.get("method") in ("GET", "HEAD")
+        for name in query.keys() - known:
+            if is_incidental(name) or (is_reading and is_cache_buster(name, query[name], known)):
+                del query[name]
+        return query
 
     async def body(self, bytes_max: int = JSON_BYTES_MAX) -> bytes:
         """The whole body; kept, so that it can be asked for again. Raises like `read_body`."""

@@ -18,6 +18,7 @@ import structlog
 import trio
 
 from host.asgi import ClientDisconnected, Request, Response, problem_from, problem_response, send_problem
+from host.asgi.parameters import query_values
 from host.base.crashes import crash_in, leaves
 from host.base.errors import HttpProblem
 from host.base.redaction import redact_path
@@ -42,8 +43,6 @@ OnCrash = Callable[[str, BaseException], None]
 # Kept when a proxy or client sends one, so that one request has one name in everybody's logs.
 _REQUEST_ID = re.compile(rb"[A-Za-z0-9._-]{1,64}")
 _HEALTH_PATHS = frozenset({"/livez", "/readyz", "/healthz"})
-# Not `verbose`: a foreign page whose name is rebound to this machine could read the plugins' errors.
-_VERDICT_QUERY = re.compile(rb"(host(=\w*)?|plugin=\w+)?")
 # A key in the scope of a request that another worker has passed on. That worker counts the request.
 RELAYED = "quartet.relayed"
 CLOSE_RESTART = 1012
@@ -449,7 +448,8 @@ class Dispatcher:
 
 def _is_health_check(scope: Scope) -> bool:
     """Whether the answer is only a verdict. Balancers ask for it under names of their own, such as a cluster's."""
-    return scope["path"] in _HEALTH_PATHS and _VERDICT_QUERY.fullmatch(scope["query_string"]) is not None
+    # With `verbose`, a foreign page whose name is rebound to this machine could read the plugins' errors.
+    return scope["path"] in _HEALTH_PATHS and "verbose" not in query_values(scope)
 
 
 def _is_quiet(error: BaseException) -> bool:

@@ -180,7 +180,7 @@ async def test_request_shows_headers_query_and_body() -> None:
 @pytest.mark.parametrize("query", [b"&".join([b"a=1"] * 101), b"a=%ff"])
 def test_request_query_that_cannot_be_read_is_400(query: bytes) -> None:
     with pytest.raises(HttpProblem) as caught:
-        Request(http_scope(query=query), Peer().receive, Peer().send).query  # noqa: B018
+        Request(http_scope(query=query), Peer().receive, Peer().send).query.get("a")
     assert caught.value.status == 400
 
 

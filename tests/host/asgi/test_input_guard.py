@@ -164,6 +164,33 @@ async def test_a_reading_route_names_the_parameters_that_it_ignores(http):
 
 
 @pytest.mark.parametrize(
+    "buster",
+    ["cb=1", "t=17", "nocache", "_t=a", "uptime_kuma_cachebuster=x9", "1767225600", "x=1767225600123", "x=0.73519246"],
+)
+async def test_a_route_with_filters_ignores_a_cache_buster_and_says_so(http, buster):
+    answer = await http.get(f"/count?count=1&{buster}")
+    assert answer.json() == {"count": 1}
+    assert answer.headers["x-quartet-ignored"] == buster.partition("=")[0]
+    assert (await http.post(f"/query?{buster}")).status_code == 422
+
+
+@pytest.mark.parametrize("unknown", ["colour=red", "event=7", "cuont=1767225600"])
+async def test_a_route_with_filters_refuses_a_filter_that_it_lacks(http, unknown):
+    assert (await http.get(f"/count?count=1&{unknown}")).status_code == 422
+
+
+@pytest.mark.parametrize("path", ["/query?ref=M%FCnchen", "/query?M%FCnchen=1", "/count?count=1&utm_term=M%FCnchen"])
+async def test_the_encoding_of_a_parameter_that_nobody_reads_does_not_matter(http, path):
+    assert (await http.get(path)).status_code == 200
+
+
+async def test_a_declared_parameter_in_another_encoding_is_refused_by_name(http):
+    answer = await http.get("/query?tag=%FC")
+    assert (answer.status_code, "tag is not UTF-8" in answer.text) == (400, True)
+    assert (await http.get("/query?tag=%C3%BC")).status_code == 200
+
+
+@pytest.mark.parametrize(
     ("query", "is_on"),
     [("", False), ("dry", True), ("dry=2", True), ("dry=Yes", True), ("dry=0", False), ("dry=False", False)],
 )

@@ -16,6 +16,7 @@ CHECKS = {
     "HEAD": "HEAD /healthz HTTP/1.1\r\nHost: localhost",
     "an address as the name": "GET /readyz HTTP/1.1\r\nHost: [fd00::5]:8000",
     "Envoy's cluster as the name": "GET /readyz?host HTTP/1.1\r\nHost: quartet_cluster",
+    "a cache-buster": "GET /readyz?host&cb=17 HTTP/1.1\r\nHost: quartet_cluster",
     "a container as the name": "GET /readyz HTTP/1.1\r\nHost: quartet_1:8000",
     "an empty name": "GET /readyz HTTP/1.1\r\nHost: ",
     "below the prefix": "GET /site/readyz HTTP/1.1\r\nHost: backend",
