@@ -11,6 +11,7 @@ from pathlib import Path
 
 from host.base.errors import ConfigError, HostError, PluginError
 from host.commands import HELP, NAMES, Exit, command
+from host.commands.options import accept_config_options, add_config_options, settings_from
 from host.commands.repeated_options import NotingParser, parse_noting
 from host.commands.terminal import Terminal
 
@@ -82,6 +83,7 @@ def build_parser(chosen: str | None) -> ArgumentParser:
             module = command(name)
             own.epilog = "example:\n" + "".join(f"  {line}\n" for line in module.EXAMPLE.splitlines())
             module.add_arguments(own)
+            accept_config_options(own)
             own.set_defaults(run=module.run)
     return parser
 
@@ -150,8 +152,6 @@ def _is_taken_by_plugin(words: list[str]) -> bool:
 
 def _plugin_files(words: list[str]) -> dict[str, Path]:
     """The plugins of one file in the configuration that these arguments select."""
-    from host.commands.options import add_config_options, settings_from
-
     parser = ArgumentParser(prog="quartet", add_help=False, allow_abbrev=False)
     add_config_options(parser)
     arguments, _ = parser.parse_known_args(words)

@@ -15,7 +15,7 @@ import trio
 from host.base.crashes import unwrap_single_error
 from host.base.data_dir import ensure_directory
 from host.commands import Exit
-from host.commands.options import add_config_options, settings_from
+from host.commands.options import accept_config_options, add_config_options, settings_from
 from host.commands.plugin_help import plugin_parser
 from host.commands.postgres_choice import check_choice_of_postgres
 from host.commands.repeated_options import parse_noting
@@ -61,7 +61,7 @@ def run(
     inventory = take_valid_inventory(settings, problems, only=[plugin.name])
     configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
     # Not `arguments.command`, which an option of the command may have replaced.
-    command = next(commands[word] for word in words if word in commands)
+    command: Command = arguments.quartet_command
     _, config = inventory.configured[plugin.name]
     with unwrap_single_error(), _hangup_terminates():
         code = trio.run(_run_command, settings, plugin, config, command, arguments, terminal)
@@ -104,8 +104,11 @@ def parser_of(plugin: LoadedPlugin, commands: Mapping[str, Command]) -> Argument
             if command.arguments is not None:
                 command.arguments(parsers[name])
             add_config_options(parsers[name])
+            accept_config_options(parsers[name], in_help=True)
+            parsers[name].set_defaults(quartet_command=command)
         except Exception as error:
             raise plugin.error(f"the arguments of the command {name}", error) from error
+    accept_config_options(parser)
     return parser
 
 
