@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar, cast
 import trio
 
 from host.base.asgi_types import Scope
-from host.base.authorization import is_authorized
-from host.base.errors import HostError, PluginError
+from host.base.authorization import REFUSALS, is_authorized
+from host.base.errors import HostError, HttpProblem, PluginError
 from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
 from host.base.remarks import SourcesOf
@@ -130,7 +130,11 @@ class PluginContext:
             HttpProblem: 401 without a token, 403 with a wrong one, 429 after too many wrong ones; 403 for everybody
                 where others are let in and no token is configured.
         """
-        self.authorize(scope)
+        try:
+            self.authorize(scope)
+        except HttpProblem as refusal:
+            scope.get(REFUSALS, []).append(refusal)
+            raise
 
     def is_admin(self, scope: Scope) -> bool:
         """Whether `require_admin` would let the request pass. Everybody else is a visitor."""

@@ -13,6 +13,7 @@ import structlog
 import trio
 
 from host.asgi.answers import empty_response
+from host.asgi.app_problems import serve_with_problems
 from host.asgi.body import ClientDisconnected
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
 from host.base.crashes import first_line, with_remedy
@@ -55,12 +56,15 @@ class _WholeApp:
     def __init__(self, path: str, app: ASGIApp, *, on_asyncio: bool) -> None:
         self._path = path
         self.app = app
+        self._serve: ASGIApp = partial(serve_with_problems, app)
         self.loop: Task | None = None
         if on_asyncio:
             from host.services.asyncio_thread import AsyncioThread, serve_on
 
             thread = AsyncioThread[None](nullcontext)
-            self.app, self.loop = partial(serve_on, thread, app), Task(f"asyncio {path}", thread.run)
+            self.app = partial(serve_on, thread, app)
+            self._serve = partial(serve_on, thread, self._serve)
+            self.loop = Task(f"asyncio {path}", thread.run)
         self._state: dict[str, Any] = {}
         pages = (getattr(app, name, None) for name in ("docs_url", "redoc_url", "swagger_ui_oauth2_redirect_url"))
         self._api_pages = {path + page for page in pages if isinstance(page, str)}
@@ -92,7 +96,7 @@ class _WholeApp:
                 message = {**message, "headers": given + added}
             await send(message)
 
-        await self.app(self._scope_of(scope), watched_receive, watched_send)
+        await self._serve(self._scope_of(scope), watched_receive, watched_send)
         if has_left and not has_answered:
             # Frameworks return without an answer then, which the host would count as a crash.
             raise ClientDisconnected("the client left before the answer")
