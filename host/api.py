@@ -39,6 +39,8 @@ from host.asgi import send_json as send_json
 from host.asgi import send_problem as send_problem
 from host.asgi import text_response as text_response
 from host.asgi.declared_inputs import DeclaredInputs as DeclaredInputs
+from host.asgi.forms import Form as Form
+from host.asgi.forms import Upload as Upload
 from host.asgi.json_file import read_json_file as read_json_file
 from host.asgi.parameters import read_flag as read_flag
 from host.asgi.router import operations_of as operations_of

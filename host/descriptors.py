@@ -178,7 +178,8 @@ class Mount:
 
     The app sees the whole path in `scope["path"]`, and an empty `root_path`. While its plugin is down the host answers
     503 in its stead. `body_bytes_max` and `request_timeout_s` narrow the host's own limits, None keeps them.
-    `content_types` are those accepted on requests that change state (any other is answered 415).
+    `content_types` are those accepted on requests that change state (any other is answered 415). An operation
+    that declares a `form` also accepts the two types of forms.
     `cross_origin` lets browsers of other sites in, for APIs whose callers carry their own credentials in a header.
     `websocket` says how its WebSockets treat slow clients.
     `rate_limit` is for requests that change state and for WebSockets that are opened, counted for each client: "site"

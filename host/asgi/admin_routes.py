@@ -76,7 +76,7 @@ class AdminRoutes:
             own = [each for each in near if each.method.upper() in (method, "GET" if method == "HEAD" else method)]
             if any(each.admin for each in own):
                 # The empty group tells which route matched. At the end, it costs nothing in the others.
-                tables[method] = re.compile("|".join(f"{_pattern(each)}()" for each in own), re.DOTALL), own
+                tables[method] = re.compile("|".join(f"{path_pattern(each)}()" for each in own), re.DOTALL), own
 
         # A plain function saves each request a coroutine.
         def guarded(scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
@@ -105,7 +105,7 @@ def _rank(segment: str) -> tuple[bool, bool, bool]:
     return ":path}" in segment, segment.startswith("{") and segment.endswith("}"), "{" in segment
 
 
-def _pattern(operation: Operation) -> str:
+def path_pattern(operation: Operation) -> str:
     """The paths of an operation. An administrator's include the other spellings that frameworks accept.
 
     Werkzeug merges slashes and may ignore one at the end. Starlette ignores a line break at the end.

@@ -5,7 +5,6 @@ import sys
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from io import BytesIO
 from typing import Final
 
 import trio
@@ -13,18 +12,16 @@ import trio
 from host.asgi.answers import encode_headers
 from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, read_body
 from host.asgi.declared_inputs import DeclaredInputs
+from host.asgi.forms import is_form, parse_form
 from host.asgi.parameters import query_pairs
 from host.asgi.request import Request
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
-from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, Page
 
 INPUT_GUARD: Final = "quartet.input_guard"
 """The key of the plugin's `InputGuard` in a request's scope."""
 
 _ENFORCED_FROM_API: Final = (1, 7)
-_FORM_TYPES: Final = ("application/x-www-form-urlencoded", "multipart/form-data")
-_FORM_PARTS_MAX: Final = 10_000
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,7 +117,7 @@ async def _check_body(request: Request, declaration: _Declaration) -> None:
     content_type = request.headers.get("content-type", "")
     check: Callable[[], None] = partial(declaration.inputs.check_body, body)
     # curl labels every body as a form, also JSON.
-    if content_type.lower().startswith(_FORM_TYPES) and not body.lstrip().startswith((b"{", b"[")):
+    if is_form(content_type) and not body.lstrip().startswith((b"{", b"[")):
         check = partial(_check_form, declaration.inputs, content_type, body)
     if len(body) > LOOP_BYTES_MAX:
         await trio.to_thread.run_sync(check)
@@ -141,17 +138,5 @@ def _replaying(body: bytes, receive: Receive) -> Receive:
 
 
 def _check_form(inputs: DeclaredInputs, content_type: str, body: bytes) -> None:
-    # Werkzeug is slow to import, and few routers ever get a form.
-    from werkzeug.exceptions import RequestEntityTooLarge
-    from werkzeug.formparser import FormDataParser
-    from werkzeug.http import parse_options_header
-
-    media_type, options = parse_options_header(content_type)
-    parser = FormDataParser(stream_factory=lambda *_, **__: BytesIO(), silent=False, max_form_parts=_FORM_PARTS_MAX)
-    try:
-        _, texts, files = parser.parse(BytesIO(body), media_type.lower(), len(body), options)
-    except RequestEntityTooLarge:
-        raise HttpProblem(413, f"the form has more than {_FORM_PARTS_MAX} parts") from None
-    except ValueError as error:
-        raise HttpProblem(400, f"the form cannot be read: {error}") from None
-    inputs.check_form(texts.items(multi=True), [name for name, _ in files.items(multi=True)])
+    form = parse_form(content_type, body)
+    inputs.check_form(form.text_fields, [name for name, _ in form.file_fields])

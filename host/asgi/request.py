@@ -3,9 +3,11 @@
 from collections.abc import Mapping
 from typing import Any, TypeVar, overload
 
+import trio
 from pydantic import BaseModel, ValidationError
 
-from host.asgi.body import JSON_BYTES_MAX, invalid, parse_json_aside, read_body
+from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, invalid, parse_json_aside, read_body
+from host.asgi.forms import Form, read_form
 from host.asgi.parameters import QUERY_FIELDS_MAX as QUERY_FIELDS_MAX
 from host.asgi.parameters import is_cache_buster, is_incidental, query_pairs, query_values
 from host.base.asgi_types import Receive, Scope, Send
@@ -130,3 +132,11 @@ class Request:
     async def json(self, model: type[BaseModel] | None = None, bytes_max: int = JSON_BYTES_MAX) -> Any:
         """The body as JSON, validated by `model` when given. Raises like `read_json`."""
         return await parse_json_aside(await self.body(bytes_max), model)
+
+    async def form(self, bytes_max: int = JSON_BYTES_MAX) -> Form:
+        """The body as a form, URL-encoded or multipart. Raises like `read_body` and `read_form`."""
+        content_type = self.headers.get("content-type", "")
+        body = await self.body(bytes_max)
+        if len(body) > LOOP_BYTES_MAX:
+            return await trio.to_thread.run_sync(read_form, content_type, body)
+        return read_form(content_type, body)

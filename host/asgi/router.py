@@ -81,6 +81,7 @@ class Router:
         self._input_guard = InputGuard() if checks_inputs else None
         self._root = _Node()
         self._static: dict[str, dict[str, _Route]] = {}
+        self._by_template: dict[str, dict[str, _Route]] = {}
         self.include(*sources)
 
     def include(self, *sources: object, prefix: str = "") -> None:
@@ -91,6 +92,14 @@ class Router:
             # A handler behind the administrators' guard no longer carries its operations.
             routes = self._node_of(operation.path).handlers
             routes[operation.method] = replace(routes[operation.method], operation=operation)
+
+    @property
+    def declared_operations(self) -> list[Operation]:
+        """The operations that the handlers declare, each with the path of its route."""
+        declared = []
+        for template, routes in self._by_template.items():
+            declared += [replace(route.operation, path=template) for route in routes.values() if route.operation]
+        return declared
 
     def add(self, method: str, template: str, handler: Handler) -> None:
         """Add a route. Raises ValueError when the template is malformed or the route is taken."""
@@ -106,6 +115,7 @@ class Router:
             raise ValueError(f"{method} {template} is there twice")
         operation = next((each for each in meant if each.method == method), None)
         node.handlers[method] = _Route(handler, route_key(method, template), operation)
+        self._by_template[template] = node.handlers
         if "{" not in template:
             self._static[template] = node.handlers
 

@@ -274,7 +274,7 @@ class Dispatcher:
             if origin is not None:
                 security.check_origin(policy, origin, headers.get(b"host"), cross_origin=entry.cross_origin)
             if entry.content_types:
-                security.check_content_type(headers, entry.content_types)
+                security.check_content_type(headers, entry.content_types_of(method, scope["path"]))
             exchange.extra += self.rate_limiter.check(scope, headers, entry)
         entry.owner.check_open()
         if entry.detached and len(entry.owner.background) >= BACKGROUND_MAX:

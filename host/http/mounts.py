@@ -1,6 +1,7 @@
 """The table of mounts: which app answers for a path, who owns it, and what its owner's requests are doing."""
 
 import math
+import re
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Literal
@@ -8,6 +9,8 @@ from typing import Literal
 import structlog
 import trio
 
+from host.asgi.form_routes import MountWithForms
+from host.asgi.forms import FORM_TYPES
 from host.base.errors import HostError, HttpProblem
 from host.descriptors import ASGIApp, Mount, Page, RateLimit, WebSocketPolicy
 from host.http.answer import Answer
@@ -22,6 +25,7 @@ ANSWER_POLL_S = 0.05
 # What is remembered of paths looked up: so many, and none longer than this.
 _FOUND_MAX = 1024
 _FOUND_CHARS_MAX = 128
+_FORM_TYPES = frozenset(kind.encode() for kind in FORM_TYPES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,6 +170,13 @@ class Entry:
     own_cors: bool = False
     gives_way: bool = False
     own_sign_in: bool = False
+    form_routes: re.Pattern[str] | None = None
+
+    def content_types_of(self, method: str, path: str) -> frozenset[bytes]:
+        """The mount's content types, and those of forms if the route declares a form."""
+        if self.form_routes is not None and self.form_routes.fullmatch(f"{method} {path}"):
+            return self.content_types | _FORM_TYPES
+        return self.content_types
 
 
 async def await_answers(owners: Collection[Owner], timeout_s: float) -> None:
@@ -306,6 +317,7 @@ class MountTable:
             own_cors=mount.own_cors,
             gives_way=mount.gives_way,
             own_sign_in=mount.own_sign_in,
+            form_routes=mount.form_routes if isinstance(mount, MountWithForms) else None,
         )
 
     def _page_entries(self, owner: Owner, pages: Sequence[Page]) -> list[Entry]:

@@ -17,6 +17,7 @@ import structlog
 import trio
 
 from host.asgi.admin_routes import AdminRoutes
+from host.asgi.form_routes import with_form_routes
 from host.asgi.input_guard import guard_inputs
 from host.asgi.whole_app import tasks_of_apps
 from host.base.crashes import crash_in, first_line, leaves
@@ -329,7 +330,7 @@ class PluginRun:
         admin_routes = AdminRoutes(self.plugin.name, self.plugin.info.requires_api, self._services.authorize)
         try:
             self._services.check_routes(routes)
-            checked = guard_inputs(routes, self.plugin.info.requires_api)
+            checked = guard_inputs(with_form_routes(routes), self.plugin.info.requires_api)
             self._services.routes.mount(self.plugin.name, admin_routes.guard(checked))
         except HostError as error:
             raise self.plugin.error("quartet_routes", error) from error

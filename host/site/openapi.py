@@ -7,6 +7,7 @@ from typing import Any
 from pydantic import BaseModel
 from pydantic.json_schema import models_json_schema
 
+from host.asgi.forms import FORM_TYPES
 from host.asgi.parameters import ValueRule
 from host.descriptors import Answer, Mount, Operation
 from host.http.guards.security import SAFE_METHODS
@@ -80,7 +81,9 @@ def _answers_before(owner: str, mount: Mount, operation: Operation) -> dict[int,
     if not mount.cross_origin:
         answers.setdefault(403, "Pages of other sites may not do this")
     if mount.content_types:
-        answers[415] = f"The body is not {' or '.join(mount.content_types)}"
+        form_types = FORM_TYPES if operation.form else ()
+        content_types = dict.fromkeys([*mount.content_types, *form_types])
+        answers[415] = f"The body is not {' or '.join(content_types)}"
     if mount.rate_limit != "none":
         answers[429] = _TOO_MANY
     if operation.request is not None:
