@@ -90,10 +90,6 @@ class DeclaredInputs:
             return False
         return self._lenient_model is not None or not self._takes_body
 
-    def has_parameter(self, name: str) -> bool:
-        """Whether the operation declares this name in its query."""
-        return self._query.rule_of(name) is not None
-
     def check_query(self, pairs: Iterable[tuple[str, str]]) -> list[str]:
         """Check a query's names and values. Return the unknown names, which an operation that only reads ignores."""
         pairs = list(pairs)
@@ -182,6 +178,11 @@ class DeclaredInputs:
         if model is None or issubclass(model, RootModel):
             return []
         return [field.alias or name for name, field in model.model_fields.items()]
+
+
+def has_parameter(inputs: DeclaredInputs, name: str) -> bool:
+    """Whether the operation declares this name in its query."""
+    return inputs._query.rule_of(name) is not None
 
 
 def _refuse(place: _Place, faults: list[_Fault]) -> None:

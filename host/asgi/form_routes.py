@@ -6,7 +6,7 @@ from dataclasses import dataclass, fields
 from typing import Any
 
 from host.asgi.admin_routes import path_pattern, reaches
-from host.asgi.router import Router
+from host.asgi.router import Router, operations_in
 from host.descriptors import Mount, Operation, Page
 
 
@@ -23,7 +23,7 @@ def with_form_routes(routes: Sequence[Mount | Page]) -> list[Mount | Page]:
     operations = [operation for mount in mounts for operation in mount.operations]
     for mount in mounts:
         if isinstance(mount.app, Router):
-            operations += mount.app.declared_operations
+            operations += operations_in(mount.app)
     with_form = [operation for operation in operations if operation.form]
     return [_with_forms(route, with_form) if isinstance(route, Mount) else route for route in routes]
 

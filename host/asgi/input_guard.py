@@ -11,7 +11,7 @@ import trio
 
 from host.asgi.answers import encode_headers
 from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, read_body
-from host.asgi.declared_inputs import DeclaredInputs
+from host.asgi.declared_inputs import DeclaredInputs, has_parameter
 from host.asgi.forms import is_form, parse_form
 from host.asgi.parameters import query_pairs
 from host.asgi.request import Request
@@ -75,7 +75,7 @@ class InputGuard:
         if declaration is None:
             return
         if request.scope["query_string"]:
-            pairs = query_pairs(request.scope, declaration.inputs.has_parameter)
+            pairs = query_pairs(request.scope, partial(has_parameter, declaration.inputs))
             ignored = declaration.inputs.check_query(pairs)
             if ignored:
                 request.send = partial(_send_with_ignored, request.send, ignored)

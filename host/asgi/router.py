@@ -93,14 +93,6 @@ class Router:
             routes = self._node_of(operation.path).handlers
             routes[operation.method] = replace(routes[operation.method], operation=operation)
 
-    @property
-    def declared_operations(self) -> list[Operation]:
-        """The operations that the handlers declare, each with the path of its route."""
-        declared = []
-        for template, routes in self._by_template.items():
-            declared += [replace(route.operation, path=template) for route in routes.values() if route.operation]
-        return declared
-
     def add(self, method: str, template: str, handler: Handler) -> None:
         """Add a route. Raises ValueError when the template is malformed or the route is taken."""
         declared = Operation.declared_on(handler)
@@ -227,6 +219,14 @@ class Router:
             return
         # A close before the accept is a refused handshake (ASGI websocket spec).
         await send({"type": "websocket.close", "code": 1000})
+
+
+def operations_in(router: Router) -> list[Operation]:
+    """The operations that a router's handlers declare, each with the path of its route."""
+    declared = []
+    for template, routes in router._by_template.items():
+        declared += [replace(route.operation, path=template) for route in routes.values() if route.operation]
+    return declared
 
 
 def _for_admins(operation: Operation, handler: Handler) -> Handler:
