@@ -2,7 +2,7 @@
 
 import os
 import sys
-from argparse import ArgumentParser, ArgumentTypeError, Namespace
+from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
@@ -29,11 +29,14 @@ _Request = tuple[str, str, dict[str, Any] | bytes | None]
 """Method, path and body of a request."""
 
 
-def _host(parser: ArgumentParser) -> None:
-    parser.add_argument("--url", default="", help="the host's address; defaults to the configured one")
+def _host(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
+    """Declare `--url` and `--token`. A subcommand repeats them without defaults, which would replace given values."""
+    parser.add_argument(
+        "--url", default=SUPPRESS if is_repeated else "", help="the host's address; defaults to the configured one"
+    )
     parser.add_argument(
         "--token",
-        default=os.environ.get("QUARTET_ADMIN_TOKEN", ""),
+        default=SUPPRESS if is_repeated else os.environ.get("QUARTET_ADMIN_TOKEN", ""),
         help="admin token; by default QUARTET_ADMIN_TOKEN, or without --url that of the configuration",
     )
 
@@ -66,6 +69,7 @@ def _subcommands(parser: ArgumentParser) -> Callable[[str, str, Callable[[Namesp
 
     def order(name: str, text: str, build: Callable[[Namespace], _Request]) -> ArgumentParser:
         one = orders.add_parser(name, help=text, description=text)
+        _host(one, is_repeated=True)
         one.set_defaults(build=build)
         return one
 

@@ -75,7 +75,7 @@ class SpendRoutes:
         except HttpProblem:
             return {"is_admin": False}
         role = {"is_admin": viewer.is_admin, "is_member": True}
-        asked = {name: value for name, value in request.query.items() if value and name in SpendQuery.model_fields}
+        asked = {name: request.query[name] for name in SpendQuery.model_fields if request.query.get(name)}
         try:
             query = _with_period(SpendQuery.model_validate(asked))
             lines = await self._lines(query, viewer)

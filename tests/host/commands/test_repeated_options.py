@@ -66,6 +66,12 @@ def test_the_configuration_may_be_named_before_and_after_each_subcommand(place):
     assert given.quartet_command.name == "teams"
 
 
+@pytest.mark.parametrize("line", ["teams --url U --token T set search", "teams set search --url U --token T"])
+def test_the_gateways_host_may_be_named_before_and_after_a_subcommand(line):
+    given = gateway_arguments(line).arguments
+    assert (given.url, given.token) == ("U", "T")
+
+
 def test_settings_of_all_levels_count_in_their_order():
     parsed = gateway_arguments("--set a=1 teams --set b=2 --config first list --set a=3 --config last")
     assert (parsed.arguments.sets, str(parsed.arguments.config)) == (["a=1", "b=2", "a=3"], "last")
