@@ -426,8 +426,11 @@ class Application:
         if self.options.reload is None:
             return False
 
+        with_own_files: set[str] = set()
+
         async def prepare(new: Settings, inventory: Inventory) -> None:
             self._plugins.check_code(inventory)
+            with_own_files.update(self._plugins.with_own_files(inventory))
             # A new secret may lie in the folder of a plugin that does not restart.
             for name in self.supervisor.units.keys() - changed_by(self.settings, new):
                 refuse_private_folders(self.supervisor.units[name].routes, new)
@@ -449,6 +452,7 @@ class Application:
             return False
         new, inventory = found
         changed = changed_by(self.settings, new) | self._plugins.with_new_code(inventory)
+        changed |= with_own_files
         old, self.settings = self.settings, new
         if failures := await self._plugins.reload(inventory, new, changed, is_final=is_final):
             self.settings = old

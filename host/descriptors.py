@@ -85,6 +85,9 @@ class PluginInfo:
 
     `review` gets the validated model and its surroundings, and names the settings that have no effect, refer to nothing
     or cannot be applied. `check-config`, the start, a reload and `doctor` all call it, and `notes_of` too.
+
+    `reads_files` says whether a given configuration names files that the plugin reads itself. Each reload then counts
+    as a change of the plugin's section, because the files may have changed.
     """
 
     summary: str
@@ -106,6 +109,7 @@ class PluginInfo:
     extends: tuple[str, ...] = ()
     redis_rights: tuple[RedisRights, ...] = ()
     review: Callable[[Any, Surroundings], Iterable[Remark]] | None = None
+    reads_files: Callable[[Any], bool] | None = None
 
     def __post_init__(self) -> None:
         rights: object = self.redis_rights

@@ -28,3 +28,11 @@ class Siblings:
     async def ask(self, question: Any = None) -> list[Any]:
         """The answers of the others, in the order of their numbers. One that is down or late is left out."""
         return []
+
+    async def ask_every(self, question: Any = None) -> list[Any]:
+        """Like `ask`, for a change that must reach each worker in which the plugin is up.
+
+        Raises:
+            OutcomeUnknown: a worker is late, or its answer has failed.
+        """
+        return await self.ask(question)

@@ -130,6 +130,15 @@ class LoadedPlugin:
                 raise
             raise self.error("services_of", error) from error
 
+    def reads_files(self, config: Any) -> bool:
+        """Whether this configuration names files that it reads itself. Raises `PluginError` if its function raised."""
+        try:
+            return self.info.reads_files is not None and config is not None and self.info.reads_files(config)
+        except BaseException as error:
+            if crash_in(error)[0] is None:
+                raise
+            raise self.error("reads_files", error) from error
+
     def call(self, hook: str, **arguments: Any) -> Any:
         """The result of a hook: the value of a first-result hook, else the implementation's items as a list.
 

@@ -181,11 +181,15 @@ class WorkerLink:
                 if told["is_settled"] or number == self.state.leader
             }
         else:
-            asked = {number for number, told in self.state.workers.items() if plugin in told["plugins"]}
+            asked = self.workers_with(plugin)
         async with trio.open_nursery() as nursery:
             for number in asked | {self.number}:
                 nursery.start_soon(ask_one, number)
         return dict(sorted(answers.items()))
+
+    def workers_with(self, plugin: str) -> set[int]:
+        """The numbers of the workers that have this plugin, in whichever state."""
+        return {number for number, told in self.state.workers.items() if plugin in told["plugins"]}
 
     def path_of(self, number: int) -> str:
         """The socket at which a worker is asked."""

@@ -139,6 +139,15 @@ class RunningPlugins:
             if self._membership is not None:
                 self._membership.refresh()
 
+    def with_own_files(self, inventory: Inventory) -> set[str]:
+        """The plugins whose configuration names files that they read themselves."""
+        names = set()
+        for plugin in inventory.ordered:
+            _, config = inventory.configured[plugin.name]
+            if plugin.reads_files(config):
+                names.add(plugin.name)
+        return names
+
     async def place_again(self) -> None:
         """Start or stop what this worker has, or no longer has, to run."""
         if self._inventory is None or self._membership is None:

@@ -9,6 +9,7 @@ from typing import Any
 import trio
 from pydantic_core import from_json, to_json
 
+from host.base.errors import OutcomeUnknown
 from host.base.other_workers import Answer, Siblings
 from host.descriptors import Receive, Scope, Send
 from host.runtime.status import Site
@@ -138,10 +139,22 @@ class _WorkerSiblings(Siblings):
         self._answers[self._plugin] = answer
 
     async def ask(self, question: Any = None) -> list[Any]:
+        answers = await self._answers_by_worker(question)
+        return [from_json(answer) for answer in answers.values() if answer is not None]
+
+    async def ask_every(self, question: Any = None) -> list[Any]:
+        asked = self._link.workers_with(self._plugin)
+        answers = await self._answers_by_worker(question)
+        still_running = asked & self._link.workers_with(self._plugin)
+        if silent := still_running - answers.keys():
+            raise OutcomeUnknown(f"Worker {min(silent)} does not answer.")
+        return [from_json(answer) for answer in answers.values() if answer is not None]
+
+    async def _answers_by_worker(self, question: Any) -> dict[int, Any]:
+        """The answer is None for this worker, and for one in which the plugin is down."""
         argument = {"plugin": self._plugin, "question": to_json(question)}
 
         async def nothing(question: str, argument: Any) -> Any:
             await trio.lowlevel.checkpoint()
 
-        answers = await self._link.ask_all("plugin", argument, nothing, plugin=self._plugin)
-        return [from_json(answer) for answer in answers.values() if answer is not None]
+        return await self._link.ask_all("plugin", argument, nothing, plugin=self._plugin)
