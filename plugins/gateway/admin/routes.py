@@ -149,7 +149,7 @@ class AdminRoutes:
         if provider is None:
             raise HttpProblem(404, NO_PROVIDER)
         fault = await request.json(Fault)
-        await self._workers.call_all("set_fault", [provider.name], fault.model_dump())
+        await self._workers.change_all("set_fault", [provider.name], fault.model_dump())
         self._ctx.log.info("a simulated provider was told to fail", provider=provider.name, fault=fault.kind)
         return json_response(fault)
 
@@ -158,7 +158,7 @@ class AdminRoutes:
         """Make all simulated providers healthy."""
         require_demo(self._ctx.config)
         self._ctx.require_admin(request.scope)
-        await self._workers.call_all("set_fault", list(self._simulated), {"kind": "none"})
+        await self._workers.change_all("set_fault", list(self._simulated), {"kind": "none"})
         return json_response({"healed": sorted(self._simulated)})
 
     async def _set_fault(self, providers: list[str], document: dict[str, Any]) -> None:
@@ -173,8 +173,11 @@ class AdminRoutes:
     async def clear_cache(self, request: Request) -> Response:
         """Delete the cached answers in Redis and in all workers. Other hosts keep what they have in memory."""
         self._ctx.require_admin(request.scope)
+        await self._workers.require_all()
         await self._store.clear_redis()
-        return json_response({"forgotten": sum(await self._workers.call_all("clear_cache"))})
+        forgotten = await self._clear_memory()
+        forgotten += sum(await self._workers.change_others("clear_cache"))
+        return json_response({"forgotten": forgotten})
 
     async def _clear_memory(self) -> int:
         return sum(store.memory.clear() for store in (self._store, self._visitors_store) if store is not None)
