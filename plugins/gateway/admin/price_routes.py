@@ -9,7 +9,7 @@ from host.api import HostError, HttpProblem, Operation, PluginContext, Request, 
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX, PriceListError, PriceUpdates
-from plugins.gateway.providers.targets import Targets
+from plugins.gateway.providers.targets import PRICES_NOT_LOADED, Targets
 from plugins.gateway.telemetry.counters import Telemetry
 
 PRICES: Final = "/api/gateway/prices"
@@ -18,7 +18,8 @@ RECENT: Final = timedelta(days=1)
 NAMES_SHOWN: Final = 5
 NOTICES_SHOWN: Final = 20
 _STATE: Final = {200: "The prices in use"}
-_CHANGED: Final = _STATE | {422: "The list cannot be fetched or read; nothing has changed"}
+_RESET: Final = _STATE | {503: "A worker or Postgres does not answer"}
+_CHANGED: Final = _RESET | {422: "The list cannot be fetched or read; nothing has changed"}
 
 
 class PriceRoutes:
@@ -43,6 +44,9 @@ class PriceRoutes:
     async def show(self, request: Request) -> Response:
         """The lists, in the order in which they count."""
         self._ctx.require_admin(request.scope)
+        return await self._state()
+
+    async def _state(self, *warnings: str) -> Response:
         await self.recall()
         updates = self._updates
         lists: list[dict[str, object]] = [{"kind": "installed", "source": f"genai-prices {updates.package}"}]
@@ -56,7 +60,7 @@ class PriceRoutes:
         notices = await updates.notices()
         if len(notices) > NOTICES_SHOWN:
             notices[NOTICES_SHOWN:] = [f"The price lists have {len(notices) - NOTICES_SHOWN} more such faults."]
-        if warning := " ".join([self._warning(unpriced), *notices]).strip():
+        if warning := " ".join(filter(None, [*warnings, self._warning(unpriced), *notices])):
             document["warning"] = warning
         return json_response(document, headers={"Cache-Control": "no-store"})
 
@@ -64,7 +68,7 @@ class PriceRoutes:
     async def update(self, request: Request) -> Response:
         """Load the newest list."""
         self._ctx.require_admin(request.scope)
-        return await self._changed(request, self._updates.update())
+        return await self._changed(self._updates.update())
 
     @Operation(
         "PUT",
@@ -78,13 +82,14 @@ class PriceRoutes:
         """Load the list in the body."""
         self._ctx.require_admin(request.scope)
         content = await request.body(LIST_BYTES_MAX)
-        return await self._changed(request, self._updates.load("own", "the uploaded file", content))
+        return await self._changed(self._updates.load("own", "the uploaded file", content))
 
-    @Operation("DELETE", PRICES, "Go back to the prices of the installed package", responses=_STATE, admin=True)
+    @Operation("DELETE", PRICES, "Delete the uploaded and the downloaded list", responses=_RESET, admin=True)
     async def reset(self, request: Request) -> Response:
-        """Forget the loaded lists."""
+        """Delete the stored lists."""
         self._ctx.require_admin(request.scope)
-        return await self._changed(request, self._updates.reset())
+        warning = "The prices of the file in price_updates.file still apply." if self._updates.has_file else ""
+        return await self._changed(self._updates.reset(), warning)
 
     async def check(self) -> None:
         """A health check: every model and count in use has a price, and the prices are up to date."""
@@ -101,12 +106,12 @@ class PriceRoutes:
                     day_end = datetime.combine(line.day + timedelta(days=1), datetime.min.time(), UTC)
                     self._used[line.model] = max(self._used.get(line.model, 0), min(day_end, now).timestamp())
 
-    async def _changed(self, request: Request, change: Awaitable[None]) -> Response:
+    async def _changed(self, change: Awaitable[None], warning: str = "") -> Response:
         try:
             await change
         except PriceListError as error:
             raise HttpProblem(422, str(error)) from None
-        return await self.show(request)
+        return await self._state(warning)
 
     def _unpriced(self) -> list[str]:
         targets, since = self._targets(), time.time() - RECENT.total_seconds()
@@ -114,6 +119,8 @@ class PriceRoutes:
         return sorted(name for name in recent if not targets.price_of(name).is_known)
 
     def _warning(self, unpriced: list[str]) -> str:
+        if self._targets().awaits_prices:
+            return f"{PRICES_NOT_LOADED} {self._updates.fault or 'It waits for Postgres.'}"
         more = f" and {len(unpriced) - NAMES_SHOWN} more" if len(unpriced) > NAMES_SHOWN else ""
         models = f"The price is unknown for {', '.join(unpriced[:NAMES_SHOWN])}{more}. {REMEDY}" if unpriced else ""
         return " ".join(filter(None, (models, self._unknown_counts(), self._updates.fault)))

@@ -22,6 +22,7 @@ from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Malformed
 from plugins.gateway.providers.provider import Provider
+from plugins.gateway.providers.targets import PRICES_NOT_LOADED
 from plugins.gateway.upstream.provider_models import LIST_BYTES_MAX, LIST_PATHS, names_in
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import failure_of, read_body
@@ -71,17 +72,20 @@ async def check_provider(name: str, test: ProviderTest, current: Generation, sha
     The result describes the first failure. `failed_keys` counts from 1, in the order of the configuration.
 
     Raises:
-        HttpProblem: 404 there is no such provider, 422 it has no list of models.
+        HttpProblem: 404 there is no such provider, 422 it has no list of models, 503 the prices are not loaded.
     """
     provider = current.targets.providers.get(name)
     if provider is None:
         raise HttpProblem(404, "there is no provider of this name")
     if not test.model and provider.dialect not in LIST_PATHS:
         raise HttpProblem(422, f"{name} has no list of models: enter a model")
+    if test.model and current.targets.awaits_prices and not provider.is_simulated:
+        raise HttpProblem(503, f"{PRICES_NOT_LOADED} Try again later.")
     outcomes: dict[int, _Passed | ApiError] = {}
 
     async def ask_with(index: int) -> None:
-        own = generation(_for_one_attempt(current.settings, provider, index), shared)
+        settings = _for_one_attempt(current.settings, provider, index)
+        own = generation(settings, shared, price_list=current.targets.price_list)
         alone = own.targets.providers[name]
         outcomes[index] = await (_ask_model(own, name, test) if test.model else _ask_for_list(shared, alone))
 

@@ -280,10 +280,12 @@ class Api:
             self._check_body(exchange, body)
         name = exchange.model
         route = self._targets.resolve(name) if exchange.is_stranger else await self.search.resolve(name)
+        self._targets.require_prices(route)
         route = self._admission.check(key, exchange.model, route, exchange.scope, headers)
         if self._settings.litellm_requests and ("fallbacks" in body or "disable_fallbacks" in body):
             check = partial(self._admission.check, key, scope=exchange.scope, headers=headers)
             route = with_own_fallbacks(route, body, lambda other: check(other, self._targets.resolve(other)))
+            self._targets.require_prices(route)
             raw = normal_form(body)
         self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
         if exchange.endpoint == "messages" and "tools" in body:

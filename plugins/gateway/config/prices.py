@@ -13,6 +13,18 @@ from plugins.gateway.core.truth_values import refuse_truth_value
 
 _CLOCK: Final = r"([01]\d|2[0-3]):[0-5]\d"
 Usd = Annotated[float, Field(ge=0, allow_inf_nan=False), BeforeValidator(refuse_truth_value)]
+_USUAL_USD_MIN: Final = 0.001
+_USUAL_USD_MAX: Final = 1000
+"""All published prices for a million tokens lie between these two, and their millionths lie below."""
+
+
+def doubt_about(usd: float) -> str:
+    """Why a price for a million tokens seems to have another unit, or "" if it is a usual one."""
+    if 0 < usd < _USUAL_USD_MIN:
+        return f"{usd:g} looks like the price of one token — prices are per million tokens, so write {usd * 1e6:g}"
+    if usd > _USUAL_USD_MAX:
+        return f"{usd:,.0f} US dollars per million tokens is far above all published prices — check its unit"
+    return ""
 
 
 class TokenPrices(Part):
@@ -82,7 +94,9 @@ class PriceUpdateSettings(Part):
     url: Url | None = Field(
         default=None, description="The address of the price list. By default that of the package genai-prices."
     )
-    file: str = Field(default="", description="A file with the price list, instead of an address.")
+    file: str = Field(
+        default="", description="A file with the price list, instead of an address. Each start and reload reads it."
+    )
 
     @model_validator(mode="after")
     def _has_one_source(self) -> Self:

@@ -1,7 +1,7 @@
 """Finds what an operator's price list says without effect, and the tokens that it makes free by leaving a price out.
 
 A provider's entry with `api_pattern` comes from a published list, which may be newer than the installed package.
-These checks skip it.
+These checks skip it, except for the size of its prices for input and output.
 """
 
 import dataclasses
@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from plugins.gateway.config.prices import doubt_about
 from plugins.gateway.providers.partial_prices import given_in, sides_left_out
 from plugins.gateway.providers.price_list import PriceList, entries_in
 
@@ -45,7 +46,35 @@ def check_list(content: bytes, sellers: Sequence["Provider"], others: PriceList)
         for index, model in enumerate(seller.models):
             texts = [*_mismatch(seller, index, others), *_gaps(seller, model, others)]
             notices += [Notice(f"{_shown(model.id)}: {text}") for text in texts]
-    return notices
+    return notices + [Notice(f"{text}.") for text in unusual_prices(sellers)]
+
+
+def unusual_prices(sellers: Sequence["Provider"]) -> Iterator[str]:
+    """For each model with a price that seems to have another unit, a text about the first such price."""
+    for seller in sellers:
+        for model in seller.models:
+            for name, usd in _prices_per_million(model):
+                # The cheapest published prices of the prompt cache are close to the limit.
+                is_checked = not seller.api_pattern or name in ("input_mtok", "output_mtok")
+                if is_checked and (doubt := doubt_about(usd)):
+                    yield f"{_shown(model.id)}: {name} {doubt}"
+                    break
+
+
+def _prices_per_million(model: "ModelInfo") -> Iterator[tuple[str, float]]:
+    """The names and amounts of all periods, variants and steps."""
+    from genai_prices.types import TieredPrices
+
+    periods = [each.prices for each in model.prices] if isinstance(model.prices, list) else [model.prices]
+    periods += [each.prices for each in model.price_variants or ()]
+    for prices in periods:
+        for name, price in given_in(prices).items():
+            if not name.endswith(("_mtok", "_mchars")):
+                continue
+            amounts = (
+                [price.base, *(step.price for step in price.tiers)] if isinstance(price, TieredPrices) else [price]
+            )
+            yield from ((name, float(amount)) for amount in amounts)
 
 
 def _repeated_members(content: bytes) -> list[Notice]:

@@ -119,6 +119,10 @@ class NoPrices(PriceList):
         return ()
 
 
+class AwaitedPrices(PriceList):
+    """Stands in while a stored list or the named file is not loaded. No request is billed by it."""
+
+
 INSTALLED: Final = PriceList()
 
 

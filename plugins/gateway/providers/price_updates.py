@@ -1,28 +1,33 @@
-"""Loads new prices, on command or by a timer, and brings them to every worker and host.
+"""Keeps a worker's prices equal to the stored lists and the named file, and loads new ones on command or by a timer.
 
-There are two lists: the operator's `own`, which was uploaded, and the one `fetched` from the configured source.
-Postgres has them for all hosts. Each host also keeps them in files, so that it starts with the right prices when
-Postgres is away or switched off.
+The operator's `own` list comes first. The `fetched` list follows: the file that `price_updates.file` names, or else
+the last download. The file is never stored, so each host reads its own.
 """
 
-import os
 import time
 from collections.abc import Callable
-from contextlib import aclosing, suppress
 from importlib.metadata import version
-from pathlib import Path
-from secrets import token_hex
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
-import httpx
 import trio
 from packaging.version import Version
-from pydantic import TypeAdapter
 
-from host.api import HostError, PluginContext, SideJob, next_tick, open_client
+from host.api import HttpProblem, PluginContext, SideJob, next_tick
 from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.providers.list_checks import Notice, check_list
-from plugins.gateway.providers.price_list import PriceList, read_price_list
+from plugins.gateway.providers.price_list import AwaitedPrices, PriceList
+from plugins.gateway.providers.price_sources import LIST_BYTES_MAX as LIST_BYTES_MAX
+from plugins.gateway.providers.price_sources import (
+    NoSuchFile,
+    ParsedList,
+    download,
+    parse_list,
+    parse_new_list,
+    read_named_file,
+)
+from plugins.gateway.providers.price_store import KINDS, FolderStore, PostgresStore, PriceStore, last_seen
+from plugins.gateway.providers.price_store import Loaded as Loaded
+from plugins.gateway.providers.price_store import PriceListError as PriceListError
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
@@ -30,40 +35,17 @@ if TYPE_CHECKING:
 
     from host.api import Postgres
 
-LIST_BYTES_MAX: Final = 16 * 2**20
-FETCH_S_MAX: Final = 20.0
 FOLLOW_INTERVAL_S: Final = 5.0
-"""How often a process asks Postgres for a list that another host has loaded."""
+"""How often a process asks the store for a list that another host has loaded."""
+AWAIT_INTERVAL_S: Final = 0.5
+"""How often it tries while requests are refused, because a list is not loaded."""
 RETRY_S: Final = 300.0
 """The timer's longest pause after a failure."""
-_OTHERS: Final = """
-SELECT kind, source, at, content, package FROM gateway.price_list WHERE (kind, at) NOT IN (('own', %s), ('fetched', %s))
-"""
-_STORE: Final = """
-INSERT INTO gateway.price_list (kind, source, at, content, package) VALUES (%s, %s, %s, %s, %s) ON CONFLICT (kind)
-    DO UPDATE SET source = excluded.source, at = excluded.at, content = excluded.content, package = excluded.package
-"""
-
-
-class PriceListError(HostError):
-    """A price list cannot be had or read. The prices stay as they were."""
-
-
-class Loaded(NamedTuple):
-    """A list as it is stored. `at` is when it was loaded, in Unix seconds. Without content there is no list."""
-
-    source: str = ""
-    at: float = 0.0
-    content: bytes = b""
-    package: str = "0"
-    """The version of `genai-prices` that was installed then."""
-
-
-_FILE: Final = TypeAdapter(Loaded)
+_NO_LIST: Final = ParsedList(Loaded(), [])
 
 
 class PriceUpdates:
-    """`use` gets the prices after each change. `loaded` and `providers` have each list by its kind."""
+    """`use` gets the prices after each change."""
 
     def __init__(
         self,
@@ -74,196 +56,267 @@ class PriceUpdates:
         use: Callable[[PriceList], None],
     ) -> None:
         self._ctx = ctx
-        self._postgres = postgres
+        self._store: PriceStore = FolderStore(ctx) if postgres is None else PostgresStore(ctx, postgres)
         self._workers = workers
         self._settings = settings
         self._use = use
         self._lock = trio.Lock()
+        self._stored = dict.fromkeys(KINDS, _NO_LIST)
+        self._is_store_open = False
+        self._awaits_store = True
+        self._file: ParsedList | None = None
+        self._awaits_file = False
+        self._file_read_at = 0.0
+        self._file_has_changed = trio.Event()
         self._retry_at = 0.0
         self._faults: dict[str, str] = {}
-        self._parsed: dict[str, bytes] = {}
-        """The content that each list of `providers` was read from."""
+        """By the kind of a stored list, or for "file" or "timer"."""
         self.package = version("genai-prices")
-        self.loaded = {"own": Loaded(), "fetched": Loaded()}
-        self.providers: dict[str, list[Provider]] = {"own": [], "fetched": []}
         workers.register("follow prices", self.follow)
+        workers.register("read price file", self._follow_file)
+
+    @property
+    def loaded(self) -> dict[str, Loaded]:
+        """The lists in use, by their kind."""
+        return {kind: each.loaded for kind, each in self._in_use().items()}
+
+    @property
+    def providers(self) -> dict[str, list["Provider"]]:
+        """The providers in the lists in use, by the list's kind."""
+        return {kind: each.providers for kind, each in self._in_use().items()}
+
+    @property
+    def has_file(self) -> bool:
+        """Whether the named file is in use."""
+        return self._file is not None
+
+    @property
+    def is_loaded(self) -> bool:
+        """Whether the gateway knows its prices. Until then it asks no real provider."""
+        return not self._awaits_store and not self._awaits_file
 
     @property
     def fault(self) -> str:
         """Why the prices may be out of date."""
-        return " ".join(filter(None, self._faults.values()))
+        return " ".join(self._faults.values())
 
     @property
     def is_outdated(self) -> bool:
-        """Whether the package was upgraded after the last fetch."""
-        return Version(self.loaded["fetched"].package) < Version(self.package)
+        """Whether the package was upgraded after the last download. A named file is never outdated."""
+        return self._file is None and Version(self._stored["fetched"].loaded.package) < Version(self.package)
 
     async def run(self, may_load_later: bool, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Take over the stored lists, then follow other hosts and the timer until cancelled."""
+        """Load the lists, then follow other hosts and the timer until cancelled.
+
+        `may_load_later` has no effect: the gateway always starts, and refuses what it cannot bill yet.
+        """
         outage = SideJob(self._ctx.log, "prices are not updated now")
-        for kind in self.loaded:
-            try:
-                await self._take(kind, _FILE.validate_json(await trio.Path(self._path(kind)).read_bytes()))
-            except FileNotFoundError:
-                pass
-            except (OSError, ValueError):
-                command = "quartet gateway prices update" + (" --file" if kind == "own" else "")
-                self._faults[kind] = f"{self._path(kind).name} in the data folder is damaged. Run `{command}`."
-        if not may_load_later:
-            with outage:
-                await self.follow()
-        task_status.started()
-        while True:
-            await next_tick(FOLLOW_INTERVAL_S)
-            with outage:
-                await self.follow()
-                await self._update_if_due()
+        await self._load_file()
+        with outage:
+            await self.follow()
+        if self._awaits_store and await trio.to_thread.run_sync(self._had_no_lists, limiter=self._ctx.threads):
+            self._awaits_store = False
+        self._renew()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._spread_file)
+            task_status.started()
+            while True:
+                await next_tick(FOLLOW_INTERVAL_S if self.is_loaded else AWAIT_INTERVAL_S)
+                if self._awaits_file:
+                    await self._load_file()
+                with outage:
+                    await self.follow()
+                    await self._update_if_due()
+
+    def read_file(self) -> None:
+        """Use the file that the settings name now. This blocks, so that a reload ends with the new prices in use."""
+        self._take_file(self._read_file())
 
     async def update(self) -> None:
-        """Load the list from the configured source. Raises `PriceListError` or `ServiceError`."""
-        from genai_prices.update_prices import DEFAULT_UPDATE_URL
-
+        """Load the list from the configured source. Raises like `load`."""
         settings = self._settings()
-        source = settings.file or (DEFAULT_UPDATE_URL if settings.url is None else str(settings.url.shown()))
-        try:
-            with trio.fail_after(FETCH_S_MAX):
-                if settings.file:
-                    async with await trio.open_file(settings.file, "rb") as file:
-                        content = await file.read(LIST_BYTES_MAX + 1)
-                else:
-                    content = await _download(DEFAULT_UPDATE_URL if settings.url is None else settings.url.reveal())
-        except (OSError, httpx.HTTPError, httpx.InvalidURL, trio.TooSlowError) as error:
-            remedy = "Check plugins.gateway.price_updates, or load a file with `quartet gateway prices update --file`."
-            raise PriceListError(f"Cannot get {source}: {str(error) or 'no answer in time'}. {remedy}") from None
-        await self.load("fetched", source, content)
+        if not settings.file:
+            await self.load("fetched", *await download(settings))
+            return
+        await self._workers.require_all()
+        await self._read_file_again()
+        failures = await self._workers.change_others("read price file")
+        if failure := next(filter(None, failures), ""):
+            raise HttpProblem(503, f"Another worker keeps its old prices. {failure}")
 
     async def load(self, kind: str, source: str, content: bytes) -> None:
-        """Check a list, store it, and use it in all workers. Raises `PriceListError` or `ServiceError`."""
-        if len(content) > LIST_BYTES_MAX:
-            raise PriceListError(f"{source} has more than {LIST_BYTES_MAX >> 20} MiB.")
-        providers = await self._read(source, content)
-        if not any(provider.models for provider in providers):
-            raise PriceListError(f"{source} lists no model.")
-        for notice in await self._check(kind, content, providers):
-            if notice.refuses:
-                raise PriceListError(f"{source} was not loaded. {notice.text}")
-        await self._publish(kind, Loaded(source, time.time(), content, self.package), providers)
+        """Check a list, store it, and use it in all workers.
 
-    async def notices(self) -> list[str]:
-        """What the lists in use say without effect. A list that an earlier release has stored may have any fault."""
-        notices: list[Notice] = []
-        for kind, providers in self.providers.items():
-            if providers:
-                notices += await self._check(kind, self._parsed[kind], providers)
-        return [notice.text for notice in notices]
-
-    async def _check(self, kind: str, content: bytes, providers: list["Provider"]) -> list[Notice]:
-        others = PriceList(self.providers["fetched"]) if kind == "own" else PriceList()
-        return await trio.to_thread.run_sync(check_list, content, providers, others, limiter=self._ctx.threads)
+        Raises:
+            PriceListError, ServiceError: the list is refused, or cannot be stored.
+            HttpProblem: 503, a worker does not answer.
+        """
+        providers = await trio.to_thread.run_sync(parse_new_list, source, content, limiter=self._ctx.threads)
+        await self._publish({kind: ParsedList(Loaded(source, time.time(), content, self.package), providers)})
 
     async def reset(self) -> None:
-        """Go back to the prices of the installed package."""
-        for kind in self.loaded:
-            await self._publish(kind, Loaded(at=time.time(), package=self.package), [])
+        """Delete the stored lists. Raises like `load`."""
+        deleted = ParsedList(Loaded(at=time.time(), package=self.package), [])
+        await self._publish(dict.fromkeys(KINDS, deleted))
+
+    async def notices(self) -> list[str]:
+        """What the lists say without effect. A list that an earlier release has stored may have any fault."""
+        notices: list[Notice] = []
+        in_use = self._in_use()
+        for kind, (loaded, providers) in in_use.items():
+            others = PriceList(in_use["fetched"].providers) if kind == "own" else PriceList()
+            if providers:
+                checked = (loaded.content, providers, others)
+                notices += await trio.to_thread.run_sync(check_list, *checked, limiter=self._ctx.threads)
+        if self.has_file and self._stored["fetched"].providers:
+            text = f"The stored list from {self._stored['fetched'].loaded.source} applies again if the named file goes."
+            notices.append(Notice(f"{text} `quartet gateway prices reset` deletes all stored lists."))
+        return [notice.text for notice in notices]
 
     async def follow(self) -> None:
-        """Take over the lists in Postgres that have changed."""
+        """Take over the stored lists that have changed. Raises `ServiceError` while Postgres is away."""
         async with self._lock:
-            known = self.loaded["own"].at, self.loaded["fetched"].at
-            rows = [] if self._postgres is None else await self._postgres.fetch_all(_OTHERS, known)
-            for kind, source, at, content, package in rows:
-                await self._take(kind, loaded := Loaded(source, at, bytes(content), package))
-                # Postgres has the list, so the file is only a spare.
-                with suppress(OSError):
-                    await self._keep(kind, loaded)
+            if not self._is_store_open:
+                await self._store.open()
+                self._is_store_open = True
+            found = {kind: await self._read_stored(kind) for kind in KINDS}
+            if self._awaits_store or any(found[kind] is not self._stored[kind] for kind in KINDS):
+                self._stored = found
+                self._awaits_store = False
+                self._renew()
 
-    async def _update_if_due(self) -> None:
-        interval_s, now = self._settings().interval, time.time()
-        due_at = now if self.is_outdated else self.loaded["fetched"].at + interval_s
-        if interval_s and self._ctx.siblings.is_leader and now >= max(due_at, self._retry_at):
-            try:
-                await self.update()
-            except PriceListError as error:
-                self._faults["fetched"] = f"The timer cannot update the prices. {error}"
-                self._retry_at = now + min(interval_s, RETRY_S)
-                self._ctx.log.warning("the prices were not updated", error=str(error))
-        elif not interval_s and self._retry_at:
-            self._faults["fetched"], self._retry_at = "", 0.0
-
-    async def _publish(self, kind: str, loaded: Loaded, providers: list["Provider"]) -> None:
-        async with self._lock:
-            if self._postgres is not None:
-                await self._postgres.execute(_STORE, (kind, *loaded))
-            try:
-                await self._keep(kind, loaded)
-            except OSError as error:
-                if self._postgres is None:
-                    raise PriceListError(f"Cannot store the prices in the data folder: {error.strerror}.") from None
-            self._apply(kind, loaded, providers)
-        await self._workers.call_others("follow prices")
-
-    async def _take(self, kind: str, loaded: Loaded) -> None:
+    async def _read_stored(self, kind: str) -> ParsedList:
+        """A list that cannot be used counts as none, and leaves a fault."""
+        known = self._stored[kind]
         try:
-            self._apply(kind, loaded, await self._read(loaded.source, loaded.content) if loaded.content else [])
+            loaded = await self._store.read(kind, known.loaded)
+        except PriceListError as error:
+            self._faults[kind] = str(error)
+            return _NO_LIST
+        if not loaded.at:
+            self._faults.pop(kind, None)
+            return _NO_LIST
+        if loaded.at == known.loaded.at:
+            return known
+        self._end_faults(kind)
+        if not loaded.content:
+            return ParsedList(loaded, [])
+        try:
+            source, content = loaded.source, loaded.content
+            providers = await trio.to_thread.run_sync(parse_list, source, content, limiter=self._ctx.threads)
         except PriceListError as error:
             # Another host may have a newer version of the package.
             self._faults[kind] = f"This host cannot use the stored prices. {error} Upgrade the package genai-prices."
-            self.loaded[kind] = loaded
+            providers = []
+        return ParsedList(loaded, providers)
 
-    def _apply(self, kind: str, loaded: Loaded, providers: list["Provider"]) -> None:
-        self.loaded[kind], self.providers[kind], self._faults[kind] = loaded, providers, ""
-        self._parsed[kind] = loaded.content
-        own, fetched = self.providers["own"], self.providers["fetched"]
-        self._use(PriceList(own, outdated=fetched) if self.is_outdated else PriceList(own, fetched))
+    def _end_faults(self, kind: str) -> None:
+        """The store has a new list of this kind."""
+        self._faults.pop(kind, None)
+        if kind == "fetched":
+            self._faults.pop("timer", None)
 
-    def _path(self, kind: str) -> Path:
-        return _file_of(self._ctx.shared_dir, kind)
+    def _had_no_lists(self) -> bool:
+        """Whether Postgres had no list when this host last read it. Such a host keeps serving without Postgres."""
+        seen = [last_seen(self._ctx.shared_dir, kind, in_postgres=True) for kind in KINDS]
+        return all(each is not None and not each.content for each in seen)
 
-    async def _read(self, source: str, content: bytes) -> list["Provider"]:
+    async def _publish(self, lists: dict[str, ParsedList]) -> None:
+        await self._workers.require_all()
+        async with self._lock:
+            for kind, parsed in lists.items():
+                await self._store.write(kind, parsed.loaded)
+                self._stored[kind] = parsed
+                self._end_faults(kind)
+                self._renew()
+        await self._workers.change_others("follow prices")
+
+    def _read_file(self) -> ParsedList | PriceListError | None:
+        """The named file's list, or why it cannot be used. None if the settings name no file."""
+        path = self._settings().file
         try:
-            return await trio.to_thread.run_sync(read_price_list, content, limiter=self._ctx.threads)
-        except ValueError as error:
-            raise PriceListError(f"{source} is not a price list in the format of genai-prices: {error}.") from None
+            return read_named_file(path, self._file) if path else None
+        except PriceListError as error:
+            return error
 
-    async def _keep(self, kind: str, loaded: Loaded) -> None:
-        await trio.to_thread.run_sync(_replace, self._path(kind), _FILE.dump_json(loaded), limiter=self._ctx.threads)
+    async def _load_file(self) -> None:
+        """`read_file` in a thread."""
+        self._take_file(await self._read_file_in_thread())
 
+    async def _read_file_in_thread(self) -> ParsedList | PriceListError | None:
+        while True:
+            settings = self._settings()
+            found = await trio.to_thread.run_sync(self._read_file, limiter=self._ctx.threads)
+            # A reload may have read another file meanwhile.
+            if settings is self._settings():
+                return found
 
-def stored_price_list(folder: Path) -> PriceList:
-    """The installed list, and those of which the plugin's folder has a usable copy."""
-    lists = []
-    for kind in ("own", "fetched"):
-        with suppress(OSError, ValueError):
-            loaded = _FILE.validate_json(_file_of(folder, kind).read_bytes())
-            lists.append(read_price_list(loaded.content))
-    return PriceList(*lists)
+    async def _read_file_again(self) -> None:
+        """Like `_load_file`, but a file that cannot be used raises `PriceListError` and changes nothing."""
+        found = await self._read_file_in_thread()
+        if isinstance(found, PriceListError):
+            raise found
+        self._take_file(found)
 
+    async def _follow_file(self) -> str:
+        """Read the file because another worker has. Returns why it cannot be used, or ""."""
+        try:
+            await self._read_file_again()
+        except PriceListError as error:
+            return str(error)
+        return ""
 
-def _file_of(folder: Path, kind: str) -> Path:
-    return folder / f"{kind}-prices.json"
+    def _take_file(self, found: ParsedList | PriceListError | None) -> None:
+        was_loaded, providers_before = self.is_loaded, self._in_use()["fetched"].providers
+        self._file = found if isinstance(found, ParsedList) else None
+        self._file_read_at = time.time()
+        # A site may start before another program has written the file for the first time.
+        self._awaits_file = isinstance(found, PriceListError) and not isinstance(found, NoSuchFile)
+        self._faults.pop("file", None)
+        if isinstance(found, PriceListError):
+            self._faults["file"] = str(found)
+        elif found is not None:
+            self._faults.pop("timer", None)
+        has_changed = self._in_use()["fetched"].providers is not providers_before
+        if has_changed or self.is_loaded != was_loaded:
+            self._renew()
+        if has_changed and self.has_file:
+            self._file_has_changed.set()
 
+    async def _spread_file(self) -> None:
+        """A worker that replaces a dead one reads the file as it is now. The others must not keep older prices."""
+        while True:
+            await self._file_has_changed.wait()
+            self._file_has_changed = trio.Event()
+            await self._workers.call_others("read price file")
 
-async def _download(url: str) -> bytes:
-    """The body, cut soon after `LIST_BYTES_MAX`."""
-    content = bytearray()
-    async with open_client(follow_redirects=True) as client, client.stream("GET", url) as answer:
-        if not answer.is_success:
-            raise httpx.HTTPError(f"status {answer.status_code}")
-        async with aclosing(answer.aiter_bytes()) as parts:  # type: ignore[type-var]  # It is a generator.
-            async for part in parts:
-                content += part
-                if len(content) > LIST_BYTES_MAX:
-                    break
-    return bytes(content)
+    async def _update_if_due(self) -> None:
+        interval_s, now = self._settings().interval, time.time()
+        if not interval_s:
+            self._faults.pop("timer", None)
+            self._retry_at = 0.0
+        elif self._ctx.siblings.is_leader and now >= max(self._due_at(interval_s), self._retry_at):
+            try:
+                await self.update()
+            except (PriceListError, HttpProblem) as error:
+                reason = error.detail if isinstance(error, HttpProblem) else str(error)
+                self._faults["timer"] = f"The timer cannot update the prices. {reason}"
+                self._retry_at = now + min(interval_s, RETRY_S)
+                self._ctx.log.warning("the prices were not updated", error=reason)
 
+    def _due_at(self, interval_s: float) -> float:
+        if self._settings().file:
+            return self._file_read_at + interval_s if self.has_file else 0.0
+        return 0.0 if self.is_outdated else self._stored["fetched"].loaded.at + interval_s
 
-def _replace(path: Path, content: bytes) -> None:
-    draft = path.with_suffix(f".{token_hex(4)}")
-    try:
-        with draft.open("wb") as file:
-            file.write(content)
-            file.flush()
-            os.fsync(file.fileno())
-        draft.replace(path)
-    finally:
-        draft.unlink(missing_ok=True)
+    def _in_use(self) -> dict[str, ParsedList]:
+        return {"own": self._stored["own"], "fetched": self._file or self._stored["fetched"]}
+
+    def _renew(self) -> None:
+        own, fetched = self.providers["own"], self.providers["fetched"]
+        if not self.is_loaded:
+            self._use(AwaitedPrices())
+        elif self.is_outdated:
+            self._use(PriceList(own, outdated=fetched))
+        else:
+            self._use(PriceList(own, fetched))

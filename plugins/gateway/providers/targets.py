@@ -38,7 +38,7 @@ from plugins.gateway.core.rests import Rest
 from plugins.gateway.core.routing import Candidate, PeakEwma, Strategy, order
 from plugins.gateway.core.usage import Price
 from plugins.gateway.providers.names import Names, canonical, not_found, published_as
-from plugins.gateway.providers.price_list import INSTALLED, PriceList
+from plugins.gateway.providers.price_list import INSTALLED, AwaitedPrices, PriceList
 from plugins.gateway.providers.provider import Provider, provider_of
 from plugins.gateway.providers.tariffs import ListedTariff, OwnTariff, Tariff
 from plugins.gateway.simulated.server import SimulatedProvider
@@ -48,6 +48,7 @@ TARGETS_MAX: Final = 2000
 _NO_MODEL: Final = re.compile(r"[\x00-\x1f\x7f]|(?:^|[/\\])\.\.?(?:[/\\]|$)")
 """Invalid in model names: control characters, and path traversal that an upstream might follow."""
 SWITCHED_OFF: Final = "is switched off"
+PRICES_NOT_LOADED: Final = "The gateway has not loaded its price lists yet, so it asks no provider."
 AZURE_MEDIA_VERSION: Final = "2025-04-01-preview"
 """Images and audio came late to Azure's v1 API. This version has gpt-image and gpt-4o-transcribe."""
 
@@ -304,6 +305,7 @@ class Targets:
             for name in same:
                 self.providers[name].lease = before.providers[name].lease
         self.has_real_providers = bool(self.providers)
+        self.awaits_prices = self.has_real_providers and isinstance(price_list, AwaitedPrices)
         mode = settings.simulated.enabled
         self.offers_simulated = bool(simulated) and (mode == "on" or (mode == "auto" and not self.has_real_providers))
         for each in simulated:
@@ -351,6 +353,11 @@ class Targets:
         if target.route is None:
             target.route = Route(target.name, (Member(target),), overrides=self._overrides({target.name: []}))
         return target.route
+
+    def require_prices(self, route: Route) -> None:
+        """Raise `ApiError` 503 if a request on this route would be billed before the price lists are loaded."""
+        if self.awaits_prices and not route.is_simulated:
+            raise ApiError(503, "prices_unavailable", f"{PRICES_NOT_LOADED} Try again later.", retry_after_s=2)
 
     def confines(self, route: Route) -> bool:
         """Whether `direct_models` keeps clients from some models of the route's providers."""

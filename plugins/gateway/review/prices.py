@@ -5,7 +5,7 @@ from datetime import date
 from typing import Final
 
 from host.api import Remark
-from plugins.gateway.config.prices import PriceRule, PriceSettings
+from plugins.gateway.config.prices import PriceRule, PriceSettings, TokenPrices, doubt_about
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.providers.price_list import REMEDY
@@ -25,6 +25,9 @@ def review_prices(settings: Settings, models: KnownModels) -> Iterator[Remark]:
             yield Remark(("prices", name), "no client can ask for this model: no group has it, nor does direct_models")
         yield from _free_tokens(name, price, targets, models)
         yield from _rules(name, price.when)
+        yield from _unusual(("prices", name), price)
+    if doubt := doubt_about(settings.simulated.price_per_million):
+        yield Remark(("simulated", "price_per_million"), doubt)
     yield from _unpriced(settings, models)
 
 
@@ -55,10 +58,17 @@ def _free_tokens(name: str, price: PriceSettings, targets: list[str], models: Kn
 def _rules(name: str, rules: tuple[PriceRule, ...]) -> Iterator[Remark]:
     for index, rule in enumerate(rules):
         key = ("prices", name, "when", index)
+        yield from _unusual(key, rule)
         if rule.tier and rule.tier not in _TIERS:
             yield Remark((*key, "tier"), f'the gateway knows no tier "{rule.tier}"{suggestion(rule.tier, _TIERS)}')
         if any(_covers(later, rule) for later in rules[index + 1 :]):
             yield Remark(key, "it has no effect, because a later rule applies to all its requests — move it to the end")
+
+
+def _unusual(key: tuple[str | int, ...], prices: TokenPrices) -> Iterator[Remark]:
+    for name in TokenPrices.model_fields:
+        if doubt := doubt_about(getattr(prices, name) or 0):
+            yield Remark((*key, name), doubt)
 
 
 def _covers(wide: PriceRule, narrow: PriceRule) -> bool:
