@@ -355,6 +355,8 @@ MOVED_NAMES: Final = {
     "plugins.gateway.litellm.conversion:grants": "quartet.former.gateway",
     "plugins.gateway.litellm.source:Source.remarks": "quartet.former.gateway",
     "plugins.gateway.telemetry.counters:Telemetry.provider_p99_ms": "quartet.former.gateway",
+    "plugins.gateway.providers.price_updates:FETCH_S_MAX": "plugins.gateway.providers.price_sources",
+    "plugins.gateway.providers.price_updates:stored_price_list": "quartet.former.gateway",
     "plugins.gateway.providers.published_prices:LONG_PROMPT_TOKENS": "quartet.former.gateway",
     "plugins.gateway.providers.published_prices:TOKENS": "plugins.gateway.providers.tariffs:SAMPLE_TOKENS",
     "plugins.gateway.providers.published_prices:Tier": "plugins.gateway.core.usage",

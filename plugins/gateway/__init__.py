@@ -78,6 +78,7 @@ def quartet_info() -> PluginInfo:
         requires_api="1.7",
         services_of=_services,
         review=review_settings,
+        reads_files=lambda config: bool(config.price_updates.file),
         redis_rights=(
             RedisRights(
                 "~quartet:gateway:*",

@@ -145,7 +145,7 @@ class Gateway:
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
         self.request_log.observers, self.telemetry.on_charge = self.observers, self._charged
         self.keyed = KeyedRoutes(self.admission, self.limits)
-        self.batches = Batches(ctx, self.keyed, self.serve_v1, lambda: not self.admission.awaits_stored_keys)
+        self.batches = Batches(ctx, self.keyed, self.serve_v1, self._has_keys_and_prices)
         self._shared = SharedState(
             self.transport,
             tuple(self.simulated.values()),
@@ -247,6 +247,7 @@ class Gateway:
         self.filters.required = settings.filters
         self.filters.warn_of_gaps(self.admission)
         self._renew(settings)
+        self.price_updates.read_file()
         self.keyless.configure(settings)
         self._summary.write_as_leader()
         return True
@@ -267,7 +268,6 @@ class Gateway:
             self._renew_prices(INSTALLED)
             await nursery.start(self.keys.run, self.starts_without_postgres)
             nursery.start_soon(self._summary.run)
-            await nursery.start(self.price_updates.run, self.starts_without_postgres)
             nursery.start_soon(self.prices.recall)
             nursery.start_soon(self._responses.store.run)
             if self.settings.use_postgres:
@@ -276,6 +276,8 @@ class Gateway:
                 await nursery.start(self.mcp.run)
             await nursery.start(self.keyless.sandbox.run)
             await nursery.start(self.demo.visits.run)
+            # This comes last, because the other workers tell this one of new prices only once it is ready.
+            await nursery.start(self.price_updates.run, self.starts_without_postgres)
             nursery.start_soon(self._disconnects.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._run_sweeps)
@@ -320,6 +322,9 @@ class Gateway:
     def _review_limits(self, limits: LimitedSettings) -> Iterable[Remark]:
         models = KnownModels(self.settings, self.current.targets.price_list)
         return review_limits(limits, self.settings, models)
+
+    def _has_keys_and_prices(self) -> bool:
+        return not self.admission.awaits_stored_keys and not self.current.targets.awaits_prices
 
     def _price_of(self, name: str) -> Price:
         return self.current.targets.price_of(name)

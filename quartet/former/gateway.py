@@ -2,6 +2,8 @@
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
 from typing import Any, Final
 
 from pydantic import BaseModel
@@ -20,7 +22,9 @@ from plugins.gateway.core.usage import Price, Tier, Usage
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.litellm.model_grants import GroupedModel, ModelGrants
 from plugins.gateway.litellm.source import Source, Table
-from plugins.gateway.providers.price_list import INSTALLED
+from plugins.gateway.providers.price_list import INSTALLED, PriceList
+from plugins.gateway.providers.price_sources import parse_list
+from plugins.gateway.providers.price_store import KINDS, PriceListError, last_seen
 from plugins.gateway.providers.tariffs import Tariff, cost_by_library
 from plugins.gateway.realtime.reservations import SessionReservations
 from plugins.gateway.request_log.entries import COLUMNS, Logged
@@ -120,3 +124,14 @@ def has_lost_thoughts(turns: list[Turn]) -> bool:
 def value_warnings(given: BaseModel) -> list[str]:
     """One sentence for each name that is probably a mistake, and one for a last day in the past."""
     return sentences_of((remark for remark in review_values(given) if not remark.refuses), given)
+
+
+def stored_price_list(folder: Path) -> PriceList:
+    """The installed list, and those of which the plugin's folder has a usable copy."""
+    lists = []
+    for kind in KINDS:
+        loaded = last_seen(folder, kind, in_postgres=True) or last_seen(folder, kind, in_postgres=False)
+        if loaded is not None:
+            with suppress(PriceListError):
+                lists.append(parse_list(loaded.source, loaded.content))
+    return PriceList(*lists)

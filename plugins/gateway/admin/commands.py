@@ -189,11 +189,11 @@ def _prices(parser: ArgumentParser) -> None:
     order("show", "show the price lists, and the models without a price", lambda given: ("GET", "/prices", None))
     update = order(
         "update",
-        "load the newest prices, for all hosts",
+        "load the newest prices",
         lambda given: ("POST", "/prices/update", None) if given.file is None else ("PUT", "/prices", given.file),
     )
     update.add_argument("--file", type=_content_of, help="your own list, in the format of genai-prices; it comes first")
-    order("reset", "go back to the prices of the installed package", lambda given: ("DELETE", "/prices", None))
+    order("reset", "delete the uploaded and the downloaded list", lambda given: ("DELETE", "/prices", None))
 
 
 def _content_of(path: str) -> bytes:

@@ -99,7 +99,9 @@ class Realtime:
         for name in _REFUSED_PARAMETERS:
             if query.pop(name, exchange.model) not in (exchange.model, asked_model):
                 raise ApiError(400, "unsupported_parameter", f"Unsupported parameter: '{name}'.", param=name)
-        route = self._admission.check(key, exchange.model, self._targets().resolve(exchange.model), scope, headers)
+        route = self._targets().resolve(exchange.model)
+        self._targets().require_prices(route)
+        route = self._admission.check(key, exchange.model, route, scope, headers)
         target = None
 
         def authorize() -> Key:

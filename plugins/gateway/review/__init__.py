@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 from host.api import Remark, Surroundings
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.providers.price_updates import stored_price_list
 from plugins.gateway.review.accounts import review_accounts, review_bare_keys
 from plugins.gateway.review.features import review_features
 from plugins.gateway.review.known_models import KnownModels
+from plugins.gateway.review.price_lists import ReviewedLists
 from plugins.gateway.review.prices import review_prices
 from plugins.gateway.review.routing import review_routing
 from plugins.gateway.review.storage import review_storage
@@ -28,7 +28,9 @@ def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark
     yield from review_wildcards(settings)
     yield from review_bare_keys(settings, around)
     yield from review_features(settings, around)
-    models = KnownModels(settings, stored_price_list(around.shared_dir))
+    lists = ReviewedLists(settings, around.shared_dir)
+    yield from lists.remarks
+    models = KnownModels(settings, lists.price_list)
     yield from review_accounts(settings, models, stored)
     yield from review_routing(settings, models, around)
     yield from review_vertex(settings, models)

@@ -1,6 +1,5 @@
 """Finds the settings of features that are off, and the features that lack a package, a program or a plugin."""
 
-import os
 import shutil
 from collections.abc import Iterator
 from importlib.metadata import entry_points
@@ -29,8 +28,6 @@ def review_features(settings: Settings, around: Surroundings) -> Iterator[Remark
         yield from without_effect(settings.simulated, "*", 'while simulated.enabled is "off"', below=("simulated",))
     if settings.batches.file_bytes_max > settings.batches.files_bytes_max:
         yield from without_effect(settings.batches, "file_bytes_max", "above files_bytes_max", below=("batches",))
-    if settings.price_updates.file and not os.path.isfile(settings.price_updates.file):
-        yield Remark(("price_updates", "file"), "there is no such file, so the prices cannot be updated")
 
 
 def _clocks(clocks: ClockSettings) -> Iterator[Remark]:
