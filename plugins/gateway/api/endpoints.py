@@ -7,7 +7,7 @@ once and written in normal form. It then runs in a flight if it is cacheable, or
 import time
 from collections.abc import Mapping, Sequence
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import trio
 from cachetools import LRUCache
@@ -44,7 +44,7 @@ from plugins.gateway.budgets.refusals import check_budgets
 from plugins.gateway.cache.semantic import Probe, SemanticCache, question_of
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
-from plugins.gateway.core.cache_key import digest_of_body
+from plugins.gateway.core.cache_key import digest_of_body, narrowed_key
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import advisors_in, estimate_prompt, media_parts
@@ -71,6 +71,13 @@ MEMO_MAX: Final = 20_000
 VISITOR_STORED_BYTES_MAX: Final = 64 * 1024
 """Anybody may use the simulated models of a gateway without keys, and their responses are kept in memory."""
 SHADOWS_MAX: Final = 64
+
+
+class _Remembered(NamedTuple):
+    """A request that has passed all checks, and the `_rights_of` its key at that time."""
+
+    parsed: ParsedRequest
+    rights: object
 
 
 class Api:
@@ -101,7 +108,7 @@ class Api:
         self._check_body = shared.check_body
         self._shared = shared
         self._filters = shared.filters
-        self._memo: LRUCache[bytes, ParsedRequest] = LRUCache(MEMO_MAX)
+        self._memo: LRUCache[bytes, _Remembered] = LRUCache(MEMO_MAX)
         self._memo_sizes: set[int] = set()
         """The sizes of the remembered requests. A request of any other size is not hashed to look it up."""
         self._shadows = 0
@@ -224,7 +231,8 @@ class Api:
         controls = controls_of(exchange.headers)
         is_seen = len(exchange.raw) in self._memo_sizes and not controls.no_store
         digest = _digest(exchange, controls) if is_seen else b""
-        parsed = self._memo.get(digest) if is_seen and not controls.no_cache else None
+        remembered = self._memo.get(digest) if is_seen and not controls.no_cache else None
+        parsed = remembered.parsed if remembered is not None and remembered.rights == _rights_of(key) else None
         if parsed is not None and parsed.key is not None:
             exchange.set_request(parsed)
             allowed = self._admission.check(key, parsed.model, parsed.route, exchange.scope, exchange.headers)
@@ -269,7 +277,7 @@ class Api:
         self, exchange: Exchange, key: Key, controls: Controls, digest: bytes
     ) -> tuple[Call, ParsedRequest]:
         """Parse the body, check that the key may use what it names, and build the call."""
-        headers = exchange.headers
+        headers, rights = exchange.headers, _rights_of(key)
         if exchange.is_form:
             named_route = headers.get(b"x-quartet-route", b"").decode("latin-1")
             body, raw = read_form(exchange.raw, headers[b"content-type"], named_route)
@@ -298,6 +306,8 @@ class Api:
         ):
             raw = normal_form(body)
         cache = None if controls.no_store else self._settings.cache
+        is_canary = route.strategy == "canary"
+        sticky = place_of_caller(exchange, body) if is_canary else 0.0
         parsed = parse_request(
             exchange.endpoint,
             key.tenant,
@@ -307,13 +317,16 @@ class Api:
             headers,
             cache,
             wants_repeats=controls.wants_repeats,
+            sticky=sticky,
         )
-        if parsed.key is not None and exchange.endpoint != "responses" and not route.is_of_client:
-            # A cached response is stored under a new id, which needs the request's body.
-            self._remember(digest or _digest(exchange, controls), len(exchange.raw), parsed)
+        uses_state = names_file or touches_state(exchange.endpoint, body)
+        # The meaning of these requests depends on more than their bytes and their key's rights.
+        if parsed.key is not None and not (uses_state or is_canary or route.is_of_client):
+            self._remember(digest or _digest(exchange, controls), len(exchange.raw), _Remembered(parsed, rights))
         exchange.set_request(parsed)
         call = self._call(exchange, key, body, raw, parsed)
-        if names_file or touches_state(exchange.endpoint, body):
+        call.sticky = sticky
+        if uses_state:
             self._check_storage(key, exchange, body)
             await self._responses.prepare(call, is_visitor=self._is_visitor(key, exchange), names_file=names_file)
         return call, parsed
@@ -321,11 +334,11 @@ class Api:
     async def _deliver(
         self, exchange: Exchange, key: Key, call: Call, parsed: ParsedRequest, controls: Controls
     ) -> None:
+        if len(call.route.members) > 1 and key.is_spent:
+            call.route = free_part(call)
         if controls.only_if_cached:
             await self._only_from_cache(exchange, call, parsed, controls)
             return
-        if len(call.route.members) > 1 and key.is_spent:
-            call.route = free_part(call)
         if call.route.shadow is not None:
             self._start_shadow(call)
         if exchange.endpoint in COUNTED:
@@ -396,13 +409,21 @@ class Api:
         self, exchange: Exchange, key: bytes, call: Call, parsed: ParsedRequest, controls: Controls
     ) -> None:
         probe: Probe | None = None
+        meaning = parsed.meaning
+        if len(call.route.members) < len(parsed.route.members):
+            # The key's budget is spent. It gets the answers that it has paid for, and those of free targets stay apart.
+            if controls.no_cache:
+                self._store.memory.remove(key)
+                await self._store.forget_elsewhere(key)
+            elif await self._answered_exactly(exchange, key, call, parsed, controls):
+                return
+            key = narrowed_key(key, call.route.meaning)
+            meaning += call.route.meaning
         if not controls.no_cache:
-            hit = await self._store.find(key, now_ms(), controls.age_ms_max)
-            if hit is not None and hit[0].can_be(stream=parsed.stream):
-                await self.delivery.hit(exchange, parsed, *hit, copy=copy_for(call.state, call.body))
+            if await self._answered_exactly(exchange, key, call, parsed, controls):
                 return
             if self._semantic is not None:
-                question = question_of(call.endpoint, call.tenant, call.route.meaning, call.body)
+                question = question_of(call.endpoint, call.tenant, meaning, call.body)
                 probe = None if question is None else await self._semantic.probe(question)
                 if probe is not None and await self._answered_alike(self._semantic, probe, exchange, parsed, controls):
                     return
@@ -413,6 +434,16 @@ class Api:
         await self.delivery.shared(exchange, key, call, parsed, single_flight=self._settings.cache.single_flight)
         if self._semantic is not None and probe is not None and self._store.get(key, now_ms(), None) is not None:
             self._semantic.remember(probe, key)
+
+    async def _answered_exactly(
+        self, exchange: Exchange, key: bytes, call: Call, parsed: ParsedRequest, controls: Controls
+    ) -> bool:
+        """Serve the answer with this key, if there is one."""
+        hit = await self._store.find(key, now_ms(), controls.age_ms_max)
+        if hit is None or not hit[0].can_be(stream=parsed.stream):
+            return False
+        await self.delivery.hit(exchange, parsed, *hit, copy=copy_for(call.state, call.body))
+        return True
 
     async def _answered_alike(
         self, semantic: SemanticCache, probe: Probe, exchange: Exchange, parsed: ParsedRequest, controls: Controls
@@ -430,8 +461,8 @@ class Api:
         await self.delivery.hit(exchange, parsed, *hit, cosine=probe.cosine)
         return True
 
-    def _remember(self, digest: bytes, size_bytes: int, parsed: ParsedRequest) -> None:
-        self._memo[digest] = parsed
+    def _remember(self, digest: bytes, size_bytes: int, remembered: _Remembered) -> None:
+        self._memo[digest] = remembered
         if len(self._memo_sizes) >= MEMO_MAX:
             self._memo_sizes.clear()
         self._memo_sizes.add(size_bytes)
@@ -460,8 +491,6 @@ class Api:
             call.client_timeout_s = client_timeout_of(headers)
         if call.reserve is not None:
             call.wait_s = min(self._settings.limits.wait, exchange.scope.get(WAIT_S) or patience_s(call))
-        if route.strategy == "canary":
-            call.sticky = place_of_caller(exchange, body)
         return call
 
     def _start_shadow(self, call: Call) -> None:
@@ -485,6 +514,11 @@ def _failures(exchange: Exchange, *, may_quote: bool) -> tuple[FailedAttempt, ..
     if call is None or not (call.failures or exchange.error):
         return ()
     return failures_of(call, has_failed=bool(exchange.error) and not exchange.provider, may_quote=may_quote)
+
+
+def _rights_of(key: Key) -> object:
+    """All that decides which targets and parameters a key may use. An edit changes it without a reload."""
+    return key.models, None if key.team is None else key.team.models, key.has_budget
 
 
 def _digest(exchange: Exchange, controls: Controls) -> bytes:

@@ -81,6 +81,8 @@ class ParsedRequest:
     include_usage: bool
     key: bytes | None
     bypass_reason: str = ""
+    meaning: str = ""
+    """Of a request with a `key`: all that decides its answer, apart from its tenant, its endpoint and its body."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -192,17 +194,25 @@ def parse_request(
     cache: CacheSettings | None,
     *,
     wants_repeats: bool = False,
+    sticky: float = 0.0,
 ) -> ParsedRequest:
-    """Parse a request that can be served. If `cache` is None, it is neither looked up nor cached."""
+    """Parse a request that can be served. If `cache` is None, it is neither looked up nor cached.
+
+    `sticky` is the caller's place, for the strategy `canary`.
+    """
     stream = body.get("stream") is True and endpoint in _STREAMED
     options = body.get("stream_options")
     include_usage = stream and isinstance(options, dict) and options.get("include_usage") is True
-    key: bytes | None = None
     reason = "no-store" if cache is None else _bypass_reason(endpoint, route, body, cache, wants_repeats)
-    if not reason:
-        meant = {name.decode(): value.decode("latin-1") for name, value in forwarded_of(headers)}
-        key = cache_key(tenant=tenant, endpoint=endpoint, route=route.meaning, body=body, headers=meant)
-    return ParsedRequest(model, route, stream, include_usage, key, reason)
+    if reason:
+        return ParsedRequest(model, route, stream, include_usage, None, reason)
+    meaning = route.meaning
+    if route.strategy == "canary":
+        meaning += f" {route.choice_for(sticky)}"
+    if forwarded := forwarded_of(headers):
+        meaning += f" {forwarded}"
+    key = cache_key(tenant=tenant, endpoint=endpoint, route=meaning, body=body)
+    return ParsedRequest(model, route, stream, include_usage, key, meaning=meaning)
 
 
 def controls_of(headers: Mapping[bytes, bytes]) -> Controls:

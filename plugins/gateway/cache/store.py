@@ -53,8 +53,9 @@ class Store:
         self._to_write, self._writes = trio.open_memory_channel[tuple[bytes, bytes]](WRITES_WAITING_MAX)
 
     def configure(self, settings: CacheSettings) -> None:
-        """Apply new settings. Existing entries keep their original expiry."""
+        """Apply new settings, also to the existing entries."""
         self._ttl_ms = round(settings.ttl * 1000)
+        self.memory.set_lifetime(self._ttl_ms)
         self.memory.resize(settings.bytes_max)
 
     def get(self, key: bytes, now_ms: int, age_ms_max: int | None) -> tuple[Entry, int] | None:
@@ -79,6 +80,9 @@ class Store:
             entry, age_ms = Entry.unpack(packed), max(0, _unix_ms() - int(stored_unix_ms))
         except ValueError:
             log.warning("an entry of the shared cache cannot be read")
+            return None
+        if age_ms >= self._ttl_ms:
+            # Redis keeps an entry for the lifetime that was set when it was written.
             return None
         entry.on_growth = partial(self.memory.grow, key)
         self.memory.put(key, entry, entry.size_bytes, now_ms - age_ms, self._ttl_ms)

@@ -32,6 +32,11 @@ def cache_key(
     return hashlib.sha256(VERSION + written).digest()
 
 
+def narrowed_key(key: bytes, route: str) -> bytes:
+    """The key of the same request, when it can use only this part of its route."""
+    return hashlib.sha256(key + route.encode()).digest()
+
+
 def digest_of_body(tenant: str, endpoint: str, variant: bytes, body: bytes) -> bytes:
     """A digest of a request's raw bytes, so that an identical request need not be parsed again."""
     state = hashlib.sha256(b"%b\0%b\0" % (f"{tenant}\0{endpoint}".encode(), variant))

@@ -69,6 +69,11 @@ class LruCache(Generic[V]):
         self.bytes_max = bytes_max
         self._make_room()
 
+    def set_lifetime(self, ttl_ms: int) -> None:
+        """Let each value expire so long after it was stored."""
+        for slot in self._slots.values():
+            slot.expires_ms = slot.stored_ms + ttl_ms
+
     def remove(self, key: bytes) -> None:
         """Forget a key, if it is there."""
         slot = self._slots.pop(key, None)

@@ -79,6 +79,18 @@ class Provider:
         return self.simulated is not None
 
     @property
+    def meaning(self) -> str:
+        """All that decides where a request goes and what it says, for cache keys. It has secrets, so only hash it.
+
+        The credentials are no part of it, so the cache outlives a new API key.
+        """
+        headers = sorted((name, value.reveal()) for name, value in self.headers)
+        region = self.signer.region if self.signer is not None else ""
+        place = self.vertex.place if self.vertex is not None else None
+        server = (self.dialect, self.base_url, self.api_version, headers, region, place, self.supplier)
+        return repr((*server, self.known_as, self.responses, self.cache_markers))
+
+    @property
     def keeping(self) -> Literal["stateful", "stateless", "unknown"]:
         """Whether the provider stores responses."""
         if self.responses != "auto":

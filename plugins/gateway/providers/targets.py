@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
 from functools import cached_property, reduce
+from hashlib import sha256
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote
 
@@ -83,21 +84,18 @@ class Target:
     tariff: Tariff = field(default_factory=Tariff)
     published: tuple[str, str] = field(init=False)
     """The known provider and the model whose prices and rules apply."""
+    meaning: str = field(init=False, repr=False)
+    """The target's identity in cache keys. Another configuration can give its name to another server or model."""
 
     def __post_init__(self) -> None:
         self.published = published_as(self.provider, self.model)
+        self.meaning = _digest_of(self.name, self.provider.meaning, *self.published)
         if self.tariff == Tariff():
             self.tariff = Tariff(self.price)
 
     @property
     def name(self) -> str:
         return f"{self.provider.name}/{self.model}"
-
-    @property
-    def meaning(self) -> str:
-        """The target's identity in cache keys. Another configuration can give its name to another server or model."""
-        provider = self.provider
-        return " ".join((self.name, provider.dialect, provider.base_url, provider.api_version, *self.published))
 
     @property
     def dialect(self) -> Dialect:
@@ -224,9 +222,27 @@ class Route:
 
     @cached_property
     def meaning(self) -> str:
-        """The route's identity in cache keys. A name's targets can differ between hosts and configurations."""
-        changes = (f"{name}:{overrides.meaning}" for name, overrides in self.overrides.items())
-        return " ".join((self.name, *(member.target.meaning for member in self.members), *changes))
+        """The route's identity in cache keys: all that decides which target answers, and what it is asked.
+
+        The targets' health and speed are no part of it, so a fallback's answer outlives the failure.
+        """
+        parts = [self.name, self.strategy]
+        for member in self.members:
+            target = member.target
+            parts += [target.meaning, f"{member.weight} {member.context} {sorted(member.lacks)}"]
+            if target.name in self.overrides:
+                parts.append(self.overrides[target.name].meaning)
+            if len(self.members) > 1:
+                parts.append(str(target.window))
+            if self.strategy == "cheapest":
+                parts.append(target.tariff.meaning)
+        return _digest_of(*parts)
+
+    def choice_for(self, sticky: float) -> str:
+        """The target that the strategy `canary` gives to the caller with this place."""
+        candidates = [Candidate(weight=member.weight) for member in self.members]
+        first = order("canary", candidates, sticky=sticky)[0]
+        return self.members[first].target.name
 
     @cached_property
     def depends_on_needs(self) -> bool:
@@ -541,6 +557,10 @@ def plan(
     if not ordered:
         raise ApiError(400, "unsupported_endpoint", f"{route.name} does not support this endpoint", param="model")
     return [route.members[index].target for index in ordered]
+
+
+def _digest_of(*parts: str) -> str:
+    return sha256("\0".join(parts).encode(errors="backslashreplace")).hexdigest()
 
 
 def _cost_now(target: Target, prompt_tokens: int) -> float:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
 from functools import cached_property
+from hashlib import sha256
 from typing import TYPE_CHECKING, Any, Final
 
 from plugins.gateway.config.prices import PriceRule, PriceSettings, TokenPrices
@@ -45,6 +46,11 @@ class Tariff:
 
     flat: Price = field(default_factory=Price)
     _ceilings: dict[object, Price] = field(default_factory=dict, init=False, compare=False, repr=False)
+
+    @cached_property
+    def meaning(self) -> str:
+        """The same text for the same prices, in every process, for cache keys."""
+        return sha256(repr(self).encode()).hexdigest()
 
     def rates(self, prompt_tokens: int, tier: Tier, at: float) -> Price:
         """The prices of text tokens for such a request."""

@@ -25,6 +25,12 @@ def price_list(provider, model, prices, **more):
     return PriceList(read_price_list(json.dumps([{"id": provider, "models": [listed]}]).encode()))
 
 
+def listed_at(usd, model="m", **more):
+    """A price list, as JSON, with this input price for one model of OpenAI."""
+    listed = {"id": model, "match": {"equals": model}, "prices": {"input_mtok": usd, "output_mtok": 0}, **more}
+    return [{"id": "openai", "models": [listed]}]
+
+
 def route_to(name="openai/m", prices=TEXT, window=None, overrides=(), **more):
     """The route to one target that has these listed prices."""
     provider, _, model = name.partition("/")

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from host.base.errors import HostError
 from plugins.gateway.cache.semantic import SemanticCache, question_of
-from plugins.gateway.config.settings import SemanticSettings
+from plugins.gateway.config.settings import SemanticSettings, Settings
 from plugins.gateway.core.nearest import GROUP_ENTRIES_MAX, NearestIndex
 from tests.plugins.gateway.kit import events_of, open_house, text_of
 
@@ -150,3 +150,19 @@ def test_the_oldest_of_a_group_goes_first_and_vectors_without_direction_are_nowh
     assert index.nearest(b"g", [0.0, 0.0]) is None
     assert index.nearest(b"other", [1.0, 0.0]) is None
     assert index.nearest(b"g", [1.0, 0.0, 0.0]) is None
+
+
+async def test_a_similar_question_obeys_the_betas_and_todays_routing(tmp_path: Path, toy: dict[str, Any]) -> None:
+    def models(first: int, second: int) -> dict[str, Any]:
+        targets = [{"model": "simulated/echo", "weight": first}, {"model": "simulated-b/echo", "weight": second}]
+        return {"g": {"strategy": "weighted", "targets": targets}}
+
+    async with open_house(tmp_path, cache=toy, models=models(1, 0)) as house:
+        await house.chat("one two three", "g", store=True)
+        assert state_of(await house.chat("two one three", "g", store=True)) == ("hit", True)
+        body = {"model": "g", "temperature": 0, "messages": [{"role": "user", "content": "three two one"}]}
+        with_beta = await house.http.post("/v1/chat/completions", json=body, headers={"openai-beta": "new"})
+        assert state_of(with_beta) == ("miss", False)
+        changed = Settings.model_validate({"models": models(0, 1)}).models
+        assert house.gateway.reconfigure(house.gateway.settings.model_copy(update={"models": changed}))
+        assert state_of(await house.chat("one three two", "g", store=True)) == ("miss", False)
