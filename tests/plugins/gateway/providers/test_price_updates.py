@@ -111,10 +111,13 @@ async def test_the_own_list_stays_first_and_a_fetched_one_yields_to_a_newer_pack
     tmp_path: Path, postgres_url: str, monkeypatch: pytest.MonkeyPatch, use_postgres: bool
 ) -> None:
     names = ("claude-next", "claude-opus-4-6", "claude-later")
-    file = tmp_path / "published.json"
-    file.write_text(json.dumps(listing(77, match={"or": [{"equals": name} for name in names]})))
+    published = json.dumps(listing(77, match={"or": [{"equals": name} for name in names]})).encode()
     config: dict[str, Any] = {"providers": ANTHROPIC, "postgres_url": postgres_url, "use_postgres": use_postgres}
-    config["price_updates"] = {"file": str(file)}
+
+    async def download(settings: Any) -> tuple[str, bytes]:
+        return "the published list", published
+
+    monkeypatch.setattr(price_updates, "download", download)
 
     def prices(house: House) -> list[float | None]:
         return [price_at(house, f"anthropic/{name}") for name in names]
@@ -156,9 +159,9 @@ async def test_new_prices_reach_other_hosts_and_survive_a_restart(tmp_path: Path
             await one.http.put(PRICES, json={"units": {}, "providers": listing(5)})
             await until(lambda: price_at(two) == 5)
             await two.gateway.price_updates.follow()
-    async with open_house(tmp_path / "two", providers=ANTHROPIC) as without_postgres:
-        assert without_postgres.gateway.reconfigure(without_postgres.gateway.settings)
-        assert price_at(without_postgres) == 5
+    async with open_house(tmp_path / "two", **config) as restarted:
+        assert restarted.gateway.reconfigure(restarted.gateway.settings)
+        assert price_at(restarted) == 5
 
 
 @pytest.mark.usefixtures("eager")

@@ -1,6 +1,5 @@
 """What a price leaves out follows the list, and the check reports the names that match no model."""
 
-import json
 import sys
 
 import httpx
@@ -107,11 +106,10 @@ async def test_many_wrong_names_are_all_reported_but_only_the_first_get_a_sugges
 
 async def test_the_check_knows_a_list_that_the_operator_has_loaded(tmp_path):
     model = {"id": "next", "match": {"equals": "next"}, "prices": TEXT}
-    (tmp_path / "list.json").write_text(json.dumps([{"id": "openai", "models": [model]}]))
-    path = gateway(tmp_path, prices={"openai/next": {"cached": 1}}, price_updates={"file": "list.json"})
+    path = gateway(tmp_path, prices={"openai/next": {"cached": 1}})
     assert "would be free" in (await check(path)).text
     async with started(path) as application, httpx.AsyncClient(base_url=application.urls[0], timeout=60) as http:
-        (await http.post("/api/gateway/prices/update", json={})).raise_for_status()
+        (await http.put("/api/gateway/prices", json=[{"id": "openai", "models": [model]}])).raise_for_status()
     assert (await check(path)).lines == []
 
 
