@@ -277,7 +277,8 @@ class Api:
         self, exchange: Exchange, key: Key, controls: Controls, digest: bytes
     ) -> tuple[Call, ParsedRequest]:
         """Parse the body, check that the key may use what it names, and build the call."""
-        headers, rights = exchange.headers, _rights_of(key)
+        headers = exchange.headers
+        rights = _rights_of(key)
         if exchange.is_form:
             named_route = headers.get(b"x-quartet-route", b"").decode("latin-1")
             body, raw = read_form(exchange.raw, headers[b"content-type"], named_route)

@@ -6,6 +6,7 @@ the last download. The file is never stored, so each host reads its own.
 
 import time
 from collections.abc import Callable
+from functools import partial
 from importlib.metadata import version
 from typing import TYPE_CHECKING, Final
 
@@ -202,8 +203,8 @@ class PriceUpdates:
         if not loaded.content:
             return ParsedList(loaded, [])
         try:
-            source, content = loaded.source, loaded.content
-            providers = await trio.to_thread.run_sync(parse_list, source, content, limiter=self._ctx.threads)
+            parse = partial(parse_list, loaded.source, loaded.content)
+            providers = await trio.to_thread.run_sync(parse, limiter=self._ctx.threads)
         except PriceListError as error:
             # Another host may have a newer version of the package.
             self._faults[kind] = f"This host cannot use the stored prices. {error} Upgrade the package genai-prices."
@@ -267,7 +268,8 @@ class PriceUpdates:
         return ""
 
     def _take_file(self, found: ParsedList | PriceListError | None) -> None:
-        was_loaded, providers_before = self.is_loaded, self._in_use()["fetched"].providers
+        was_loaded = self.is_loaded
+        providers_before = self._in_use()["fetched"].providers
         self._file = found if isinstance(found, ParsedList) else None
         self._file_read_at = time.time()
         # A site may start before another program has written the file for the first time.
@@ -313,7 +315,8 @@ class PriceUpdates:
         return {"own": self._stored["own"], "fetched": self._file or self._stored["fetched"]}
 
     def _renew(self) -> None:
-        own, fetched = self.providers["own"], self.providers["fetched"]
+        own = self.providers["own"]
+        fetched = self.providers["fetched"]
         if not self.is_loaded:
             self._use(AwaitedPrices())
         elif self.is_outdated:
