@@ -77,8 +77,8 @@ def test_strategies_start_recorded_and_are_replaced_by_a_live_run(open_page: Ope
 
 def test_note_lights_up_its_lines_without_script(open_page: Open) -> None:
     page = open_page(ARTICLE, java_script_enabled=False).page
-    page.get_by_text("Read the code").click()
-    join, guard = (page.locator(".listing .row", has_text=text) for text in ("JOIN asked", "IS NULL"))
+    page.get_by_text("Read the code").first.click()
+    join, guard = (page.locator(".listing .row", has_text=text).first for text in ("JOIN wanted", "IS NULL"))
     page.get_by_role("link", name="Lines of note 1").focus()
     expect(join).not_to_have_css("background-color", CLEAR)
     expect(guard).to_have_css("background-color", CLEAR)
@@ -88,7 +88,7 @@ def test_note_lights_up_its_lines_without_script(open_page: Open) -> None:
 
 def test_code_is_never_clipped(open_page: Open) -> None:
     page = open_page(ARTICLE, java_script_enabled=False).page
-    for path in (*(article.slug for article in ARTICLES), "source/plugins/frontrow/seats/claims.py"):
+    for path in (*(article.slug for article in ARTICLES), "source/plugins/frontrow/seats/claim_statement.py"):
         page.goto(f"/writing/{path}")
         for fold in page.locator(".source-fold > summary").all():
             fold.click()
@@ -100,7 +100,7 @@ def test_code_is_never_clipped(open_page: Open) -> None:
 @pytest.mark.parametrize("theme", ["light", "dark"])
 def test_every_colour_of_code_has_contrast_also_on_highlighted_lines(open_page: Open, theme: str) -> None:
     page = open_page(ARTICLE, color_scheme=theme).page
-    page.get_by_text("Read the code").click()
+    page.get_by_text("Read the code").first.click()
     page.locator('[data-notes="1"] .code-line').first.evaluate(
         """(line) => line.replaceChildren(...["k", "s", "m", "nf", "c"].map(
           (className) => Object.assign(document.createElement("span"), { className, textContent: "word " })))"""

@@ -10,7 +10,8 @@ from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.store import Order
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
-from plugins.frontrow.seats.claims import CLAIM_MANY, Claim, parameters_of
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
+from plugins.frontrow.seats.claims import Claim, parameters_of
 
 _LOCK_SEATS: Final = "SELECT FROM frontrow.seats WHERE id = ANY(%s::bigint[]) ORDER BY id FOR UPDATE"
 _LOCK_AREAS: Final = "SELECT FROM frontrow.areas WHERE id = ANY(%s::bigint[]) ORDER BY id FOR UPDATE"

@@ -8,6 +8,7 @@ from typing import Final
 
 from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.checks import REFUSAL
+from plugins.frontrow.seats.lock_order import after
 
 LOOKS_MAX: Final = 12
 """How often the provider is asked about an ended order before the pauses grow to an hour: about five minutes."""
@@ -119,7 +120,7 @@ SELECT {_COLUMNS}, false FROM unchanged AS known
 """
 # The seats of an order that had them, back on sale: behind the step, in the same transaction. Rows are locked in the
 # order of a claim: seats, areas, buyers.
-FREE: Final = """
+FREE: Final = f"""
 WITH freed AS (
     UPDATE frontrow.booking_seats SET released_at = clock_timestamp()
      WHERE booking_id = %(id)s AND released_at IS NULL
@@ -136,14 +137,14 @@ WITH freed AS (
     RETURNING area_id, quantity
 ), area AS (
     UPDATE frontrow.areas SET sold = sold - places.quantity FROM places
-     WHERE areas.id = places.area_id AND (SELECT count(*) FROM seat) >= 0
+     WHERE areas.id = places.area_id AND {after("seat")}
     RETURNING id
 ), counted AS (
     UPDATE frontrow.buyer_counts AS known
        SET places = known.places - (SELECT count(*) FROM freed) - coalesce((SELECT sum(quantity) FROM places), 0)
       FROM frontrow.bookings AS booking
      WHERE booking.id = %(id)s AND (known.event_id, known.buyer) = (booking.event_id, booking.buyer)
-       AND (SELECT count(*) FROM area) >= 0
+       AND {after("area")}
 )
 UPDATE frontrow.bookings SET state = 'cancelled' WHERE id = %(id)s AND state IN ('claimed', 'confirmed')
 """

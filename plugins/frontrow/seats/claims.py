@@ -1,25 +1,7 @@
 """Postgres decides who owns a seat. Purchases and stampedes send the same statement, with the claims of many buyers.
 
 While one statement is under way, the claims that arrive meanwhile gather for the next: a claim alone leaves at once, a
-thousand share a handful of commits. Each still wins or loses by itself, all of its places or none:
-
-- Rows are locked in the one order of this plugin: orders, seats, areas, each by ascending id, buyers last.
-- The guards stand where the rows are locked: `booking_id IS NULL AND NOT is_blocked`, `capacity - sold >= quantity`,
-  the buyer's own count. Only there does a statement read what others have committed since it began. An update first
-  looks at the older snapshot, with its conditions and with the table's checks; so the updates after the locks have no
-  conditions of their own, and count on from the locked row. `require_whole` undoes a claim carried out in part.
-- Behind the guards stand the unique index on live sales and the checks of the tables.
-- Two claims for the same seat, area or buyer never share a statement: the second waits for the next, so that it sees
-  what became of the first.
-
-The box office sells any number of places to one buyer (`core.desk`).
-
-A claim of an order takes it from "authorised" to "claimed" in the same statement, and notes the money that makes it
-"authorised" when it brings that along. Such money buys nothing of a cancelled performance. A claim without an order is
-confirmed at once and leaves its event in the outbox, unless its seats belong to a stampede, a comparison or a figure.
-
-The pool sets READ COMMITTED: a claim that waited for a lock looks at the committed row again (PostgreSQL documentation,
-13.2.1). Under REPEATABLE READ the loser would get an error instead of a verdict.
+thousand share a handful of commits. `claim_statement` has the statement, step by step.
 
 A claim is made under a booking id that the claimant chose, and may be repeated under it: when its answer got
 lost, asking again either finds it or makes it, and the row lock makes a claim still under way decide first.
@@ -38,6 +20,7 @@ from host.api import HostError, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.seats.batcher import Batcher, records
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
 
 BATCH_MAX: Final = 250
 """Claims in one statement: a few milliseconds of the database's time."""
@@ -45,116 +28,6 @@ STATEMENTS_MAX: Final = 2
 """Statements under way at once: while the database works on one, the next is being read."""
 _RUNS_TO_KEEP_A_PLAN: Final = 6
 """Postgres plans a prepared statement anew for its first five runs (PostgreSQL documentation, PREPARE)."""
-
-# The article shows this part.
-_LOCK_SEATS: Final = """
-    SELECT seat.id FROM frontrow.seats AS seat
-      JOIN asked ON asked.seat = seat.id AND asked.event = seat.event_id
-     WHERE seat.booking_id IS NULL AND NOT seat.is_blocked
-     ORDER BY seat.id
-       FOR UPDATE OF seat"""
-CLAIM_MANY: Final = f"""
-WITH claim AS MATERIALIZED (
-    SELECT given.*, CASE WHEN NOT starts_with(given.buyer, 'box office ') THEN event.places_per_buyer_max END AS most,
-           (SELECT cancelled_at FROM frontrow.performances WHERE event_id = event.id) IS NOT NULL AS is_cancelled,
-           event.is_public
-      FROM json_to_recordset(%(claims)s::json)
-           AS given (booking uuid, event bigint, buyer text, is_order boolean, authorised bigint, captured bigint,
-                     payment_id text, try_s float8)
-      JOIN frontrow.events AS event ON event.id = given.event
-), ordered AS MATERIALIZED (
-    SELECT locked.id
-      FROM (SELECT * FROM claim WHERE is_order ORDER BY booking) AS claim, LATERAL (
-           SELECT known.id FROM frontrow.orders AS known
-            WHERE known.id = claim.booking
-              AND (known.state = 'authorised'
-                   OR known.state IN ('held', 'expired') AND claim.payment_id <> '' AND NOT claim.is_cancelled)
-              FOR NO KEY UPDATE) AS locked
-), able AS MATERIALIZED (
-    SELECT * FROM claim WHERE NOT is_order OR booking IN (SELECT id FROM ordered)
-), asked AS MATERIALIZED (
-    SELECT line.booking, line.seat, able.event
-      FROM json_to_recordset(%(seats)s::json) AS line (booking uuid, seat bigint) JOIN able USING (booking)
-), locked AS MATERIALIZED ({_LOCK_SEATS}
-), area_asked AS MATERIALIZED (
-    SELECT line.booking, line.area, line.quantity, able.event
-      FROM json_to_recordset(%(areas)s::json) AS line (booking uuid, area bigint, quantity int)
-      JOIN able USING (booking)
-), area_locked AS MATERIALIZED (
-    SELECT area.id, area.event_id, area.sold, area.capacity - area.sold AS room
-      FROM frontrow.areas AS area
-     WHERE area.id IN (SELECT area FROM area_asked) AND (SELECT count(*) FROM locked) >= 0
-     ORDER BY area.id
-       FOR UPDATE
-), seat_tally AS (
-    SELECT asked.booking, count(*) AS wanted, count(locked.id) AS had
-      FROM asked LEFT JOIN locked ON locked.id = asked.seat
-     GROUP BY asked.booking
-), area_tally AS (
-    SELECT area_asked.booking, sum(quantity) AS wanted,
-           bool_and(coalesce(area_locked.room >= quantity, false)) AS has_room
-      FROM area_asked
-      LEFT JOIN area_locked ON area_locked.id = area_asked.area AND area_locked.event_id = area_asked.event
-     GROUP BY area_asked.booking
-), complete AS MATERIALIZED (
-    SELECT able.*, coalesce(seat_tally.wanted, 0) + coalesce(area_tally.wanted, 0) AS places
-      FROM able LEFT JOIN seat_tally USING (booking) LEFT JOIN area_tally USING (booking)
-     WHERE coalesce(seat_tally.wanted = seat_tally.had, true) AND coalesce(area_tally.has_room, true)
-       AND (seat_tally.booking IS NOT NULL OR area_tally.booking IS NOT NULL)
-), allowance AS (
-    INSERT INTO frontrow.buyer_counts AS known (event_id, buyer, places)
-    SELECT event, buyer, places FROM complete WHERE places <= most ORDER BY event, buyer
-    ON CONFLICT (event_id, buyer) DO UPDATE SET places = known.places + excluded.places
-     WHERE known.places + excluded.places
-           <= (SELECT event.places_per_buyer_max FROM frontrow.events AS event WHERE event.id = known.event_id)
-    RETURNING event_id, buyer
-), winner AS MATERIALIZED (
-    SELECT complete.* FROM complete
-     WHERE most IS NULL OR EXISTS (SELECT FROM allowance WHERE (event_id, buyer) = (complete.event, complete.buyer))
-), sold AS (
-    UPDATE frontrow.seats AS seat SET booking_id = asked.booking
-      FROM asked JOIN winner USING (booking)
-     WHERE seat.id = asked.seat
-    RETURNING seat.id, seat.booking_id
-), area_sold AS (
-    UPDATE frontrow.areas AS area SET sold = area_locked.sold + area_asked.quantity
-      FROM area_asked JOIN winner USING (booking) JOIN area_locked ON area_locked.id = area_asked.area
-     WHERE area.id = area_asked.area
-    RETURNING area.id, winner.booking, area_asked.quantity
-), booked AS (
-    INSERT INTO frontrow.bookings (id, event_id, buyer, state)
-    SELECT booking, event, buyer, CASE WHEN is_order THEN 'claimed' ELSE 'confirmed' END FROM winner
-), sale AS (
-    INSERT INTO frontrow.booking_seats (booking_id, seat_id) SELECT booking_id, id FROM sold
-), area_sale AS (
-    INSERT INTO frontrow.booking_areas (booking_id, area_id, quantity) SELECT booking, id, quantity FROM area_sold
-), step AS (
-    UPDATE frontrow.orders AS known
-       SET state = 'claimed', changed_at = clock_timestamp(),
-           authorised = greatest(known.authorised, winner.authorised),
-           captured = greatest(known.captured, winner.captured),
-           payment_id = coalesce(known.payment_id, nullif(winner.payment_id, '')),
-           tries = CASE WHEN known.state = 'authorised' THEN known.tries ELSE 0 END,
-           try_at = CASE WHEN known.state = 'authorised' THEN known.try_at
-                         ELSE clock_timestamp() + make_interval(secs => winner.try_s) END,
-           steps = known.steps || CASE WHEN known.state = 'authorised' THEN '' ELSE frontrow.step('authorised') END
-                               || frontrow.step('claimed')
-      FROM winner JOIN ordered ON ordered.id = winner.booking
-     WHERE known.id = ordered.id
-    RETURNING known.id
-), announced AS (
-    INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
-    SELECT booking, event, 'booking.confirmed', jsonb_build_object('buyer', buyer, 'price', 0)
-      FROM winner WHERE is_public AND NOT is_order
-)
-SELECT claim.booking::text,
-       CASE WHEN winner.booking IS NOT NULL THEN 'won' WHEN complete.booking IS NOT NULL THEN 'limit' ELSE 'lost' END,
-       frontrow.require_whole(
-           (SELECT count(*) FROM sold) = (SELECT count(*) FROM asked JOIN winner USING (booking))
-           AND (SELECT count(*) FROM area_sold) = (SELECT count(*) FROM area_asked JOIN winner USING (booking))
-           AND (SELECT count(*) FROM step) = (SELECT count(*) FROM winner WHERE is_order))
-  FROM claim LEFT JOIN complete USING (booking) LEFT JOIN winner USING (booking)
-"""
 
 _SOLD_AMONG: Final = "SELECT id FROM frontrow.seats WHERE id = ANY(%s) AND booking_id IS NOT NULL"
 _ONE_LIVE_SALE: Final = "booking_seats_one_live_sale"

@@ -23,7 +23,8 @@ from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.statements import FREE, STEP_MANY
 from plugins.frontrow.seats import holds as hold_scripts
 from plugins.frontrow.seats.batcher import records
-from plugins.frontrow.seats.claims import CLAIM_MANY, Claim, parameters_of
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
+from plugins.frontrow.seats.claims import Claim, parameters_of
 from plugins.frontrow.seats.holds import TAKEN, SeatHolds
 from plugins.frontrow.settings import Settings
 
@@ -207,7 +208,8 @@ def _without(sql: str, *lines: str) -> str:
 
 
 def _claim_without_guard(sql: str) -> str:
-    blind = _without(sql, "seat.booking_id IS NULL AND ")
+    """The guard stands twice: at the lock, and at the UPDATE."""
+    blind = _without(sql, "seat.booking_id IS NULL AND ", " AND seat.booking_id IS NULL")
     assert "booking_id IS NULL" not in blind
     return blind
 
@@ -247,7 +249,7 @@ async def _block_guard(scratch: Scratch, is_out: bool) -> None:
 async def _area_guard(scratch: Scratch, is_out: bool) -> None:
     sql = CLAIM_MANY
     if is_out:
-        sql = sql.replace("coalesce(area_locked.room >= quantity, false)", "true")
+        sql = sql.replace("coalesce(locked.room >= quantity, false)", "true")
         assert sql != CLAIM_MANY
     for _ in range(2):
         await scratch.sell(sql, quantity=2)

@@ -17,7 +17,8 @@ import trio
 from redis.exceptions import RedisError
 
 from host.api import HttpProblem, Postgres, Redis, ServiceError
-from plugins.frontrow.seats.claims import CLAIM_MANY, BatchedClaims, Claim, Claimed, Send
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
+from plugins.frontrow.seats.claims import BatchedClaims, Claim, Claimed, Send
 from plugins.frontrow.seats.wall_clock import WallClock
 from plugins.frontrow.stampede.runs import LiveRun
 
@@ -36,7 +37,7 @@ PS_TIMEOUT_S: Final = 10.0
 
 # The statement ends its own session, so no other session can be hit, not even behind a pooler.
 _CLAIM_AND_END: Final = f"""{CLAIM_MANY}
- WHERE CASE WHEN (SELECT count(*) FROM sold) > 0 THEN pg_terminate_backend(pg_backend_pid()) ELSE true END
+ WHERE CASE WHEN (SELECT count(*) FROM sold_seats) > 0 THEN pg_terminate_backend(pg_backend_pid()) ELSE true END
 """
 
 

@@ -13,7 +13,8 @@ from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.orders.simulated.ledger import _CAPTURE, Entry, Ledger
 from plugins.frontrow.orders.statements import STEP_MANY
 from plugins.frontrow.orders.store import OrderStore, Transition
-from plugins.frontrow.seats.claims import CLAIM_MANY, Claim
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
+from plugins.frontrow.seats.claims import Claim
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import Shop, opened
 

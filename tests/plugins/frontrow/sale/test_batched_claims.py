@@ -1,6 +1,7 @@
 """Layer 2 on public sale: many claims in one statement, and each guard taken out once."""
 
 import uuid
+from contextlib import asynccontextmanager
 
 import psycopg
 import pytest
@@ -12,8 +13,10 @@ from plugins import frontrow
 from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.sale.venue_plan import VenuePlan
 from plugins.frontrow.sale.venues import Venues
-from plugins.frontrow.seats.claims import CLAIM_MANY, BatchedClaims, Claim, DoubleSalePrevented, in_lock_order
-from tests.plugins.frontrow.seats.kit import until_blocked
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
+from plugins.frontrow.seats.claims import BatchedClaims, Claim, DoubleSalePrevented, in_lock_order
+from plugins.frontrow.seats.lock_order import after
+from tests.plugins.frontrow.seats.kit import LoneClaims, until_blocked
 from tests.plugins.frontrow.small_venue import PLAN
 
 
@@ -148,8 +151,64 @@ async def test_places_that_come_back_while_they_are_claimed_are_sold_once(postgr
     assert await desk.claim(claim_of(event, quantity=1)) == "lost"
 
 
+async def test_update_of_an_area_could_not_repeat_the_test_for_room(postgres, desk, event):
+    """Unlike a locked seat, a locked area may still be sold out in the statement's snapshot."""
+    guarded = "WHERE area.id = wanted.area AND area.sold + wanted.quantity <= area.capacity\n"
+    claims = LoneClaims(postgres, sql=CLAIM_MANY.replace("WHERE area.id = wanted.area\n", guarded))
+    first = claim_of(event, quantity=5)
+    assert await desk.claim(first) == "won"
+    with pytest.RaisesGroup(psycopg.errors.SerializationFailure):
+        await while_given_back(postgres, claims, first, claim_of(event, quantity=5))
+
+
+@asynccontextmanager
+async def waiting_at_its_first_seat(postgres, claims, claim):
+    """The claim has its snapshot, and waits for a lock during the block. The list then gets its verdict."""
+    verdicts = []
+
+    async def one():
+        verdicts.append(await claims.claim(claim))
+
+    async with trio.open_nursery() as nursery, postgres.transaction() as connection:
+        await connection.execute("SELECT FROM frontrow.seats WHERE id = %s FOR UPDATE", [claim.seats[0]])
+        nursery.start_soon(one)
+        await until_blocked(postgres, 1)
+        yield verdicts
+
+
+async def test_seat_that_is_sold_and_freed_while_a_claim_waits_is_sold_to_that_claim(postgres, desk, event):
+    rival = claim_of(event, 1)
+    async with waiting_at_its_first_seat(postgres, desk, claim_of(event, 0, 1)) as verdicts:
+        assert await LoneClaims(postgres).claim(rival) == "won"
+        await postgres.execute(FREE, {"id": rival.booking_id})
+    assert verdicts == ["won"]
+    assert await live_sales(postgres, event) == 2
+
+
+async def test_seat_that_is_freed_after_a_claim_began_is_lost_without_an_error(postgres, desk, event):
+    """The lock and the UPDATE must agree on such a seat, which is sold in the snapshot and free in its newest row."""
+    earlier = claim_of(event, 1)
+    assert await desk.claim(earlier) == "won"
+    async with waiting_at_its_first_seat(postgres, desk, claim_of(event, 0, 1)) as verdicts:
+        await postgres.execute(FREE, {"id": earlier.booking_id})
+    assert verdicts == ["lost"]
+    assert await desk.claim(claim_of(event, 0, 1)) == "won"
+
+
+@pytest.mark.parametrize(("condition", "areas_unlocked"), [(after("locked_seats"), 1), ("true", 0)])
+async def test_claim_locks_its_seats_first_even_if_postgres_begins_with_the_areas(
+    postgres, event, condition, areas_unlocked
+):
+    areas_first = CLAIM_MANY + " WHERE EXISTS (SELECT FROM locked_areas)"
+    claims = LoneClaims(postgres, sql=areas_first.replace(after("locked_seats"), condition))
+    unlocked = "SELECT count(*) FROM (SELECT FROM frontrow.areas FOR UPDATE SKIP LOCKED) AS area"
+    async with waiting_at_its_first_seat(postgres, claims, claim_of(event, 0, quantity=1)) as verdicts:
+        assert await postgres.fetch_value(unlocked) == areas_unlocked
+    assert verdicts == ["won"]
+
+
 async def test_claim_that_would_be_carried_out_in_part_is_undone(postgres, event):
-    late_guard = {"WHERE area.id = area_asked.area\n": "WHERE area.id = area_asked.area AND area.sold > 0\n"}
+    late_guard = {"WHERE area.id = wanted.area\n": "WHERE area.id = wanted.area AND area.sold > 0\n"}
     error = await without(postgres, late_guard, claim_of(event, quantity=2))
     assert isinstance(error, psycopg.errors.SerializationFailure)
     assert await postgres.fetch_value("SELECT count(*) FROM frontrow.bookings") == 0
@@ -214,6 +273,14 @@ async def without(postgres, changes, *claims):
             nursery.cancel_scope.cancel("done")
 
 
+async def test_without_the_guard_of_the_lock_the_update_overwrites_no_owner(postgres, event):
+    first, second = claim_of(event, 0), claim_of(event, 0)
+    error = await without(postgres, {"WHERE seat.booking_id IS NULL AND": "WHERE"}, first, second)
+    assert isinstance(error, psycopg.errors.SerializationFailure)
+    owner = await postgres.fetch_value("SELECT booking_id::text FROM frontrow.seats WHERE id = %s", first.seats)
+    assert owner == first.booking_id
+
+
 async def test_without_the_guard_the_index_stops_the_second_sale(postgres, event):
     claims = claim_of(event, 0), claim_of(event, 0)
     assert isinstance(await without(postgres, {"seat.booking_id IS NULL": "true"}, *claims), DoubleSalePrevented)
@@ -226,6 +293,6 @@ async def test_without_the_guard_the_check_keeps_a_blocked_seat_unsold(postgres,
 
 
 async def test_without_the_guard_the_check_keeps_an_area_within_its_capacity(postgres, event):
-    error = await without(postgres, {"area_locked.room >= quantity": "true"}, claim_of(event, quantity=6))
+    error = await without(postgres, {"locked.room >= quantity": "true"}, claim_of(event, quantity=6))
     assert isinstance(error, psycopg.errors.CheckViolation)
     assert error.diag.constraint_name == "areas_within_capacity"

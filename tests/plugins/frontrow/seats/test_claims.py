@@ -9,14 +9,8 @@ from host.services.migrations import migrate
 from host.services.postgres import Postgres, TrioConnection
 from plugins import frontrow
 from plugins.frontrow.seats import claims as released
-from plugins.frontrow.seats.claims import (
-    CLAIM_MANY,
-    BatchedClaims,
-    Claim,
-    DoubleSalePrevented,
-    in_lock_order,
-    parameters_of,
-)
+from plugins.frontrow.seats.claim_statement import CLAIM_MANY
+from plugins.frontrow.seats.claims import BatchedClaims, Claim, DoubleSalePrevented, in_lock_order, parameters_of
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.verification import count
 from tests.closed_port import CLOSED
@@ -261,7 +255,7 @@ async def test_released_seat_claims_need_no_task_and_take_a_statement_of_the_rel
 
 # Negative controls: each takes one guard out, and a named check must turn red.
 
-WITHOUT_GUARD = CLAIM_MANY.replace("seat.booking_id IS NULL AND ", "")
+WITHOUT_GUARD = CLAIM_MANY.replace("seat.booking_id IS NULL", "true")
 WITHOUT_ORDER = CLAIM_MANY.replace("ORDER BY seat.id\n", "")
 
 
