@@ -18,6 +18,7 @@ The office can call off an order whose payment is under way. An order is "refund
 (`orders.refund_states`), and returns to "refunding" if one of them fails later.
 
 Each step is a conditional UPDATE of one row: it happens once, and whoever comes second finds out that it happened.
+`order_state` has these statements. The picture shows the main steps, and `STEPS` has all of them.
 """
 
 from dataclasses import dataclass
@@ -70,13 +71,17 @@ STEPS: Final = {
     "refund_failed": Step(("refunded",), "refunding"),
     "voided": Step(("voiding",), "voided"),
     "refunded": Step(("refunding",), "refunded"),
+    # The box office keeps places for a buyer who pays later. An expired reservation claims them again before it pays.
+    "reserve": Step(("claimed",), "unpaid"),
+    "pay_reservation": Step(("unpaid", "claimed"), "claimed"),
+    # Another order takes the voucher's last use.
+    "lose_voucher": Step(("expired",), "cancelled"),
     # Money alone: what the provider reports of a step that was taken already.
     "money": Step((), ""),
 }
 """`capture` confirms in the same statement; `confirm` is for orders that were captured and no more.
 
-`claim` is written here for the picture; it is made by the statement that claims the seats, and with it, as a rule,
-`authorise`: by a claim that brings its money along."""
+The statement that claims the seats takes `claim`. If the claim brings its money along, it also takes `authorise`."""
 
 STATES: Final = frozenset(
     {"held", "declined"} | {state for step in STEPS.values() for state in (step.to, step.via) if state}

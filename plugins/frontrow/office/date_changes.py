@@ -19,13 +19,12 @@ from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places, refuse_cancelled
 from plugins.frontrow.office.order_changes import LockedOrder, lock_for_change, names_of, remove_places, tell_change
-from plugins.frontrow.orders import buyers
+from plugins.frontrow.orders import details
 from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.exchange_links import take_share
 from plugins.frontrow.orders.invoices import items_of
 from plugins.frontrow.orders.refund_ledger import open_books
 from plugins.frontrow.orders.refunds import Refunds
-from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.orders.store import NewOrder, Order, Transition, insert_order, lock_order, made_or_found, step_in
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
@@ -41,14 +40,6 @@ SELECT event.id, event.name, starts_at, coalesce(time_zone, 'UTC')
  WHERE own.id = %s AND event.is_public AND (own.is_sample AND %s OR NOT event.is_sample) AND cancelled_at IS NULL
    AND archived_at IS NULL AND coalesce(ends_at, starts_at + interval '3 hours', 'infinity') > now()
  ORDER BY event.id = own.id, event.name <> own.name, starts_at, event.id
-"""
-_COPY_BUYER: Final = f"""
-UPDATE frontrow.orders SET ({buyers.NAMES}) = (SELECT {buyers.NAMES} FROM frontrow.orders WHERE id = %s) WHERE id = %s
-"""
-_PICK_HOLDERS: Final = """
-UPDATE frontrow.orders SET holders = ARRAY(
-       SELECT coalesce(holders[old], '') FROM unnest(%s::int[]) WITH ORDINALITY AS moved (old, new) ORDER BY new)
- WHERE id = %s
 """
 _HOLDERS: Final = "SELECT coalesce(nullif(nth, 0), place_id), holder FROM frontrow.valid_tickets WHERE booking_id = %s"
 _LINK: Final = """
@@ -186,9 +177,9 @@ async def _sell(connection: Any, quote: Quote, hold: Hold, method: str) -> Order
     )
     new = made_or_found(await insert_order(connection, wanted))
     await keep_places(connection, new_id, hold.event_id, quote.new)
-    await connection.execute(_COPY_BUYER, [old.id, new_id])
+    await connection.execute(details.COPY_BUYER, [old.id, new_id])
     holders = [line.nth or old.seats.index(line.seat_id) + 1 for line in quote.old]
-    await connection.execute(_PICK_HOLDERS, [holders, new_id])
+    await connection.execute(details.PICK_HOLDERS, [holders, new_id])
     await claim_in(connection, new)
     await step_in(connection, Transition(new_id, "capture", price, price))
     return new
@@ -213,7 +204,6 @@ async def _take_back(connection: Any, quote: Quote, locked: LockedOrder, new: Or
 async def _end(connection: Any, order_id: str, new_id: str) -> None:
     """End an order that has exchanged all its tickets. The checkout finishes the step, as for any refund."""
     await step_in(connection, Transition(order_id, "refund", reason=EXCHANGED, try_s=RETRY_S))
-    await connection.execute(FREE, {"id": order_id})
     await connection.execute(_KEEP_VOUCHER, [new_id, order_id])
 
 

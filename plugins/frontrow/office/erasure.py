@@ -4,7 +4,7 @@ from typing import Final
 
 from host.api import HostError, Postgres
 from plugins.frontrow.core.desk import BY_OFFICE
-from plugins.frontrow.orders.buyers import ERASED
+from plugins.frontrow.orders import details
 from plugins.frontrow.orders.document import OWN_REASONS
 from plugins.frontrow.orders.invoices import prepare_change
 from plugins.frontrow.orders.purchases import ORDERS_OF
@@ -33,12 +33,12 @@ _ERASE: Final = (
     """DELETE FROM frontrow.buyer_counts AS counted USING frontrow.orders AS known
         WHERE known.id = %(order)s AND (counted.event_id, counted.buyer) = (known.event_id, known.buyer)
           AND places = 0""",
-    f"UPDATE frontrow.orders SET buyer = %(buyer)s, {ERASED}, erased_at = clock_timestamp() WHERE id = %(order)s",
+    details.ERASE_BUYER,
     "UPDATE frontrow.bookings SET buyer = %(buyer)s WHERE id = %(order)s",
     """UPDATE frontrow.outbox SET payload = jsonb_set(payload - 'renamed', '{buyer}', to_jsonb(%(buyer)s::text), false)
         WHERE booking_id = %(order)s""",
     "UPDATE frontrow.reservations SET note = '' WHERE order_id = %(order)s",
-    f"UPDATE frontrow.orders SET reason = '{BY_OFFICE}' WHERE id = %(order)s AND reason <> ALL(%(own)s)",
+    details.ERASE_REASON,
     f"UPDATE frontrow.refunds SET reason = '{BY_OFFICE}' WHERE order_id = %(order)s AND reason <> ALL(%(own)s)",
     f"""UPDATE frontrow.outbox SET payload = payload || jsonb_build_object('reason', '{BY_OFFICE}')
          WHERE booking_id = %(order)s AND kind <> 'performance.cancelled' AND payload ->> 'reason' <> ALL(%(own)s)""",

@@ -17,7 +17,7 @@ from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places
 from plugins.frontrow.office.import_plan import EarlierPerson, ImportPlan, OldTicket, language_of
 from plugins.frontrow.office.operators import Operators
 from plugins.frontrow.office.ticket_table import Rows
-from plugins.frontrow.orders.buyers import ERASED
+from plugins.frontrow.orders.details import DISOWN_IMPORTED
 from plugins.frontrow.orders.models import HOLDERS_MAX, BuyerDetails
 from plugins.frontrow.orders.store import NewOrder, Transition, insert_order, made_or_found, step_in
 from plugins.frontrow.sale.hold_service import SeatSelection
@@ -50,15 +50,6 @@ _UNDONE: Final = "import undone"
 _FORGET: Final = """
 WITH gone AS (DELETE FROM frontrow.imported_tickets WHERE booking_id = %s RETURNING digest, booking_id)
 INSERT INTO frontrow.refunded_codes SELECT gone.* FROM gone JOIN frontrow.orders ON id = booking_id WHERE reason <> %s
-"""
-# An order without an address gets no e-mail. An erased order keeps its codes, or an import would restore its names.
-_DISOWN: Final = f"""
-UPDATE frontrow.orders AS known SET {ERASED} WHERE id = %s AND erased_at IS NULL
-   AND NOT EXISTS (SELECT FROM frontrow.exchanges WHERE source_id = known.id)
-   AND (state <> 'confirmed' OR NOT EXISTS (
-        SELECT FROM frontrow.admissions WHERE booking_id = known.id AND state <> 'withdrawn' UNION ALL
-        SELECT FROM frontrow.mails WHERE booking_id = known.id AND state <> 'given_up' UNION ALL
-        SELECT FROM frontrow.outbox WHERE booking_id = known.id AND kind = 'booking.changed')) RETURNING true
 """
 
 
@@ -109,7 +100,7 @@ async def undo_run(postgres: Postgres, operators: Operators, event_id: int, run:
         for order_id in next((row[-1] for row in await postgres.fetch_all(RUNS, [event_id]) if row[0] == run), ()):
             # The codes go last, so the page still offers the rest after a failure.
             with trio.move_on_after(CLAIM_S, shield=True):
-                if await postgres.fetch_one(_DISOWN, [order_id]):
+                if await postgres.fetch_one(DISOWN_IMPORTED, [order_id]):
                     await operators.refund(order_id, _UNDONE, actor)
                     await postgres.execute(_FORGET, [order_id, _UNDONE])
             await trio.lowlevel.checkpoint()

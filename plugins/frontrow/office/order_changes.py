@@ -4,7 +4,7 @@ A change is one transaction, with rows locked in the order of a claim: orders, s
 transaction records the refund and issues its credit note.
 """
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from typing import Any, Final
@@ -12,6 +12,7 @@ from typing import Any, Final
 import structlog
 
 from host.api import HostError, Postgres
+from plugins.frontrow import order_state
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.items import Item
 from plugins.frontrow.core.shares import shares
@@ -78,16 +79,6 @@ _FREE_PLACES: Final = (
 )
 _COUNT_BUYER: Final = """
 UPDATE frontrow.buyer_counts SET places = places - %(places)s WHERE event_id = %(event)s AND buyer = %(buyer)s
-"""
-# Names on tickets go with their seats. Those of an area stay at their numbers.
-_CHANGE: Final = """
-UPDATE frontrow.orders AS known
-   SET seats = %(seats)s, price = %(price)s, changed_at = clock_timestamp(),
-       quantity = quantity - cardinality(%(nths)s::int[]), nths_given_back = nths_given_back || %(nths)s::int[],
-       holders = CASE WHEN holders = '{}' OR area_id IS NOT NULL THEN holders ELSE ARRAY(
-           SELECT coalesce(known.holders[array_position(known.seats, before)], '')
-             FROM unnest(%(came_from)s::bigint[]) WITH ORDINALITY AS kept (before, nth) ORDER BY nth) END
- WHERE id = %(order)s
 """
 
 
@@ -212,10 +203,11 @@ class OrderChanges:
             await _keep_paid(connection, order_id, kept)
             for new, code in taxed_as.items():
                 await connection.execute(_KEEP_TAXED_AS, [code, order_id, new])
-            values = _values(order, kept, {pairs.get(seat, seat): seat for seat in before})
-            values |= {"old": sorted(freed), "new": sorted(taken)}
-            for sql in (*_FREE_SEATS, *_TAKE_SEATS, _CHANGE):
+            values = {"order": order_id, "old": sorted(freed), "new": sorted(taken)}
+            for sql in (*_FREE_SEATS, *_TAKE_SEATS):
                 await connection.execute(sql, values)
+            came_from = {pairs.get(seat, seat): seat for seat in before}
+            await order_state.change_places(connection, order_id, _price_of(kept), came_from)
             items = [item_of(before[old], before[old].price - moved[old].price) for old in pairs]
             back = await self._owe(connection, order, items, "exchanged for cheaper seats")
             if approve:
@@ -254,12 +246,24 @@ async def remove_places(connection: Any, order: LockedOrder, given: Sequence[Lin
     kept = [line for line in order.places if line not in given]
     await _keep_paid(connection, order.id, kept)
     await connection.execute(_LOCK_SEATS, [old, order.event_id, order.id])
-    came_from = {line.seat_id: line.seat_id for line in kept if line.seat_id}
-    values = _values(order, kept, came_from) | {"old": old, "places": len(given)}
-    values["nths"] = [line.nth for line in given if line.nth]
-    for sql in (*(_FREE_PLACES if order.area else _FREE_SEATS), _COUNT_BUYER, _CHANGE):
+    values = {
+        "order": order.id,
+        "event": order.event_id,
+        "buyer": order.buyer,
+        "area": order.area,
+        "old": old,
+        "places": len(given),
+    }
+    for sql in (*(_FREE_PLACES if order.area else _FREE_SEATS), _COUNT_BUYER):
         await connection.execute(sql, values)
+    came_from = {line.seat_id: line.seat_id for line in kept if line.seat_id}
+    nths_given_back = [line.nth for line in given if line.nth]
+    await order_state.change_places(connection, order.id, _price_of(kept), came_from, nths_given_back)
     return old
+
+
+def _price_of(places: Sequence[Line]) -> int:
+    return sum(line.price for line in places)
 
 
 def _chosen(
@@ -292,21 +296,6 @@ async def _taxed_as(connection: Any, order: LockedOrder, seat_id: int) -> str | 
 async def _keep_paid(connection: Any, order_id: str, places: Sequence[Line]) -> None:
     rows = [(line.seat_id, line.nth, line.tier, line.reduction, line.price, line.tax_rate) for line in places]
     await connection.execute(_KEEP_PAID, [order_id, *map(list, zip(*rows, strict=True))])
-
-
-def _values(order: LockedOrder, kept: Sequence[Line], came_from: Mapping[int, int]) -> dict[str, Any]:
-    """The values of a change after which the order has `kept`. `came_from` has the earlier seat of each seat."""
-    seats = sorted(came_from)
-    return {
-        "order": order.id,
-        "event": order.event_id,
-        "buyer": order.buyer,
-        "area": order.area,
-        "seats": seats,
-        "came_from": [came_from[seat] for seat in seats],
-        "nths": [],
-        "price": sum(line.price for line in kept),
-    }
 
 
 def names_of(given_back: Sequence[Line], taken: Sequence[Line]) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from psycopg import errors as sql_error
 
+from plugins.frontrow import order_state
 from plugins.frontrow.core.checkout import REHEARSAL_OVER
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.checkout import Checkout
@@ -72,10 +73,7 @@ SELECT FROM frontrow.orders AS known WHERE id = {ORDERS_OF.format("%(first)s::uu
    AND (NOT is_rehearsal OR EXISTS (SELECT FROM frontrow.real_invoices WHERE order_id = known.id))
 """
 # The live account knows nothing of a test card's dispute, so it would hold the refund up for ever.
-_MARK: Final = """
-WITH closed AS (DELETE FROM frontrow.disputes WHERE order_id = %(order)s AND state = 'open')
-UPDATE frontrow.orders SET is_rehearsal = true WHERE id = %(order)s
-"""
+_CLOSE_DISPUTES: Final = "DELETE FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
 
 
 @dataclass(frozen=True, slots=True)
@@ -170,7 +168,8 @@ class Rehearsals:
         async with self._postgres.transaction() as connection:
             orders = await _lock_purchase(connection, first_id)
             # What the desk took for the later orders of an exchange was real, so they get no mark.
-            await connection.execute(_MARK, {"order": first_id})
+            await order_state.mark_test_payment(connection, first_id)
+            await connection.execute(_CLOSE_DISPUTES, [first_id])
             for order in orders:
                 await log_action(connection, actor, "correct test payment", order.event_id, {"order": order.id})
         refunds = self._checkout.refunds

@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow import order_state
 from plugins.frontrow.core.checkout import NEVER
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.desk_claims import claim_in, lock_places, refuse_cancelled
@@ -25,17 +26,8 @@ from plugins.frontrow.trail import log_action
 AT_ONCE_MAX: Final = 50
 SOON_DAYS: Final = 3
 
-_START: Final = f"""
-WITH made AS (INSERT INTO frontrow.reservations (order_id, note) VALUES (%(order)s, %(note)s))
-UPDATE frontrow.orders SET state = 'unpaid', method = '{RESERVED}', pay_by = %(until)s, try_at = %(until)s,
-       steps = frontrow.step('held') || frontrow.step('claimed') WHERE id = %(order)s
-"""
-_CHANGE: Final = f"""
-WITH noted AS (UPDATE frontrow.reservations SET note = %(note)s, due_by = %(due)s WHERE order_id = %(order)s)
-UPDATE frontrow.orders SET pay_by = until, try_at = until, changed_at = clock_timestamp()
-  FROM coalesce(%(until)s, to_timestamp({NEVER})) AS until WHERE id = %(order)s AND pay_by <> until
-"""
-_PAY: Final = "UPDATE frontrow.orders SET state = 'claimed', method = %s, reason = '' WHERE id = %s"
+_START: Final = "INSERT INTO frontrow.reservations (order_id, note) VALUES (%s, %s)"
+_CHANGE: Final = "UPDATE frontrow.reservations SET note = %s, due_by = %s WHERE order_id = %s"
 _DROP_BOOKING: Final = "DELETE FROM frontrow.bookings WHERE id = %s AND state = 'cancelled'"
 _NO_SECOND_INVOICE: Final = """
 DELETE FROM frontrow.invoices_due WHERE order_id IN (SELECT order_id FROM frontrow.invoices WHERE order_id = %s)
@@ -94,7 +86,8 @@ class Reservations:
             await lock_order(connection, order.id)
             await lock_places(connection, order.hold)
             await claim_in(connection, order)
-            await connection.execute(_START, {"order": order.id, "until": until, "note": note})
+            await connection.execute(_START, [order.id, note])
+            await order_state.reserve(connection, order.id, until)
             await announce(connection, order.id, "reservation.made")
             await log_action(connection, actor, "reserve", order.event_id, {"order": order.id})
 
@@ -103,8 +96,8 @@ class Reservations:
         action = "sell on account" if on_account else "change reservation"
         async with self._changing(order_id, actor, action) as (connection, order):
             due, end = (until, None) if on_account or order.pay_by == NEVER else (None, until)
-            values = {"order": order_id, "until": end, "due": due, "note": note}
-            if (await connection.execute(_CHANGE, values)).rowcount:
+            await connection.execute(_CHANGE, [note, due, order_id])
+            if await order_state.move_deadline(connection, order_id, end):
                 await announce(connection, order_id)
 
     async def invoice(self, order_id: str, terms: str, actor: str) -> None:
@@ -130,7 +123,7 @@ class Reservations:
                 await lock_places(connection, order.hold)
                 await connection.execute(_DROP_BOOKING, [order_id])
                 await claim_in(connection, order)
-            await connection.execute(_PAY, [method if amount else "free", order_id])
+            await order_state.pay_reservation(connection, order_id, method if amount else "free")
             await step_in(connection, Transition(order_id, "capture", amount, amount))
             await refresh_rates(connection, order_id, is_credited=has_expired)
             if (await connection.execute(_CLOSE, [order_id])).rowcount:

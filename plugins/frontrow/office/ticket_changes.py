@@ -9,6 +9,7 @@ from typing import Any, Final
 from host.api import HostError, Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.office.reservations import announce
+from plugins.frontrow.orders.details import SET_HOLDERS
 from plugins.frontrow.sale.order_lines import places_in
 from plugins.frontrow.tickets import check_in
 from plugins.frontrow.tickets.used_places import lock_admissions
@@ -18,7 +19,6 @@ _LOCK: Final = """
 SELECT seats, holders, buyer_name, state FROM frontrow.orders
  WHERE id = %s AND (state = 'confirmed' OR state = 'unpaid' AND method = 'reserved') FOR NO KEY UPDATE
 """
-_RENAME: Final = "UPDATE frontrow.orders SET holders = %s, changed_at = clock_timestamp() WHERE id = %s"
 
 
 class NoTicket(HostError):
@@ -81,7 +81,7 @@ class TicketChanges:
             if (holders[index] or buyer_name) == (name or buyer_name):
                 return
             holders[index] = name
-            await connection.execute(_RENAME, [holders, order_id])
+            await connection.execute(SET_HOLDERS, [holders, order_id])
             told = {"renamed": [{"place": line.name, "name": name or buyer_name}]}
             if state == "unpaid":
                 await announce(connection, order_id)

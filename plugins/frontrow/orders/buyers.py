@@ -9,7 +9,6 @@ from typing import Any, Final, NamedTuple
 
 from host.api import Postgres
 from plugins.frontrow.orders.by_seat import HeldPlaces
-from plugins.frontrow.orders.purchases import ORDERS_OF
 
 
 class Column(NamedTuple):
@@ -57,46 +56,28 @@ async def read_buyer(postgres: Postgres, order_id: str) -> dict[str, object]:
     return details
 
 
-async def correct_buyer(
-    postgres: Postgres, order_id: str, details: Mapping[str, object], *, only_unpaid: bool = False
-) -> bool:
-    """Set some fields of `BuyerDetails`. Returns whether the e-mail address is new; the whole purchase then gets it.
-
-    Raises:
-        HttpProblem: 422, a ticket's name belongs to no place of the order.
-    """
-    if "holders" in details or "holders_by_seat" in details:
-        details = await _with_arranged_holders(postgres, order_id, details)
-    changes = "".join(f"{COLUMNS[field].name} = %({field})s, " for field in details)
-    sql = f"""
-    WITH own AS (
-        UPDATE frontrow.orders AS known SET {changes} erased_at = NULL FROM frontrow.orders AS before
-         WHERE known.id = %(id)s AND before.id = %(id)s AND (NOT %(only_unpaid)s OR known.state IN ('held', 'unpaid'))
-        RETURNING known.buyer_email AS email, known.buyer_email <> before.buyer_email AS is_new
-    ), others AS (
-        UPDATE frontrow.orders SET buyer_email = email, erased_at = NULL FROM own
-         WHERE is_new AND id <> %(id)s AND id = {ORDERS_OF.format("%(id)s")}
-    ) SELECT is_new FROM own
-    """
-    return bool(await postgres.fetch_value(sql, {**details, "id": order_id, "only_unpaid": only_unpaid}))
-
-
 async def other_details(postgres: Postgres, order_id: str, details: Mapping[str, object]) -> list[str]:
-    """Those of some fields of `BuyerDetails` in which the order has another value. Raises as `correct_buyer` does."""
+    """The given fields of `BuyerDetails` that differ from the order's. Raises as `with_arranged_holders` does."""
     row = await postgres.fetch_one(f"SELECT {NAMES} FROM frontrow.orders WHERE id = %s", [order_id])
     if row is None:
         return []
     stored = dict(zip(COLUMNS, row, strict=True))
     fields = [field for field in COLUMNS if field != "holders" and field in details and details[field] != stored[field]]
     if "holders" in details or "holders_by_seat" in details:
-        wanted = (await _with_arranged_holders(postgres, order_id, details)).get("holders", [])
+        wanted = (await with_arranged_holders(postgres, order_id, details)).get("holders", [])
         if any(has != wants for has, wants in zip_longest(stored["holders"], wanted, fillvalue="")):
             fields.append("holders_by_seat" if details.get("holders_by_seat") else "holders")
     return fields
 
 
-async def _with_arranged_holders(postgres: Postgres, order_id: str, details: Mapping[str, Any]) -> dict[str, Any]:
-    """A list replaces all names. Names by seat leave the other seats' names as they are."""
+async def with_arranged_holders(postgres: Postgres, order_id: str, details: Mapping[str, Any]) -> dict[str, Any]:
+    """The details with `holders` as the order stores them.
+
+    A list replaces all names. Names by seat leave the other seats' names as they are.
+
+    Raises:
+        HttpProblem: 422, a ticket's name belongs to no place of the order.
+    """
     arranged = dict(details)
     by_seat = arranged.pop("holders_by_seat", {})
     if row := await postgres.fetch_one(_HELD_PLACES, [order_id]):

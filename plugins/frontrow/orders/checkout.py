@@ -29,7 +29,9 @@ from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.desk import desk_payment
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.buyers import correct_buyer, other_details, read_buyer
+from plugins.frontrow.order_state import LOOK_NOW
+from plugins.frontrow.orders.buyers import other_details, read_buyer
+from plugins.frontrow.orders.details import correct_buyer
 from plugins.frontrow.orders.document import unless_declined
 from plugins.frontrow.orders.models import OrderRequest
 from plugins.frontrow.orders.payment_mode import PaymentMode
@@ -57,7 +59,6 @@ SOON_S: Final = 1.0
 UNKNOWN_GRACE_MS: Final = 60_000
 """How long after the time to pay an order waits for a provider that does not answer. Then its money counts as late."""
 
-_SOON: Final = "UPDATE frontrow.orders SET try_at = clock_timestamp() WHERE id = %s AND state IN ('held', 'unpaid')"
 _NOT_DECIDED: Final = (box_office.UNKNOWN, box_office.UNAVAILABLE)
 
 
@@ -220,7 +221,7 @@ class Checkout:
 
     async def check_payment_soon(self, order_id: str) -> None:
         """Ask the provider about an order at once: its buyer comes back from paying."""
-        await self._postgres.execute(_SOON, [order_id])
+        await self._postgres.execute(LOOK_NOW, [order_id])
 
     async def cancel(self, order_id: str, reason: str = "by the buyer") -> Order:
         """Give up an order that is not paid; money that still comes goes back. Only the office ends one on account."""

@@ -13,6 +13,7 @@ from typing import Any, Final, Literal
 from host.api import Postgres, ServiceError
 from plugins.frontrow.core.items import Item, items_from_json, items_to_json, total_of
 from plugins.frontrow.orders.checks import LACKS_RATE
+from plugins.frontrow.orders.details import MARK_CHANGED
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.pacing import fetch_paced
 from plugins.frontrow.queue_watch import try_each
@@ -107,11 +108,8 @@ SELECT event_id, array_agg(number ORDER BY position) FROM frontrow.orders AS kno
  GROUP BY event_id ORDER BY event_id
 """
 _TAKE_RATES: Final = f"""
-WITH changed AS (
-    UPDATE frontrow.order_lines AS kept SET tax_rate = other.tax_rate FROM ({_OTHER_RATES} AND known.id = %s) AS other
-     WHERE (kept.order_id, kept.seat_id, kept.nth) = (other.order_id, other.seat_id, other.nth) RETURNING kept.order_id
-)
-UPDATE frontrow.orders SET changed_at = clock_timestamp() WHERE id IN (SELECT order_id FROM changed)
+UPDATE frontrow.order_lines AS kept SET tax_rate = other.tax_rate FROM ({_OTHER_RATES} AND known.id = %s) AS other
+ WHERE (kept.order_id, kept.seat_id, kept.nth) = (other.order_id, other.seat_id, other.nth)
 """
 # A new invoice for a reservation names its present seats, so their own categories count again.
 _TAX_AS_SEATED: Final = "UPDATE frontrow.order_lines SET taxed_as = NULL WHERE order_id = %s AND taxed_as IS NOT NULL"
@@ -233,7 +231,7 @@ class Invoices:
             ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
             before = items_of(await lines_in(connection, order_id))
             if with_rates:
-                await connection.execute(_TAKE_RATES, [order_id])
+                await _take_rates(connection, order_id)
             after = items_of(await lines_in(connection, order_id))
             if before == after and (is_erased or not _differ(old.content, details)):
                 return False
@@ -267,14 +265,20 @@ async def refresh_rates(connection: Any, order_id: str, *, is_credited: bool = F
     """Give a locked reservation today's tax rates, unless it has a valid invoice."""
     if is_credited or await _newest_invoice(connection, order_id) is None:
         await connection.execute(_TAX_AS_SEATED, [order_id])
-        await connection.execute(_TAKE_RATES, [order_id])
+        await _take_rates(connection, order_id)
+
+
+async def _take_rates(connection: Any, order_id: str) -> None:
+    cursor = await connection.execute(_TAKE_RATES, [order_id])
+    if cursor.rowcount:
+        await connection.execute(MARK_CHANGED, [order_id])
 
 
 async def issue_unpaid(connection: Any, order_id: str, due_by: datetime, terms: str) -> None:
     """Invoice a reservation at today's tax rates, after `prepare_change`. A credit note cancels an earlier invoice."""
     await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
     await connection.execute(_TAX_AS_SEATED, [order_id])
-    await connection.execute(_TAKE_RATES, [order_id])
+    await _take_rates(connection, order_id)
     items = items_of(await lines_in(connection, order_id))
     ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
     content = details | {"items": items_to_json(items), "due_by": due_by.isoformat(), "terms": terms}

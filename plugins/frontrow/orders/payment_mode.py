@@ -6,6 +6,7 @@ from typing import Final, Literal
 import trio
 
 from host.api import Postgres
+from plugins.frontrow import order_state
 
 _Kind = Literal["simulated", "test", "real"]
 _ANSWER_AGE_MAX_S: Final = 5.0
@@ -17,11 +18,6 @@ SELECT EXISTS (
     SELECT FROM frontrow.orders AS known
      WHERE captured > 0 AND method IN ('card', 'instant') AND NOT is_rehearsal AND NOT frontrow.is_demo(id)
        AND NOT EXISTS (SELECT FROM frontrow.test_payments WHERE order_id = known.id))
-"""
-_MARK: Final = """
-UPDATE frontrow.orders AS known SET is_rehearsal = true
- WHERE id = %s AND state = 'held' AND payment_id IS NULL
-   AND NOT EXISTS (SELECT FROM frontrow.stripe_modes WHERE order_id = known.id AND is_live IS NOT false)
 """
 
 
@@ -51,7 +47,7 @@ class PaymentMode:
 
     async def mark(self, order_id: str) -> None:
         """Make an unpaid order a rehearsal, unless a payment with real money may be under way."""
-        await self._postgres.execute(_MARK, [order_id])
+        await order_state.mark_unpaid_as_rehearsal(self._postgres, order_id)
 
     async def _has_taken_real_money(self) -> bool:
         if self._is_outdated():

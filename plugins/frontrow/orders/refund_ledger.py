@@ -13,6 +13,7 @@ from typing import Any, Final, Literal
 from psycopg.types.json import Jsonb
 
 from host.api import Postgres
+from plugins.frontrow import order_state
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, difference, items_from_json, items_to_json, scaled
@@ -51,8 +52,6 @@ ON CONFLICT (id) DO UPDATE
        try_at = CASE WHEN known.state = excluded.state THEN known.try_at ELSE excluded.try_at END,
        tries = CASE WHEN known.state = excluded.state THEN known.tries ELSE 0 END
 """
-_SET_REFUNDED: Final = "UPDATE frontrow.orders SET refunded = %s, changed_at = clock_timestamp() WHERE id = %s"
-_LOWER_PRICE: Final = "UPDATE frontrow.orders SET price = price - %s WHERE id = %s"
 _SET_OVERPAID: Final = """
 WITH cleared AS (DELETE FROM frontrow.overpayments WHERE order_id = %(order)s AND %(amount)s::bigint = 0)
 INSERT INTO frontrow.overpayments (order_id, amount) SELECT %(order)s, %(amount)s WHERE %(amount)s::bigint > 0
@@ -155,7 +154,7 @@ class Books:
     async def lower_price(self, amount: int) -> tuple[Item, ...]:
         """Lower the order's price while it keeps its places. Returns by how much each of its lines drops."""
         before = items_of(await lines_in(self.connection, self.order.id))
-        await self.connection.execute(_LOWER_PRICE, [amount, self.order.id])
+        await order_state.lower_price(self.connection, self.order.id, amount)
         self.order = replace(self.order, price=self.order.price - amount)
         return difference(before, items_of(await lines_in(self.connection, self.order.id)))
 
@@ -249,7 +248,7 @@ async def _save(books: Books, before: dict[str, Refund]) -> None:
         )
     refunded = sum_of(books.refunds, "done")
     if changed or refunded != order.refunded:
-        await connection.execute(_SET_REFUNDED, [refunded, order.id])
+        await order_state.set_refunded(connection, order.id, refunded)
     is_settled = refunded == order.captured
     ends = order.state == "refunding" and is_settled
     if ends or (order.state == "refunded" and not is_settled):

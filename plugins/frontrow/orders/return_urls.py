@@ -3,6 +3,7 @@
 from collections.abc import Collection
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow.orders.details import KEEP_RETURN_URL
 
 
 def check_return_url(url: str, allowed: Collection[str]) -> None:
@@ -16,8 +17,7 @@ def check_return_url(url: str, allowed: Collection[str]) -> None:
 async def keep_return_url(postgres: Postgres, order_id: str, url: str) -> None:
     """Store an order's first address. Its payment page may exist by the time of a second one."""
     if url:
-        sql = "UPDATE frontrow.orders SET return_url = %s WHERE id = %s AND return_url = ''"
-        await postgres.execute(sql, [url, order_id])
+        await postgres.execute(KEEP_RETURN_URL, [url, order_id])
 
 
 def ways_back(public_url: str, return_url: str, order_id: str, event_id: int, language: str) -> tuple[str, str]:

@@ -11,6 +11,7 @@ from host.api import HostError, Postgres, ServiceUnavailable
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.core.tokens import Hold
+from plugins.frontrow.order_state import LEASE, REST, STEP_MANY
 from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.models import BuyerDetails
@@ -18,13 +19,10 @@ from plugins.frontrow.orders.statements import (
     BY_HAND,
     FIND_MANY,
     FREE,
-    LEASE,
     LOCK,
     NEW_MANY,
     OF_EVENT,
     OF_HOLDS,
-    REST,
-    STEP_MANY,
     TEST_PAYMENTS,
 )
 from plugins.frontrow.queue_watch import WaitForWork
@@ -233,13 +231,7 @@ class OrderStore:
 
     async def _apply_and_free(self, transition: Transition) -> tuple[Order, bool] | None:
         async with self._postgres.transaction() as connection:
-            row = await (await connection.execute(self._step_sql, [records([_columns_of(transition)])])).fetchone()
-            if row is None:
-                return None
-            has_moved = bool(row[-1])
-            if has_moved:
-                await connection.execute(FREE, {"id": transition.id})
-        return _order(row[:-1]), has_moved
+            return await _step(connection, self._step_sql, transition)
 
 
 async def find_by_hold(connection: Any, hold: Hold) -> Order | None:
@@ -262,8 +254,19 @@ async def lock_order(connection: Any, order_id: str) -> Order:
 
 
 async def step_in(connection: Any, transition: Transition) -> None:
-    """Take a step that frees no seats, in the caller's transaction."""
-    await connection.execute(STEP_MANY, [records([_columns_of(transition)])])
+    """Take a step in the caller's transaction. A step that frees places frees them in Postgres, but not in Redis."""
+    await _step(connection, STEP_MANY, transition)
+
+
+async def _step(connection: Any, sql: str, transition: Transition) -> tuple[Order, bool] | None:
+    cursor = await connection.execute(sql, [records([_columns_of(transition)])])
+    row = await cursor.fetchone()
+    if row is None:
+        return None
+    has_moved = bool(row[-1])
+    if has_moved and STEPS[transition.name].frees:
+        await connection.execute(FREE, {"id": transition.id})
+    return _order(row[:-1]), has_moved
 
 
 def made_or_found(order: Order | None) -> Order:

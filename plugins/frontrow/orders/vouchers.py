@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow import order_state
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
 from plugins.frontrow.trail import log_action
@@ -34,15 +35,6 @@ SELECT count(*) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state 
   FROM frontrow.voucher_uses JOIN frontrow.orders AS known ON known.id = order_id
  WHERE voucher_id = %s AND (state NOT IN ('cancelled', 'declined', 'voiding', 'voided', 'refunding', 'refunded')
        OR EXISTS (SELECT FROM frontrow.orders WHERE id = {ORDERS_OF.format("known.id")} AND state = 'confirmed'))
-"""
-# A late payment revives an expired order, but not a cancelled one.
-_CANCEL_ONE_EXPIRED: Final = """
-UPDATE frontrow.orders
-   SET state = 'cancelled', steps = steps || frontrow.step('cancelled'), changed_at = clock_timestamp()
- WHERE id = (SELECT id FROM frontrow.orders JOIN frontrow.voucher_uses ON order_id = orders.id
-              WHERE voucher_id = %s AND state = 'expired' ORDER BY pay_by LIMIT 1
-                FOR NO KEY UPDATE OF orders SKIP LOCKED)
-RETURNING id::text, event_id
 """
 _USE: Final = "INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount) VALUES (%s, %s, %s)"
 
@@ -95,11 +87,10 @@ async def _make_room(connection: Any, voucher_id: int, uses_max: int) -> bool:
     live, expired = await (await connection.execute(_USES, [voucher_id])).fetchone()
     if live + expired < uses_max:
         return True
-    cancelled = await (await connection.execute(_CANCEL_ONE_EXPIRED, [voucher_id])).fetchone()
+    cancelled = await order_state.lose_voucher(connection, voucher_id)
     if cancelled is None:
         return False
-    order_id, event_id = cancelled
-    await log_action(connection, "FrontRow", "lose voucher", event_id, {"order": order_id})
+    await log_action(connection, "FrontRow", "lose voucher", cancelled.event_id, {"order": cancelled.id})
     return True
 
 

@@ -19,6 +19,7 @@ If a step had a fault, the unique index on live sales and the checks of the tabl
 
 from typing import Final
 
+from plugins.frontrow import order_state
 from plugins.frontrow.seats.lock_order import after
 
 # Part 1: read the claims, and lock what they want.
@@ -33,16 +34,8 @@ _CLAIMS: Final = """
                      payment_id text, try_s float8)
       JOIN frontrow.events AS event ON event.id = given.event"""
 
-# The orders that may claim: an order is authorised, or its claim brings the money along. Such money buys nothing of a
-# cancelled performance. LATERAL locks the orders one by one, in the order of their ids.
-_LOCKED_ORDERS: Final = """
-    SELECT locked.id
-      FROM (SELECT * FROM claims WHERE is_order ORDER BY booking) AS claim, LATERAL (
-           SELECT known.id FROM frontrow.orders AS known
-            WHERE known.id = claim.booking
-              AND (known.state = 'authorised'
-                   OR known.state IN ('held', 'expired') AND claim.payment_id <> '' AND NOT claim.is_cancelled)
-              FOR NO KEY UPDATE) AS locked"""
+# The orders that may claim, locked. The owner of an order's state has this step.
+_LOCKED_ORDERS: Final = order_state.LOCK_FOR_CLAIM
 
 # A claim goes on if its order is locked. A free booking and a stampede's claim have no order.
 _VALID_CLAIMS: Final = """
@@ -152,21 +145,8 @@ _SEAT_SALES: Final = """
 _AREA_SALES: Final = """
     INSERT INTO frontrow.booking_areas (booking_id, area_id, quantity) SELECT booking, id, quantity FROM sold_areas"""
 
-# The winners' orders take the step "claim". An order whose claim brings the money along first takes "authorise".
-_CLAIMED_ORDERS: Final = """
-    UPDATE frontrow.orders AS known
-       SET state = 'claimed', changed_at = clock_timestamp(),
-           authorised = greatest(known.authorised, winners.authorised),
-           captured = greatest(known.captured, winners.captured),
-           payment_id = coalesce(known.payment_id, nullif(winners.payment_id, '')),
-           tries = CASE WHEN known.state = 'authorised' THEN known.tries ELSE 0 END,
-           try_at = CASE WHEN known.state = 'authorised' THEN known.try_at
-                         ELSE clock_timestamp() + make_interval(secs => winners.try_s) END,
-           steps = known.steps || CASE WHEN known.state = 'authorised' THEN '' ELSE frontrow.step('authorised') END
-                               || frontrow.step('claimed')
-      FROM winners JOIN locked_orders ON locked_orders.id = winners.booking
-     WHERE known.id = locked_orders.id
-    RETURNING known.id"""
+# The winners' orders become "claimed".
+_CLAIMED_ORDERS: Final = order_state.STEP_OF_CLAIM
 
 # Other programs hear of a free booking now, and of an order when it is confirmed. They never hear of a stampede, a
 # comparison or a figure, whose events are not public.

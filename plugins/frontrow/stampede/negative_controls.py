@@ -20,7 +20,8 @@ from host.api import Postgres, Redis
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.sale_invariants import SALE_INVARIANTS
 from plugins.frontrow.core.tokens import Hold
-from plugins.frontrow.orders.statements import FREE, STEP_MANY
+from plugins.frontrow.order_state import STEP_MANY
+from plugins.frontrow.orders.statements import FREE
 from plugins.frontrow.seats import holds as hold_scripts
 from plugins.frontrow.seats.batcher import records
 from plugins.frontrow.seats.claim_statement import CLAIM_MANY

@@ -19,7 +19,7 @@ from plugins.frontrow.office.app.texts import money, say
 from plugins.frontrow.office.cancellations import STATES_WITH_MONEY
 from plugins.frontrow.office.locked import ORDER, locked
 from plugins.frontrow.office.order_search import FoundOrder, find_order, find_orders
-from plugins.frontrow.orders.buyers import correct_buyer
+from plugins.frontrow.orders.details import correct_buyer
 from plugins.frontrow.texts import LANGUAGE_NAMES
 
 _OPEN_STATES: Final = ("held", "unpaid", *STATES_WITH_MONEY)

@@ -23,7 +23,7 @@ from plugins.frontrow.office.locked import ORDER, locked
 from plugins.frontrow.office.order_search import FoundOrder, find_order
 from plugins.frontrow.office.reservations import Reservation, Reservations
 from plugins.frontrow.office.service import Office
-from plugins.frontrow.orders.buyers import correct_buyer
+from plugins.frontrow.orders.details import correct_buyer
 from plugins.frontrow.sale.performances import Performance, Performances, zone_of
 
 TEXT_CHARS_MAX: Final = 500

@@ -10,8 +10,8 @@ import trio
 from host.api import OutcomeUnknown
 from host.services.postgres.queries import CACHED_QUERY_CHARACTERS_MAX
 from plugins.frontrow.core.payment import Payment
+from plugins.frontrow.order_state import STEP_MANY
 from plugins.frontrow.orders.simulated.ledger import _CAPTURE, Entry, Ledger
-from plugins.frontrow.orders.statements import STEP_MANY
 from plugins.frontrow.orders.store import OrderStore, Transition
 from plugins.frontrow.seats.claim_statement import CLAIM_MANY
 from plugins.frontrow.seats.claims import Claim
