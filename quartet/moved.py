@@ -305,7 +305,7 @@ MOVED_NAMES: Final = {
     "plugins.frontrow.office.order_changes:OrderChanges.run": "quartet.former.frontrow:run_refunds",
     "plugins.frontrow.office.order_changes:REFUNDS_AT_ONCE": "plugins.frontrow.orders.refunds:AT_ONCE_MAX",
     "plugins.frontrow.orders.buyers:correct_buyer": "plugins.frontrow.orders.details",
-    "plugins.frontrow.orders.checkout:LOOKS_MAX": "plugins.frontrow.orders.statements",
+    "plugins.frontrow.orders.checkout:LOOKS_MAX": "plugins.frontrow.order_state",
     "plugins.frontrow.orders.disputes:LISTED_MAX open_disputes": "quartet.former.frontrow",
     "plugins.frontrow.orders.routes:OPERATIONS": "quartet.former.frontrow:ORDER_OPERATIONS",
     "plugins.frontrow.orders.routes:OrderRoutes.add_to": "quartet.former",
