@@ -39,7 +39,7 @@ UPDATE frontrow.performances AS known SET refunds_until = NULL WHERE refunds_unt
 _HAS_IMPORTED: Final = "SELECT EXISTS (SELECT FROM frontrow.orders WHERE event_id = %s AND method = %s)"
 _AT_STAKE: Final = """
 SELECT coalesce(sum(price), 0)::bigint, count(*) FILTER (WHERE price > 0)
-  FROM frontrow.orders WHERE event_id = %s AND state = ANY(%s) AND NOT is_rehearsal
+  FROM frontrow.real_orders WHERE event_id = %s AND state = ANY(%s)
 """
 
 

@@ -1,7 +1,7 @@
 """Reports the revenue of an event or a period by payment method, tax rate and category.
 
-Everything is worked out from the orders, so it agrees with them at any time. Rehearsals are left out, unless an
-earlier release has given them a real invoice: their months stay as they were, and their correction has its own day.
+Everything is worked out from the orders, so it agrees with them at any time. The view `journal_orders` says
+which orders count.
 """
 
 import json
@@ -40,12 +40,11 @@ _PAGES: Final = f"""
 SELECT json_object_agg(id, times)::text FROM (
     SELECT min(id::text) AS id, count(*) AS times,
            sum(max(cardinality(seats) + quantity)) OVER (ORDER BY min(id::text)) / {PAGE} AS page
-      FROM frontrow.orders AS known
+      FROM frontrow.journal_orders AS known
       LEFT JOIN (SELECT order_id FROM frontrow.refunds UNION SELECT order_id FROM frontrow.exchanges
                  UNION SELECT order_id FROM frontrow.invoices WHERE kind = 'credit_note') AS changed ON order_id = id
      WHERE (%(event)s::bigint IS NULL OR known.event_id = %(event)s)
-       AND (known.captured > 0 OR known.state = 'confirmed') AND NOT frontrow.is_demo(known.id)
-       AND (NOT known.is_rehearsal OR EXISTS (SELECT FROM frontrow.real_invoices WHERE order_id = known.id))
+       AND (known.captured > 0 OR known.state = 'confirmed')
        AND (known.steps LIKE '%%confirmed@%%' OR known.method NOT IN ('cash', 'terminal'))
        AND (%(first)s::date IS NULL OR known.changed_at > %(first)s::date - 1)
        AND (%(last)s::date IS NULL OR known.created_at < %(last)s::date + 2)

@@ -39,7 +39,8 @@ SELECT count(*) FILTER (WHERE refund.state = 'failed' OR refund.state = 'request
 _OVERPAID: Final = """
 SELECT order_id::text, amount, currency FROM frontrow.overpayments JOIN frontrow.orders ON orders.id = order_id
  WHERE event_id = coalesce(%(event)s::bigint, event_id)
-   AND (order_id = %(order)s::uuid OR %(order)s IS NULL AND NOT is_rehearsal)
+   AND (order_id = %(order)s::uuid
+        OR %(order)s IS NULL AND EXISTS (SELECT FROM frontrow.real_orders WHERE id = order_id))
  ORDER BY changed_at DESC LIMIT %(limit)s
 """
 

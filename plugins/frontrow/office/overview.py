@@ -43,10 +43,10 @@ WITH listed AS (
 )
 SELECT id, name, state, currency, starts_at, zone, place, series, is_cancelled,
        seat.places + area.places, seat.sold + area.sold - reserved.places,
-       (SELECT coalesce(sum(captured - refunded), 0)::bigint FROM frontrow.orders
-         WHERE event_id = chosen.id AND NOT frontrow.is_demo(id) AND NOT is_rehearsal)
-     + (SELECT coalesce(sum(amount), 0)::bigint FROM frontrow.refunds JOIN frontrow.orders ON orders.id = order_id
-         WHERE event_id = chosen.id AND paid_by = '{WON_BACK}' AND refunds.state = 'done' AND NOT is_rehearsal),
+       (SELECT coalesce(sum(captured - refunded), 0)::bigint FROM frontrow.real_orders WHERE event_id = chosen.id)
+     + (SELECT coalesce(sum(amount), 0)::bigint
+          FROM frontrow.refunds JOIN frontrow.real_orders AS known ON known.id = order_id
+         WHERE event_id = chosen.id AND paid_by = '{WON_BACK}' AND refunds.state = 'done'),
        is_sample, reserved.places
   FROM chosen,
        LATERAL (SELECT coalesce(sum(cardinality(seats) + quantity), 0) AS places

@@ -17,14 +17,15 @@ _ADD: Final = "INSERT INTO frontrow.payouts (paid_on, currency, amount, fee, ref
 _REMOVE: Final = "DELETE FROM frontrow.payouts WHERE id = %s RETURNING currency, amount, fee"
 _OUTSTANDING: Final = """
 SELECT currency, sum(amount)::bigint
-  FROM (SELECT currency, captured - refunded AS amount FROM frontrow.orders
-         WHERE method <> ALL(%(desk)s) AND NOT frontrow.is_demo(id) AND NOT is_rehearsal
-         UNION ALL SELECT currency, amount FROM frontrow.refunds AS refund JOIN frontrow.orders ON orders.id = order_id
-                    WHERE method <> ALL(%(desk)s) AND by_hand AND refund.state = 'done'
-                      AND NOT frontrow.is_demo(order_id) AND NOT is_rehearsal
-         UNION ALL SELECT currency, -amount FROM frontrow.overpayments JOIN frontrow.orders ON orders.id = order_id
-                    WHERE NOT is_rehearsal
-         UNION ALL SELECT currency, -amount - fee FROM frontrow.payouts) AS moved
+  FROM (SELECT currency, captured - refunded AS amount FROM frontrow.real_orders WHERE method <> ALL(%(desk)s)
+        UNION ALL
+        SELECT currency, amount
+          FROM frontrow.refunds AS refund JOIN frontrow.real_orders AS known ON known.id = order_id
+         WHERE method <> ALL(%(desk)s) AND by_hand AND refund.state = 'done'
+        UNION ALL
+        SELECT currency, -amount FROM frontrow.overpayments JOIN frontrow.real_orders AS known ON known.id = order_id
+        UNION ALL
+        SELECT currency, -amount - fee FROM frontrow.payouts) AS moved
  GROUP BY currency ORDER BY currency
 """
 

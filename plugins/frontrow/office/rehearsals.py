@@ -33,17 +33,14 @@ _MEMBERS: Final = """
 WITH firsts AS (
     SELECT id FROM frontrow.orders WHERE is_rehearsal AND id NOT IN (SELECT order_id FROM frontrow.exchanges)
     UNION
-    SELECT id FROM frontrow.orders JOIN frontrow.test_payments ON order_id = id
-     WHERE captured > 0 AND NOT is_rehearsal AND NOT frontrow.is_demo(id)
+    SELECT id FROM frontrow.real_orders JOIN frontrow.test_payments ON order_id = id WHERE captured > 0
 ), linked AS (
     SELECT id, id AS first_id FROM firsts
     UNION ALL
     SELECT order_id, first_id FROM frontrow.exchanges WHERE first_id IN (TABLE firsts)
 ), members AS (
-    SELECT known.*, first_id,
-           bool_or(NOT is_rehearsal OR EXISTS (SELECT FROM frontrow.real_invoices WHERE order_id = id))
-           OVER (PARTITION BY first_id) AS is_booked
-      FROM linked JOIN frontrow.orders AS known USING (id)
+    SELECT known.*, first_id, bool_or(booked.id IS NOT NULL) OVER (PARTITION BY first_id) AS is_booked
+      FROM linked JOIN frontrow.orders AS known USING (id) LEFT JOIN frontrow.journal_orders AS booked USING (id)
 )"""
 _IS_REMOVABLE: Final = "NOT is_booked"
 _NEEDS_CORRECTION: Final = """is_booked AND (
@@ -69,8 +66,7 @@ _OF_PURCHASE: Final = f"""
 SELECT id::text FROM frontrow.orders WHERE id = {ORDERS_OF.format("%(first)s::uuid")} ORDER BY created_at DESC
 """
 _IS_BOOKED: Final = f"""
-SELECT FROM frontrow.orders AS known WHERE id = {ORDERS_OF.format("%(first)s::uuid")}
-   AND (NOT is_rehearsal OR EXISTS (SELECT FROM frontrow.real_invoices WHERE order_id = known.id))
+SELECT FROM frontrow.journal_orders WHERE id = {ORDERS_OF.format("%(first)s::uuid")}
 """
 # The live account knows nothing of a test card's dispute, so it would hold the refund up for ever.
 _CLOSE_DISPUTES: Final = "DELETE FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"

@@ -38,7 +38,8 @@ _TABLES: Final = "frontrow.reservations JOIN frontrow.orders AS known ON known.i
 _ENDED: Final = f"SELECT order_id::text FROM {_TABLES} WHERE is_open AND state <> 'unpaid' LIMIT {AT_ONCE_MAX}"
 _LAST_TERMS: Final = f"""
 SELECT terms FROM {_TABLES}, (SELECT %s::uuid AS id) AS own
- WHERE terms <> '' AND (NOT is_rehearsal OR known.id = own.id) ORDER BY known.id = own.id DESC, created_at DESC LIMIT 1
+ WHERE terms <> '' AND (known.id = own.id OR EXISTS (SELECT FROM frontrow.real_orders WHERE id = order_id))
+ ORDER BY known.id = own.id DESC, created_at DESC LIMIT 1
 """
 _SELECT: Final = f"""
 SELECT coalesce(time_zone, 'UTC'), least(due_by, pay_by), starts_at, order_id::text, buyer_name, note, event.name,

@@ -99,8 +99,8 @@ SELECT DISTINCT order_id::text
  WHERE order_id IN (SELECT order_id FROM frontrow.invoices UNION ALL SELECT order_id FROM frontrow.invoices_due)
 """
 _DOUBTFUL: Final = f"""
-SELECT event_id, array_agg(number ORDER BY position) FROM frontrow.orders AS known,
-       LATERAL (SELECT * FROM frontrow.invoices WHERE order_id = known.id AND kind = 'invoice' AND NOT is_rehearsal
+SELECT event_id, array_agg(number ORDER BY position) FROM frontrow.real_orders AS known,
+       LATERAL (SELECT * FROM frontrow.invoices WHERE order_id = known.id AND kind = 'invoice'
                  ORDER BY position DESC LIMIT 1) AS newest
  WHERE known.id IN (SELECT order_id FROM ({_OTHER_RATES}) AS other)
     OR {_IS_BILLED} AND content @? '$.items[*] ? (@.amount > 0 && @.tax_rate.double() == 0)'

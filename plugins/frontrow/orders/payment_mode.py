@@ -15,8 +15,8 @@ _ANSWER_AGE_MAX_S: Final = 5.0
 # A Stripe payment of unknown mode counts as real.
 _HAS_REAL_MONEY: Final = """
 SELECT EXISTS (
-    SELECT FROM frontrow.orders AS known
-     WHERE captured > 0 AND method IN ('card', 'instant') AND NOT is_rehearsal AND NOT frontrow.is_demo(id)
+    SELECT FROM frontrow.real_orders AS known
+     WHERE captured > 0 AND method IN ('card', 'instant')
        AND NOT EXISTS (SELECT FROM frontrow.test_payments WHERE order_id = known.id))
 """
 

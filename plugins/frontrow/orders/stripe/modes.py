@@ -11,8 +11,8 @@ from plugins.frontrow.orders.stripe.api import StripeApi
 from plugins.frontrow.orders.stripe.provider import SESSIONS
 
 _UNKNOWN: Final = """
-SELECT session_id FROM frontrow.stripe_modes JOIN frontrow.orders ON id = order_id
- WHERE is_live IS NULL AND captured > 0 AND NOT is_rehearsal
+SELECT session_id FROM frontrow.stripe_modes JOIN frontrow.real_orders ON id = order_id
+ WHERE is_live IS NULL AND captured > 0
 """
 _KEEP: Final = "UPDATE frontrow.stripe_sessions SET livemode = %s WHERE session_id = %s"
 _IN_OTHER_MODE: Final = "a similar object exists"

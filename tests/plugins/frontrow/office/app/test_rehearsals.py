@@ -7,8 +7,6 @@ from argparse import Namespace
 from contextlib import asynccontextmanager
 from datetime import UTC, datetime
 
-import httpx
-import openpyxl
 import pytest
 import trio
 from pypdf import PdfReader
@@ -20,77 +18,21 @@ from plugins.frontrow.orders.payment_mode import PaymentMode
 from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.reconciliation import reconcile
 from plugins.frontrow.shared_service import SharedFrontRow
-from tests.plugins.frontrow.conftest import open_front_row
-from tests.plugins.frontrow.office.app.conftest import site_of
 from tests.plugins.frontrow.office.app.kit import address, balances, details, exchange, holds_all, sell
 from tests.plugins.frontrow.office.app.mail_kit import IS_QUIET
 from tests.plugins.frontrow.office.app.mail_kit import mail_server as mail_server
-from tests.plugins.frontrow.office.app.visitor import PASSWORD, Visitor
+from tests.plugins.frontrow.office.app.rehearsal_kit import theatre as theatre
 from tests.plugins.frontrow.orders.stripe.conftest import stripe as stripe
-from tests.plugins.frontrow.orders.stripe.steps import bought, go_to_pay
-from tests.plugins.frontrow.shop import ORDERS, Shop, opened
-from tests.plugins.frontrow.stripe_mock import KEY, TEST_KEY, WEBHOOK_SECRET
+from tests.plugins.frontrow.orders.stripe.steps import go_to_pay
+from tests.plugins.frontrow.shop import ORDERS, opened
+from tests.plugins.frontrow.stripe_mock import KEY, TEST_KEY
 from tests.waiting import eventually
 
 YEAR = datetime.now(UTC).year
-ALL_DAYS = "from=2020-01-01&to=2099-01-01"
 REAL_COPY = """
 INSERT INTO frontrow.invoices (number, kind, year, nth, order_id, issued_at, total, content)
 SELECT -year || '-1', kind, -year, 1, order_id, issued_at, total, content FROM frontrow.invoices
 """
-
-
-class Theatre:
-    """One database and one performance, on which hosts start with other keys."""
-
-    def __init__(self, stripe, *servers):
-        self.stripe = stripe
-        self._servers = servers
-        self.shop = None
-
-    @asynccontextmanager
-    async def running(self, key=None, **settings):
-        if key:
-            self.stripe.key = key
-            settings |= {"stripe_key": Secret(key), "stripe_webhook_secret": Secret(WEBHOOK_SECRET)}
-            settings |= {"stripe_url": self.stripe.address, "public_url": "https://tickets.example.org"}
-        async with open_front_row(*self._servers, **settings) as front_row:
-            self.office = Visitor(site_of(front_row))
-            if self.shop is None:
-                self.shop = await opened(front_row)
-                await self.office.see("/")
-                await self.office.send("/first-account", name="Ada", password=PASSWORD)
-            else:
-                client = httpx.AsyncClient(transport=httpx.ASGITransport(front_row.router), base_url="http://test")
-                self.shop = Shop(front_row, client, self.shop.event_id, self.shop.seats, self.shop.area)
-                await self.office.sign_in("Ada")
-            yield self.shop
-            await self.shop.client.aclose()
-            await self.office.http.aclose()
-
-    async def buy(self, *places):
-        if self.shop.front_row.orders.simulated is None:
-            return await bought(self.shop, self.stripe, *places)
-        order = await self.shop.order(*places)
-        await self.shop.pay(order)
-        return await self.shop.until(order, "confirmed")
-
-    async def numbers(self, order_id):
-        answer = await self.shop.client.get(f"{ORDERS}/{order_id}/invoices")
-        return [each["number"] for each in answer.json()["invoices"]]
-
-    async def sheet(self, name):
-        answer = await self.office.http.get(f"/frontrow/office/money.xlsx?{ALL_DAYS}")
-        headings, *rows = openpyxl.load_workbook(io.BytesIO(answer.content))[name].iter_rows(values_only=True)
-        return [dict(zip(headings, row, strict=True)) for row in rows]
-
-    async def compare(self):
-        return await self.office.send(f"/performances/{self.shop.event_id}/money")
-
-
-@pytest.fixture
-def theatre(stripe, postgres_url, redis_url, tmp_path):
-    return Theatre(stripe, postgres_url, redis_url, tmp_path)
 
 
 async def refuse(*_):
@@ -248,7 +190,8 @@ async def test_pages_that_confirm_money_tell_of_the_rehearsal(theatre):
         assert "is a rehearsal" in await office.see(address(order["id"], [shop.seats[0]], shop, 1))
         reserved = {"method": "reserved", "name": "School", "until": "2031-01-01T12:00"}
         practice = await sell(office, shop, 2, rehearsal="1", **reserved)
-        await office.send(f"/orders/{practice}/reservation/invoice", terms="No such bank")
+        await office.send(f"/orders/{practice}/reservation/invoice", bill_to="School Lane 1", terms="No such bank")
+        assert await theatre.numbers(practice)
         assert "No such bank" in office.page.text
         await sell(office, shop, 3, **reserved)
         assert "No such bank" not in office.page.text
