@@ -152,7 +152,10 @@ class _Keeper(Visitor):
 
 
 class _ImportingClerk(GroupClerk):
-    """Also imports tickets and issues unpaid ones, once a host can. Both hosts then refund and exchange them."""
+    """Also imports tickets and issues unpaid ones, once a host can. Both hosts then refund and exchange them.
+
+    The clerk also reads the reports, for which the checkout has new views.
+    """
 
     async def visit(self) -> None:
         if not self.house.upgraded:
@@ -169,6 +172,8 @@ class _ImportingClerk(GroupClerk):
         sold = await self.http.post(f"{OFFICE}/performances/{event_id}/sell", data=form)
         if order := re.search(r"/orders/[\w-]{36}", sold.headers.get("location", "")):
             await self._send(f"{order[0]}/reservation", deadline | {"on_account": "yes"})
+        for report in ("/", "/money"):
+            self.tally.check("reports", await self.http.get(OFFICE + report), 200)
         await super().visit()
 
 
