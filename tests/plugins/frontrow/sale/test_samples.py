@@ -4,6 +4,7 @@ import trio
 
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.office.cancellations import stake_of
+from plugins.frontrow.office.rehearsals import Counts
 from plugins.frontrow.orders.demo_reset import DemoReset
 from plugins.frontrow.sale.sample_shares import PLACES_MAX
 from tests.plugins.frontrow.sale.samples_kit import (
@@ -39,11 +40,11 @@ async def reset(site):
             nursery.start_soon(DemoReset(site.ctx.postgres, site.sale.hold_service).delete_due)
 
 
-async def test_demo_sale_is_neither_money_to_refund_nor_a_test_payment_to_correct(site):
+async def test_demo_sale_is_neither_money_to_refund_nor_a_rehearsal(site):
     event_id = await theatre(site)
     assert is_demo(await buy(site, client_of(site, 1), event_id, 0))
     assert (await stake_of(site.ctx.postgres, event_id)).amount == 0
-    assert await site.office.rehearsals.booked() == []
+    assert await site.office.rehearsals.count() == Counts(removable=0, booked=0)
 
 
 async def test_visitor_holds_only_a_share_under_any_names_and_by_any_route(site):
