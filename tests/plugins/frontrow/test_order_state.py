@@ -15,6 +15,7 @@ from plugins.frontrow.seats.claim_statement import CLAIM_MANY
 from plugins.frontrow.seats.claims import Claim, parameters_of
 from tests.plugins.frontrow.shop import opened
 from tests.plugins.frontrow.source_kit import files_with, texts_of
+from tests.schemas.regenerate import SCHEMAS
 
 # A view of the orders can be updated too, and a table's name in a field may be any table.
 ORDERS = r"(ONLY\s+)?(\S+\.)?(\"?\w*orders\b|\{\}(?!\.))"
@@ -34,6 +35,11 @@ INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount) SELECT %s, id
 
 def test_only_two_modules_update_orders():
     assert files_with(CHANGES_ORDERS) == {"order_state.py", "orders/details.py"}
+
+
+def test_no_trigger_or_function_updates_orders():
+    statements = (SCHEMAS / "frontrow.sql").read_text(encoding="utf-8").split(";")
+    assert [each for each in statements if CHANGES_ORDERS.search(each)] == []
 
 
 def test_details_leave_state_and_amounts_to_their_owner():

@@ -1,0 +1,332 @@
+-- The schema that the migrations in plugins/gateway/migrations make. It is for reading, and nothing runs it.
+-- `python -m tests.schemas.regenerate` writes this file. To change the schema, add a migration.
+
+-- Migrations: 0010_files_and_batches.sql
+CREATE TABLE gateway.batch_results (
+    batch text NOT NULL,
+    line integer NOT NULL,
+    succeeded boolean NOT NULL,
+    output bytea NOT NULL,
+    CONSTRAINT batch_results_pkey PRIMARY KEY (batch, line),
+    CONSTRAINT batch_results_batch_fkey FOREIGN KEY (batch) REFERENCES gateway.batches(id) ON DELETE CASCADE
+);
+
+-- Migrations: 0010_files_and_batches.sql
+CREATE TABLE gateway.batches (
+    id text NOT NULL,
+    number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    tenant text NOT NULL,
+    status text NOT NULL,
+    about jsonb NOT NULL,
+    holder text,
+    held_until timestamp with time zone,
+    made_at timestamp with time zone NOT NULL DEFAULT now(),
+    CONSTRAINT batches_pkey PRIMARY KEY (id)
+);
+CREATE INDEX batches_by_tenant ON gateway.batches USING btree (tenant, number);
+
+-- Migrations: 0010_files_and_batches.sql
+CREATE TABLE gateway.files (
+    id text NOT NULL,
+    number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    tenant text NOT NULL,
+    purpose text NOT NULL,
+    bytes bigint NOT NULL,
+    expires_at bigint,
+    about jsonb NOT NULL,
+    content bytea NOT NULL,
+    CONSTRAINT files_pkey PRIMARY KEY (id)
+);
+CREATE INDEX files_by_tenant ON gateway.files USING btree (tenant, number);
+
+-- Migrations: 0002_has_had_keys.sql
+CREATE TABLE gateway.has_had_keys (
+    only_row boolean NOT NULL DEFAULT true,
+    CONSTRAINT has_had_keys_pkey PRIMARY KEY (only_row),
+    CONSTRAINT has_had_keys_only_row_check CHECK (only_row)
+);
+
+-- Migrations: 0013_reservations.sql
+CREATE TABLE gateway.holders (
+    id text NOT NULL,
+    seat text NOT NULL,
+    written bigint NOT NULL,
+    alive_until timestamp with time zone NOT NULL,
+    CONSTRAINT holders_pkey PRIMARY KEY (id)
+);
+
+-- Migrations: 0013_reservations.sql, 0016_likely_costs.sql, 0025_teams_of_holds.sql
+CREATE TABLE gateway.holds (
+    tenant text NOT NULL,
+    holder text NOT NULL,
+    nano_usd bigint NOT NULL,
+    requests bigint NOT NULL,
+    waiting_since timestamp with time zone,
+    likely_nano_usd bigint,
+    team text,
+    CONSTRAINT holds_pkey PRIMARY KEY (tenant, holder),
+    CONSTRAINT holds_holder_fkey FOREIGN KEY (holder) REFERENCES gateway.holders(id) ON DELETE CASCADE
+);
+
+-- Migrations: 0020_imported.sql, 0022_revoked_limits.sql, 0023_imported_lifetime.sql
+CREATE TABLE gateway.imported (
+    source text NOT NULL,
+    tenant text NOT NULL,
+    limits text NOT NULL,
+    nano_usd bigint NOT NULL,
+    resets text NOT NULL,
+    revoked_limits jsonb,
+    lifetime_nano_usd bigint,
+    CONSTRAINT imported_pkey PRIMARY KEY (source)
+);
+
+-- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql
+CREATE TABLE gateway.keys (
+    name text NOT NULL,
+    digest bytea NOT NULL,
+    limits jsonb NOT NULL,
+    made_at timestamp with time zone NOT NULL DEFAULT now(),
+    weekly_limits jsonb,
+    CONSTRAINT keys_pkey PRIMARY KEY (name),
+    CONSTRAINT keys_digest_key UNIQUE (digest)
+);
+
+-- Migrations: 0001_keys_and_ledger.sql, 0011_teams.sql, 0013_reservations.sql, 0016_likely_costs.sql
+CREATE TABLE gateway.ledger (
+    id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    at timestamp with time zone NOT NULL DEFAULT now(),
+    tenant text NOT NULL,
+    model text NOT NULL,
+    requests bigint NOT NULL,
+    input_tokens bigint NOT NULL,
+    output_tokens bigint NOT NULL,
+    nano_usd bigint NOT NULL,
+    team text NOT NULL DEFAULT ''::text,
+    day date,
+    estimated_requests bigint NOT NULL DEFAULT 0,
+    cached_tokens bigint NOT NULL DEFAULT 0,
+    reasoning_tokens bigint NOT NULL DEFAULT 0,
+    is_zero_checked boolean NOT NULL DEFAULT false,
+    CONSTRAINT ledger_pkey PRIMARY KEY (id)
+);
+CREATE UNIQUE INDEX ledger_by_day ON gateway.ledger USING btree (day, tenant, team, model);
+CREATE INDEX ledger_by_tenant ON gateway.ledger USING btree (tenant, at);
+
+-- Migrations: 0024_memberships.sql
+CREATE TABLE gateway.memberships (
+    person text NOT NULL,
+    groups text NOT NULL,
+    known_at double precision NOT NULL,
+    changed_at double precision NOT NULL,
+    CONSTRAINT memberships_pkey PRIMARY KEY (person)
+);
+
+-- Migrations: 0014_owners.sql
+CREATE TABLE gateway.owners (
+    id text NOT NULL,
+    tenant text NOT NULL,
+    expires_at double precision NOT NULL,
+    CONSTRAINT owners_pkey PRIMARY KEY (id)
+);
+CREATE INDEX owners_by_expiry ON gateway.owners USING btree (expires_at);
+
+-- Migrations: 0021_people.sql
+CREATE TABLE gateway.people (
+    tag text NOT NULL,
+    id text NOT NULL,
+    name text NOT NULL,
+    CONSTRAINT people_pkey PRIMARY KEY (tag)
+);
+
+-- Migrations: 0017_price_list.sql
+CREATE TABLE gateway.price_list (
+    kind text NOT NULL,
+    source text NOT NULL,
+    at double precision NOT NULL,
+    content bytea NOT NULL,
+    package text NOT NULL,
+    CONSTRAINT price_list_pkey PRIMARY KEY (kind),
+    CONSTRAINT price_list_kind_check CHECK (kind = ANY (ARRAY['own'::text, 'fetched'::text]))
+);
+
+-- Migrations: 0012_requests.sql, 0018_request_failures.sql
+CREATE TABLE gateway.requests (
+    number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    at double precision NOT NULL,
+    request_id text NOT NULL,
+    endpoint text NOT NULL,
+    key text NOT NULL,
+    team text NOT NULL,
+    model text NOT NULL,
+    target text NOT NULL,
+    status smallint NOT NULL,
+    error text NOT NULL,
+    cache text NOT NULL,
+    stream boolean NOT NULL,
+    retries smallint NOT NULL,
+    duration_ms double precision NOT NULL,
+    first_token_ms double precision NOT NULL,
+    input_tokens bigint NOT NULL,
+    output_tokens bigint NOT NULL,
+    cost_usd double precision NOT NULL,
+    prompt text,
+    answer text,
+    failures text,
+    CONSTRAINT requests_pkey PRIMARY KEY (number)
+);
+CREATE INDEX requests_by_key ON gateway.requests USING btree (key, number);
+CREATE INDEX requests_by_team ON gateway.requests USING btree (team, number);
+CREATE INDEX requests_by_time ON gateway.requests USING btree (at);
+
+-- Migrations: 0003_responses.sql, 0014_owners.sql
+CREATE TABLE gateway.responses (
+    id text NOT NULL,
+    tenant text NOT NULL,
+    previous text,
+    provider text NOT NULL,
+    items text[] NOT NULL,
+    input bytea NOT NULL,
+    document bytea NOT NULL,
+    made_at timestamp with time zone NOT NULL DEFAULT now(),
+    CONSTRAINT responses_pkey PRIMARY KEY (id, tenant)
+);
+CREATE INDEX responses_by_age ON gateway.responses USING btree (made_at);
+CREATE INDEX responses_by_item ON gateway.responses USING gin (items);
+
+-- Migrations: 0001_keys_and_ledger.sql
+CREATE TABLE gateway.spent (
+    tenant text NOT NULL,
+    kind text NOT NULL,
+    period integer NOT NULL,
+    nano_usd bigint NOT NULL,
+    CONSTRAINT spent_pkey PRIMARY KEY (tenant, kind, period)
+);
+CREATE TRIGGER add_to_week AFTER INSERT OR UPDATE ON gateway.spent FOR EACH ROW WHEN (new.kind = 'day'::text) EXECUTE FUNCTION gateway.add_to_week();
+
+-- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql
+CREATE TABLE gateway.teams (
+    name text NOT NULL,
+    limits jsonb NOT NULL,
+    made_at timestamp with time zone NOT NULL DEFAULT now(),
+    weekly_limits jsonb,
+    groups jsonb NOT NULL DEFAULT '{}'::jsonb,
+    CONSTRAINT teams_pkey PRIMARY KEY (name)
+);
+
+CREATE OR REPLACE FUNCTION gateway.add_to_week()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    INSERT INTO gateway.spent VALUES (NEW.tenant, 'week', (NEW.period + 3) / 7, NEW.nano_usd - coalesce(OLD.nano_usd, 0))
+        ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd;
+    RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.settle(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
+ RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    claim record;
+    others numeric;
+    other_requests bigint;
+    my_wait timestamptz;
+    other_wait timestamptz;
+BEGIN
+    -- One holder at a time. This is one statement, so nobody keeps the lock while a client is slow.
+    PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
+    INSERT INTO gateway.holders VALUES (me, my_seat, 0, clock_timestamp() + make_interval(secs => alive_s))
+        ON CONFLICT (id) DO UPDATE SET alive_until = excluded.alive_until;
+    UPDATE gateway.holders SET written = batch WHERE id = me AND written < batch;
+    IF NOT FOUND THEN
+        -- An attempt that its holder gave up has overtaken this one, or this one is it. The holder sends the next.
+        RETURN;
+    END IF;
+    INSERT INTO gateway.ledger AS old (day, tenant, team, model, requests, estimated_requests, input_tokens,
+                                       cached_tokens, output_tokens, reasoning_tokens, nano_usd)
+    SELECT * FROM json_to_recordset(lines) AS line (
+        day date, key text, team text, model text, requests bigint, estimated_requests bigint, input_tokens bigint,
+        cached_tokens bigint, output_tokens bigint, reasoning_tokens bigint, nano_usd bigint)
+        ON CONFLICT (day, tenant, team, model) DO UPDATE SET
+           requests = old.requests + excluded.requests,
+           estimated_requests = old.estimated_requests + excluded.estimated_requests,
+           input_tokens = old.input_tokens + excluded.input_tokens,
+           cached_tokens = old.cached_tokens + excluded.cached_tokens,
+           output_tokens = old.output_tokens + excluded.output_tokens,
+           reasoning_tokens = old.reasoning_tokens + excluded.reasoning_tokens,
+           nano_usd = old.nano_usd + excluded.nano_usd;
+    INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
+    SELECT * FROM json_to_recordset(charges) AS charge (tenant text, kind text, period integer, nano_usd bigint)
+        ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
+    FOR claim IN SELECT * FROM json_to_recordset(claims) AS claim (
+        tenant text, kind text, period integer, since float8, budget bigint, kept bigint, wanted bigint, last bigint,
+        requests_max bigint, kept_requests bigint, wanted_requests bigint, waited_s float8)
+    LOOP
+        SELECT coalesce(sum(nano_usd), 0) INTO spent FROM gateway.spent
+         WHERE tenant = claim.tenant AND kind = claim.kind AND period = claim.period;
+        SELECT coalesce(sum(nano_usd), 0),
+               least(coalesce(sum(nano_usd) FILTER (WHERE alive_until < clock_timestamp()), 0), claim.budget),
+               coalesce(sum(requests) FILTER (WHERE alive_until >= clock_timestamp()), 0),
+               -- A holder with waiting requests writes several times a second.
+               min(waiting_since) FILTER (WHERE alive_until > clock_timestamp() + make_interval(secs => alive_s - 1))
+          INTO others, unsettled, other_requests, other_wait
+          FROM gateway.holds JOIN gateway.holders ON id = holder
+         WHERE tenant = claim.tenant AND holder <> me AND alive_until >= to_timestamp(claim.since);
+        room := greatest(0, claim.budget - spent - others);
+        request_room := greatest(0, claim.requests_max - other_requests);
+        my_wait := clock_timestamp() - make_interval(secs => nullif(claim.waited_s, 0));
+        IF other_wait < coalesce(my_wait, 'infinity') THEN
+            room := 0;
+            request_room := 0;
+        END IF;
+        held := CASE WHEN room > 0 THEN greatest(claim.kept, least(claim.wanted, room + claim.last)) ELSE claim.kept END;
+        held_requests := greatest(claim.kept_requests, least(claim.wanted_requests, request_room));
+        IF held > 0 OR held_requests > 0 OR my_wait IS NOT NULL THEN
+            INSERT INTO gateway.holds VALUES (claim.tenant, me, held, held_requests, my_wait)
+                ON CONFLICT (tenant, holder) DO UPDATE SET nano_usd = excluded.nano_usd, requests = excluded.requests,
+                                                          waiting_since = excluded.waiting_since;
+        ELSE
+            DELETE FROM gateway.holds WHERE tenant = claim.tenant AND holder = me;
+        END IF;
+        RETURN NEXT;
+    END LOOP;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.settle_with_likely_costs(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
+ RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
+    -- A second early, because gateway.settle reads the clock later and must find no such hold whole.
+    UPDATE gateway.holds SET nano_usd = likely_nano_usd FROM gateway.holders
+     WHERE id = holder AND id <> me AND likely_nano_usd < nano_usd AND alive_until < clock_timestamp() + interval '1 s';
+    RETURN QUERY SELECT * FROM gateway.settle(me, my_seat, alive_s, batch, lines, charges, claims);
+    IF FOUND THEN
+        UPDATE gateway.holds SET likely_nano_usd = claim.likely
+          FROM json_to_recordset(claims) AS claim (tenant text, likely bigint)
+         WHERE holds.tenant = claim.tenant AND holder = me AND likely_nano_usd IS DISTINCT FROM claim.likely;
+    END IF;
+    UPDATE gateway.ledger SET is_zero_checked = true
+      FROM json_to_recordset(lines) AS line (day date, key text, team text, model text, nano_usd bigint)
+     WHERE line.nano_usd = 0 AND NOT is_zero_checked
+       AND (ledger.day, ledger.tenant, ledger.team, ledger.model) = (line.day, line.key, line.team, line.model);
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.settle_with_teams(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
+ RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    RETURN QUERY SELECT * FROM gateway.settle_with_likely_costs(me, my_seat, alive_s, batch, lines, charges, claims);
+    IF FOUND THEN
+        UPDATE gateway.holds SET team = claim.team
+          FROM json_to_recordset(claims) AS claim (tenant text, team text)
+         WHERE holds.tenant = claim.tenant AND holder = me AND holds.team IS DISTINCT FROM claim.team;
+    END IF;
+END
+$function$;

@@ -1,0 +1,1 @@
+"""The files that show each plugin's current schema: their generator, and the test that they are current."""
