@@ -69,7 +69,7 @@ def quartet_info() -> PluginInfo:
     """FrontRow's description and dependencies."""
     return PluginInfo(
         summary="Seat booking that never sells a seat twice, proved by a stampede.",
-        requires_api="1.7",
+        requires_api="1.8",
         services=frozenset({"postgres", "redis", "http"}),
         redis_rights=(
             # The pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.

@@ -75,7 +75,7 @@ def quartet_info() -> PluginInfo:
     """The gateway's description and dependencies. It uses Postgres and Redis as configured."""
     return PluginInfo(
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
-        requires_api="1.7",
+        requires_api="1.8",
         services_of=_services,
         review=review_settings,
         reads_files=lambda config: bool(config.price_updates.file),

@@ -73,7 +73,7 @@ def quartet_info() -> PluginInfo:
     """Liveboard's description and dependencies."""
     return PluginInfo(
         summary="A shared whiteboard on which every screen ends with the same picture.",
-        requires_api="1.7",
+        requires_api="1.8",
         services=frozenset({"postgres", "redis"}),
         redis_rights=(
             RedisRights(

@@ -80,13 +80,15 @@ CREATE TABLE gateway.imported (
     CONSTRAINT imported_pkey PRIMARY KEY (source)
 );
 
--- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql
+-- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql
 CREATE TABLE gateway.keys (
     name text NOT NULL,
     digest bytea NOT NULL,
     limits jsonb NOT NULL,
     made_at timestamp with time zone NOT NULL DEFAULT now(),
     weekly_limits jsonb,
+    maker_id text,
+    maker_name text,
     CONSTRAINT keys_pkey PRIMARY KEY (name),
     CONSTRAINT keys_digest_key UNIQUE (digest)
 );

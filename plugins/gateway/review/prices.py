@@ -10,7 +10,7 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.tariffs import SPECIAL_TIERS
-from plugins.gateway.review.known_models import KnownModels, has_wildcard, suggestion
+from plugins.gateway.review.known_models import KnownModels, suggestion
 
 _TIERS: Final = SPECIAL_TIERS | {"default", "standard", "batch"}
 
@@ -18,6 +18,9 @@ _TIERS: Final = SPECIAL_TIERS | {"default", "standard", "batch"}
 def review_prices(settings: Settings, models: KnownModels) -> Iterator[Remark]:
     """The remarks about prices."""
     for name, price in settings.prices.items():
+        if "*" in name:
+            # `review_wildcards` refuses it.
+            continue
         targets = models.priced_by(name)
         if not targets:
             yield Remark(("prices", name), _mismatch(name, settings, models))
@@ -35,8 +38,6 @@ def _mismatch(name: str, settings: Settings, models: KnownModels) -> str:
     if name in settings.models:
         target = settings.models[name].targets[0].model
         return f'it has no effect, because it names a group — give the price to its targets, such as "{target}"'
-    if has_wildcard(name):
-        return "it has no effect, because a price's name has no wildcards — name each model"
     provider, slash, _ = name.partition("/")
     is_provider = provider in KNOWN or provider in settings.providers
     if slash and is_provider and provider not in models.targets.providers:
