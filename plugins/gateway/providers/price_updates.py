@@ -293,7 +293,8 @@ class PriceUpdates:
             await self._workers.call_others("read price file")
 
     async def _update_if_due(self) -> None:
-        interval_s, now = self._settings().interval, time.time()
+        interval_s = self._settings().interval
+        now = time.time()
         if not interval_s:
             self._faults.pop("timer", None)
             self._retry_at = 0.0
