@@ -16,7 +16,7 @@ def test_article_opens_with_a_figure_that_answers_the_keyboard(open_page: Open, 
     expect(figure).to_have_attribute("data-is", "ready")
     control = figure.locator('input, button:not([aria-disabled="true"], [name="earlier"])').first
     expect(control).to_be_in_viewport(ratio=1)
-    expect(page.locator(".listing")).to_be_hidden()
+    expect(page.locator(".listing:visible")).to_have_count(0)
     control.press("End" if control.get_attribute("type") == "range" else "Enter")
     expect(figure).to_contain_text("gives the store up" if slug == "trio-host" else "Live run", timeout=60_000)
     expect(figure.locator(":focus")).to_have_count(1)

@@ -31,7 +31,8 @@ MODULE_IN_STRING = re.compile(r"(?:^|-m |from |import )((?:host|plugins)(?:\.\w+
 NAMES_THAT_IMPORT_NOTHING = {
     # What another plugin failed to import.
     ("host/loader/discovery.py", "host.api"),
-    # A section of the configuration.
+    # Sections of the configuration.
+    ("plugins/gateway/admin/routes.py", "plugins.gateway.filters"),
     ("plugins/gateway/cache/semantic.py", "plugins.gateway.cache.semantic"),
 }
 

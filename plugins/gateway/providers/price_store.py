@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 import trio
 from pydantic import TypeAdapter
 
-from host.api import HostError, PluginContext
+from host.api import HostError, PluginContext, sync_file
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -164,7 +164,7 @@ def _write_file(folder: Path, kind: str, loaded: Loaded) -> None:
         with draft.open("wb") as file:
             file.write(_FILE.dump_json(loaded))
             file.flush()
-            os.fsync(file.fileno())
+            sync_file(file.fileno())
         draft.replace(path)
     finally:
         draft.unlink(missing_ok=True)

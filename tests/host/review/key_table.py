@@ -1,6 +1,7 @@
 """The rows of the key table, awkward values for each, and a configuration that has a place for every key."""
 
 import copy
+import json
 import math
 import re
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ from host.config.tables import markdown
 from host.loader.inventory import take_inventory
 from tests.closed_port import CLOSED
 from tests.host.review.kit import BUILT_IN, site_with
+from tests.plugins.gateway.price_kit import listed_at
 
 NOWHERE = f"http://{CLOSED}"
 SECRET = {"file": "secret"}
@@ -117,7 +119,7 @@ def complete_site(section, folder, postgres_url, redis_url):
     """A correct configuration in which the section's features are on. Its files go into the current `folder`."""
     (folder / "secret").write_text("a-secret-that-nobody-can-guess")
     (folder / "two-lines").write_text("a first line that is long\nzweite Zeile: €", encoding="utf-8")
-    (folder / "prices.json").write_text("[]")
+    (folder / "prices.json").write_text(json.dumps(listed_at(2)))
     (folder / "x.py").write_text(_EXTENSION)
     trustme.CA().issue_cert("localhost").private_key_and_cert_chain_pem.write_to_path(folder / "tls.pem")
     plugins = _plugins_for(section)

@@ -40,6 +40,8 @@ async def test_cache_and_limits_go_on_and_redis_is_used_again(tmp_path: Path, se
         assert [(await ask(house, free)).headers["x-quartet-cache"] for _ in range(2)] == ["miss", "hit"]
         await trio.to_thread.run_sync(end, server)
         await says(house, "/metrics", "gateway_redis_away 0.0")
+        # The gateway uses Redis again after the check's first answer, and the check has passed after its last.
+        await says(house, "/readyz?verbose", "plugin gateway: ready")
         assert "this host's own" not in (await house.http.get("/readyz?verbose")).text
         plugins = (await house.http.get("/-/plugins.json")).json()["host"]["plugins"]
         assert [(each["state"], each["restarts"]) for each in plugins if each["name"] == "gateway"] == [("ready", 0)]

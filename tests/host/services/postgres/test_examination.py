@@ -115,7 +115,8 @@ def test_the_database_commands_use_a_session_or_say_that_they_need_one(postgres_
 
         assert run("restore", RELEASED, *session)[0] == 0
         assert run("dump", dump, *session)[0] == 0
-        assert run("psql", "-c", ORDERS, "--", "-tA") == (0, "6\n")
+        code, said = run("psql", "-c", ORDERS, "--", "-tA")
+        assert (code, said.startswith("6\nUsing the database ")) == (0, True), said
         for words in [("dump", dump, "--replace"), ("restore", dump), ("psql",), ("psql", "-c", "SET work_mem = 999")]:
             code, said = run(*words)
             assert (code, "[postgres] session_url" in said) == (1, True), said
