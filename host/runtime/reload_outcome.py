@@ -11,21 +11,19 @@ _LOCK_NAME: Final = "refused-reload.lock"
 
 
 class ReloadOutcome:
-    """Kept by the process that gets the signal. `problems` say why it refused the last reload, and are empty otherwise.
+    """After a refused reload, the process that got the signal locks a file in the data folder.
 
-    While there are problems, the process locks a file in the data folder. `quartet doctor` needs that lock when the
-    refused configuration names another address than the host listens at. The kernel drops the lock with the process.
+    `quartet doctor` needs that lock when the refused configuration names another address than the host listens at.
+    The kernel drops the lock with the process.
     """
 
     def __init__(self, data_dir: Path) -> None:
-        self.problems: list[str] = []
         self._file = data_dir.absolute() / _LOCK_NAME
         self._descriptor: int | None = None
 
     def note(self, problems: Sequence[str]) -> None:
         """Note the end of a reload. One without problems was applied."""
         self.close()
-        self.problems = list(problems)
         if not problems:
             return
         # Health and metrics show the refusal even if the folder cannot be written to.
