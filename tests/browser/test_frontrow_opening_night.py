@@ -67,7 +67,7 @@ def publish(page: Page) -> str:
     page.get_by_label("Start").fill("2091-01-15T20:00")
     page.get_by_label("Time zone").fill("Europe/Vienna")
     press(page, "Create a draft")
-    page.get_by_label("Series").fill("Tschechow")
+    page.get_by_label("Name of the series").fill("Tschechow")
     performance = page.url
     page.get_by_label("Text").fill("Eine Komödie in <vier> Akten.")
     Image.radial_gradient("L").save(poster := io.BytesIO(), "png")

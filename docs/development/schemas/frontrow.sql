@@ -216,6 +216,7 @@ CREATE TABLE frontrow.events (
     CONSTRAINT events_state_check CHECK (state = ANY (ARRAY['draft'::text, 'open'::text, 'paused'::text, 'closed'::text]))
 );
 CREATE INDEX events_of_trial ON frontrow.events USING btree (trial_id) WHERE trial_id IS NOT NULL;
+CREATE TRIGGER rooms_open_with_their_sale AFTER UPDATE OF state, sale_starts_at ON frontrow.events FOR EACH ROW WHEN (old.state <> new.state OR old.sale_starts_at IS DISTINCT FROM new.sale_starts_at) EXECUTE FUNCTION frontrow.move_room_with_sale();
 
 -- Migrations: 0032_admissions.sql
 CREATE TABLE frontrow.exchanged_seats (
@@ -709,7 +710,7 @@ CREATE TABLE frontrow.room_tickets (
     CONSTRAINT room_tickets_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.rooms(event_id) ON DELETE CASCADE
 );
 
--- Migrations: 0008_waiting_rooms.sql
+-- Migrations: 0008_waiting_rooms.sql, 0061_rooms_open_with_the_sale.sql
 CREATE TABLE frontrow.rooms (
     event_id bigint NOT NULL,
     seed bytea NOT NULL,
@@ -720,6 +721,7 @@ CREATE TABLE frontrow.rooms (
     base bigint NOT NULL,
     since timestamp with time zone NOT NULL,
     per_s double precision NOT NULL,
+    opens_with_sale boolean NOT NULL DEFAULT false,
     CONSTRAINT rooms_pkey PRIMARY KEY (event_id),
     CONSTRAINT rooms_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE,
     CONSTRAINT rooms_base_check CHECK (base >= 0),
@@ -946,7 +948,7 @@ CREATE TABLE frontrow.voucher_uses (
 );
 CREATE INDEX voucher_uses_of_voucher ON frontrow.voucher_uses USING btree (voucher_id);
 
--- Migrations: 0023_vouchers.sql
+-- Migrations: 0023_vouchers.sql, 0062_vouchers_until_the_performance.sql
 CREATE TABLE frontrow.vouchers (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     code text NOT NULL,
@@ -959,6 +961,7 @@ CREATE TABLE frontrow.vouchers (
     series_id bigint,
     note text NOT NULL DEFAULT ''::text,
     is_active boolean NOT NULL DEFAULT true,
+    is_until_performance boolean NOT NULL DEFAULT false,
     CONSTRAINT vouchers_pkey PRIMARY KEY (id),
     CONSTRAINT vouchers_code_key UNIQUE (code),
     CONSTRAINT vouchers_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE,
@@ -1110,6 +1113,25 @@ BEGIN
 END
 $function$;
 
+CREATE OR REPLACE FUNCTION frontrow.move_room_with_sale()
+ RETURNS trigger
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    opens timestamptz := frontrow.sale_opens_at(NEW.state, NEW.sale_starts_at);
+BEGIN
+    -- Entering takes the same lock, so the next statement sees everybody who has entered.
+    PERFORM FROM frontrow.rooms WHERE event_id = NEW.id AND opens_with_sale FOR UPDATE;
+    UPDATE frontrow.rooms
+       SET opens_at = opens, since = opens, opened_at = NULL, entrants_sha256 = NULL,
+           seed = CASE WHEN opened_at IS NULL THEN seed ELSE uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid()) END
+     WHERE event_id = NEW.id AND opens_with_sale
+       AND (opens_at > clock_timestamp()
+            OR (opens > clock_timestamp() AND NOT EXISTS (SELECT FROM frontrow.room_tickets WHERE event_id = NEW.id)));
+    RETURN NULL;
+END
+$function$;
+
 CREATE OR REPLACE FUNCTION frontrow.owe_to_readers()
  RETURNS trigger
  LANGUAGE plpgsql
@@ -1181,6 +1203,13 @@ BEGIN
     END IF;
     RETURN true;
 END
+$function$;
+
+CREATE OR REPLACE FUNCTION frontrow.sale_opens_at(state text, starts_at timestamp with time zone)
+ RETURNS timestamp with time zone
+ LANGUAGE sql
+AS $function$
+    SELECT CASE WHEN state = 'open' THEN greatest(starts_at, clock_timestamp()) ELSE '3000-01-01 00:00+00' END
 $function$;
 
 CREATE OR REPLACE FUNCTION frontrow.skip_row()

@@ -62,15 +62,6 @@ ON CONFLICT (event_id) DO UPDATE
         excluded.place, excluded.address, excluded.text, excluded.tax_name),
        calendar_sequence = known.calendar_sequence + 1
 """
-# A voucher that was valid until the performance stays so. An earlier last day, as for early birds, does not move.
-_MOVE_VOUCHERS: Final = """
-UPDATE frontrow.vouchers SET last_day = CASE WHEN last_day = %(old)s THEN %(new)s ELSE greatest(last_day, %(new)s) END
- WHERE event_id = %(event_id)s AND last_day >= %(old)s
-"""
-_LAST_START: Final = """
-SELECT detail->>'starts_at' FROM frontrow.operations
- WHERE event_id = %s AND detail->>'starts_at' IS NOT NULL ORDER BY id DESC LIMIT 1
-"""
 _TELL_HOLDERS: Final = """
 INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
 SELECT id, event_id, %(kind)s, jsonb_build_object('buyer', buyer) || %(told)s
@@ -97,8 +88,9 @@ INSERT INTO frontrow.performances AS known (event_id, picture_id) SELECT %s, id 
 ON CONFLICT (event_id) DO UPDATE SET picture_id = excluded.picture_id
 """
 _DROP_PICTURE: Final = "UPDATE frontrow.performances SET picture_id = NULL WHERE event_id = %s"
-_COPY_PICTURE: Final = """
-UPDATE frontrow.performances SET picture_id = (SELECT picture_id FROM frontrow.performances WHERE event_id = %s)
+_SHARE_PICTURE_AND_SERIES: Final = """
+UPDATE frontrow.performances
+   SET (picture_id, series_id) = (SELECT picture_id, series_id FROM frontrow.performances WHERE event_id = %s)
  WHERE event_id = %s
 """
 _PRUNE_PICTURES: Final = """
@@ -141,14 +133,12 @@ class PerformanceEdit:
         before = self.stored
         has_bookings = bool(await postgres.fetch_value(HAS_BOOKINGS, [details.event_id]))
         values = {name: getattr(details, name) for name in Performance.__slots__} | {"has_bookings": has_bookings}
-        series_id = await postgres.fetch_value(_SERIES, {"name": details.series})
+        series_id = before.series_id
+        # Somebody else may be renaming the series, so a name that has not changed is not looked up.
+        if details.series != before.series:
+            series_id = await postgres.fetch_value(_SERIES, {"name": details.series})
         await postgres.execute(_CORRECT, values)
         await postgres.execute(_DETAILS, values | {"series_id": series_id})
-        last_start = await postgres.fetch_value(_LAST_START, [details.event_id])
-        old_start = before.starts_at or (last_start and datetime.fromisoformat(last_start))
-        if old_start and details.starts_at:
-            days = {"old": old_start.date(), "new": details.starts_at.date()}
-            await postgres.execute(_MOVE_VOUCHERS, days | {"event_id": details.event_id})
         kind = None if action in ("create", "repeat") else _kind_of_change(before, details)
         moved = {"before": before.as_told(), "after": details.as_told()} if kind else {}
         told = 0
@@ -224,12 +214,12 @@ class Programme:
         for start in starts:
             most = performance.places_per_buyer_max
             event_id = await self._venues.create_event(venue_id, plan, performance.name, places_per_buyer_max=most)
-            details = replace(_repeated(performance, performance.starts_at, start), event_id=event_id)
+            details = replace(_repeated(performance, performance.starts_at, start), event_id=event_id, series="")
             # The date comes last, so that a draft that a crash leaves behind does not look complete.
             await self._prices.copy(performance.event_id, event_id)
             await copy_room(self.postgres, performance, details)
             await self.correct(details, actor, action="repeat")
-            await self.postgres.execute(_COPY_PICTURE, [performance.event_id, event_id])
+            await self.postgres.execute(_SHARE_PICTURE_AND_SERIES, [performance.event_id, event_id])
             made.append(event_id)
         return made
 

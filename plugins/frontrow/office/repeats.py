@@ -85,11 +85,14 @@ SELECT label FROM (SELECT event_id, label, tier FROM seat UNION ALL SELECT event
 async def copy_room(postgres: Postgres, original: Performance, repeat: Performance) -> None:
     """Give a repeat its original's waiting room, with a lottery of its own and nobody in it.
 
-    The opening moves as the start of the sale does: only if the sale would otherwise be over by then.
+    A time of its own moves as the start of the sale does: only if the sale would otherwise be over by then.
     """
     rooms = WaitingRooms(postgres)
     room = await rooms.room(original.event_id)
     if room is None:
+        return
+    if room.opens_with_sale:
+        await rooms.make(repeat.event_id, None, room.admission.base, room.admission.per_s)
         return
     assert original.starts_at is not None
     assert repeat.starts_at is not None

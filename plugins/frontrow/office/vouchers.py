@@ -4,12 +4,13 @@ import secrets
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from datetime import date
-from typing import Final
+from typing import Any, Final
 
 from psycopg import errors as sql_error
 
 from host.api import HostError, Postgres
 from plugins.frontrow.orders.purchases import ORDERS_OF
+from plugins.frontrow.orders.vouchers import LAST_DAY
 from plugins.frontrow.trail import log_action
 
 PAGE: Final = 200
@@ -17,19 +18,28 @@ _ALPHABET: Final = "ABCDEFGHJKLMNPQRSTUVWXYZ23456789"
 """Without I, O, 0 and 1, which people confuse."""
 _RANDOM_CHARS: Final = 10
 
+# A last day that is the day of the voucher's performance is not stored, so that it moves with the performance.
 _CREATE: Final = """
-INSERT INTO frontrow.vouchers (code, percent, amount, currency, uses_max, last_day, event_id, series_id, note)
-SELECT unnest(%(codes)s::text[]), %(percent)s, %(amount)s, %(currency)s, %(uses_max)s, %(last_day)s, %(event_id)s,
-       %(series_id)s, %(note)s
+WITH performance AS (
+    SELECT (SELECT (starts_at AT TIME ZONE time_zone)::date FROM frontrow.performances WHERE event_id = %(event_id)s) AS day
+)
+INSERT INTO frontrow.vouchers (code, percent, amount, currency, uses_max, event_id, series_id, note,
+                               last_day, is_until_performance)
+SELECT unnest(%(codes)s::text[]), %(percent)s, %(amount)s, %(currency)s, %(uses_max)s, %(event_id)s, %(series_id)s,
+       %(note)s, nullif(%(last_day)s::date, day), coalesce(%(last_day)s::date = day, false)
+  FROM performance
 """
 _PAGE: Final = f"""
 SELECT voucher.id, code, is_active, coalesce(event.name, series.name, ''),
        (SELECT count(DISTINCT order_id)
           FROM frontrow.voucher_uses AS used JOIN frontrow.orders ON orders.id = {ORDERS_OF.format("used.order_id")}
          WHERE voucher_id = voucher.id AND orders.state = 'confirmed'),
-       percent, amount, voucher.currency, uses_max, last_day, event_id, series_id, note
-  FROM frontrow.vouchers AS voucher LEFT JOIN frontrow.events AS event ON event.id = event_id
-  LEFT JOIN frontrow.series AS series ON series.id = series_id
+       is_until_performance,
+       series.id IS NOT NULL AND NOT EXISTS (SELECT FROM frontrow.performances WHERE series_id = series.id),
+       percent, amount, voucher.currency, uses_max, {LAST_DAY}, voucher.event_id, voucher.series_id, note
+  FROM frontrow.vouchers AS voucher LEFT JOIN frontrow.events AS event ON event.id = voucher.event_id
+  LEFT JOIN frontrow.performances AS performance ON performance.event_id = voucher.event_id
+  LEFT JOIN frontrow.series AS series ON series.id = voucher.series_id
  ORDER BY voucher.id DESC LIMIT %s OFFSET %s
 """
 _SET_ACTIVE: Final = "UPDATE frontrow.vouchers SET is_active = %s WHERE id = %s"
@@ -63,6 +73,8 @@ class Voucher:
     scope: str
     uses: int
     terms: Terms
+    is_until_performance: bool = False
+    has_empty_series: bool = False
 
 
 def random_code() -> str:
@@ -84,10 +96,12 @@ async def create_vouchers(postgres: Postgres, codes: Sequence[str], terms: Terms
 async def list_vouchers(postgres: Postgres, page: int) -> tuple[list[Voucher], bool]:
     """One page of vouchers, newest first, and whether there are more."""
     rows = await postgres.fetch_all(_PAGE, [PAGE + 1, page * PAGE])
-    found = [
-        Voucher(id_, code, is_active, scope, uses, Terms(*terms)) for id_, code, is_active, scope, uses, *terms in rows
-    ]
-    return found[:PAGE], len(found) > PAGE
+    return [_voucher(row) for row in rows[:PAGE]], len(rows) > PAGE
+
+
+def _voucher(row: Sequence[Any]) -> Voucher:
+    voucher_id, code, is_active, scope, uses, is_until_performance, has_empty_series, *terms = row
+    return Voucher(voucher_id, code, is_active, scope, uses, Terms(*terms), is_until_performance, has_empty_series)
 
 
 async def set_active(postgres: Postgres, voucher_id: int, actor: str, *, is_active: bool) -> None:

@@ -21,9 +21,13 @@ REFUSALS: Final = {
     "voucher-used": "This voucher has already been used.",
 }
 
-_FIND: Final = """
+LAST_DAY: Final = """
+CASE WHEN is_until_performance THEN (performance.starts_at AT TIME ZONE performance.time_zone)::date ELSE last_day END"""
+"""SQL for the last day of a voucher, in a query that has its `performance`. NULL means no limit."""
+
+_FIND: Final = f"""
 SELECT voucher.id, percent, amount, uses_max,
-       last_day < (clock_timestamp() AT TIME ZONE coalesce(performance.time_zone, 'UTC'))::date
+       {LAST_DAY} < (clock_timestamp() AT TIME ZONE coalesce(performance.time_zone, 'UTC'))::date
   FROM frontrow.vouchers AS voucher
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = %(event)s
  WHERE code = %(code)s AND is_active AND coalesce(currency = %(currency)s, true)

@@ -23,18 +23,27 @@ KNOWN_S: Final = 1.0
 """For how long: a room that is put up while a sale runs is heeded after that."""
 _UNKNOWN: Final = (float("-inf"), False)
 
+# The lock keeps the sale as it is until the room exists. From then on, a trigger moves a room that opens with its sale.
 _NEW: Final = """
-INSERT INTO frontrow.rooms (event_id, seed, opens_at, base, since, per_s)
-VALUES (%(event)s, %(seed)s, to_timestamp(%(opens_at)s), %(at_once)s, to_timestamp(%(opens_at)s), %(per_s)s)
+WITH sale AS (
+    SELECT frontrow.sale_opens_at(state, sale_starts_at) AS opens_at, given,
+           given IS NULL OR coalesce(given = sale_starts_at AND given > clock_timestamp(), false) AS with_sale
+      FROM frontrow.events, to_timestamp(%(opens_at)s) AS given WHERE id = %(event)s FOR SHARE OF events
+), room AS (SELECT with_sale, CASE WHEN with_sale THEN opens_at ELSE given END AS opens_at FROM sale)
+INSERT INTO frontrow.rooms (event_id, seed, opens_with_sale, opens_at, base, since, per_s)
+SELECT %(event)s, %(seed)s, with_sale, opens_at, %(at_once)s, opens_at, %(per_s)s FROM room
 ON CONFLICT (event_id) DO UPDATE
-   SET opens_at = excluded.opens_at, base = excluded.base, since = excluded.since, per_s = excluded.per_s
+   SET (opens_with_sale, opens_at, base, since, per_s)
+     = (excluded.opens_with_sale, excluded.opens_at, excluded.base, excluded.since, excluded.per_s)
  WHERE rooms.opened_at IS NULL AND rooms.opens_at > clock_timestamp()
 """
 _IS_OVER: Final = "SELECT is_over FROM frontrow.sales WHERE event_id = %s"
 _DROP: Final = "DELETE FROM frontrow.rooms WHERE event_id = %s"
 _ROOM: Final = """
 SELECT seed, (extract(epoch FROM opens_at) * 1000)::bigint, opened_at IS NOT NULL, entrants_sha256, last_place, base,
-       (extract(epoch FROM since) * 1000)::bigint, per_s, (extract(epoch FROM clock_timestamp()) * 1000)::bigint
+       (extract(epoch FROM since) * 1000)::bigint, per_s, (extract(epoch FROM clock_timestamp()) * 1000)::bigint,
+       opens_with_sale,
+       (SELECT (extract(epoch FROM sale_starts_at) * 1000)::bigint FROM frontrow.events WHERE id = event_id)
   FROM frontrow.rooms WHERE event_id = %s
 """
 _ENTER: Final = """
@@ -74,6 +83,17 @@ class WaitingRoom:
     last_place: int
     admission: Admission
     now_ms: int
+    opens_with_sale: bool = False
+    sale_starts_ms: int | None = None
+
+    @property
+    def announced_at(self) -> float | None:
+        """When the room opens, in Unix seconds. None if it opens with a sale whose start nobody knows yet."""
+        if self.is_open or not self.opens_with_sale:
+            return self.opens_ms / 1000
+        if self.sale_starts_ms is None or self.sale_starts_ms <= self.now_ms:
+            return None
+        return self.sale_starts_ms / 1000
 
     @property
     def is_due(self) -> bool:
@@ -84,7 +104,8 @@ class WaitingRoom:
         """The room's public data. Includes the seed only once it is safe to reveal."""
         return {
             "event_id": self.event_id,
-            "opens_at": self.opens_ms / 1000,
+            "opens_at": self.announced_at,
+            "opens_with_sale": self.opens_with_sale,
             "open": self.is_open,
             "admitted": self.admission.admitted(self.now_ms) if self.is_open else 0,
             "admitted_per_s": self.admission.per_s,
@@ -116,7 +137,7 @@ class Ticket:
             "ahead": None if self.place is None else max(self.place - admitted - 1, 0),
             "admitted": self.place is not None and room.is_open and self.place <= admitted,
             "estimate_s": None if wait_ms is None else round(wait_ms / 1000, 1),
-            "opens_at": room.opens_ms / 1000,
+            "opens_at": room.announced_at,
             "seed_sha256": seed_hash(room.seed),
         }
 
@@ -129,9 +150,10 @@ class WaitingRooms:
         self._known: LRUCache[int, tuple[float, bool]] = LRUCache(KNOWN_MAX)
         self._reads = ReadsUnderWay()
 
-    async def make(self, event_id: int, opens_at: float, at_once: int, per_s: float) -> WaitingRoom:
+    async def make(self, event_id: int, opens_at: float | None, at_once: int, per_s: float) -> WaitingRoom:
         """Put a room in front of an event, or correct the one that is there and not open yet.
 
+        The room opens with the sale if `opens_at` is None, or if it is the time at which the sale will start.
         Those who are in keep their tickets, and the seed stays the one that was committed to. A room that is open, or
         whose hour has come, is answered as it is.
         """
@@ -248,7 +270,6 @@ class WaitingRooms:
 
 
 def _room(event_id: int, row: Any) -> WaitingRoom:
-    seed, opens_ms, is_open, entrants, last_place, base, since_ms, per_s, now_ms = row
-    return WaitingRoom(
-        event_id, bytes(seed), opens_ms, is_open, entrants, last_place, Admission(base, since_ms, per_s), now_ms
-    )
+    seed, opens_ms, is_open, entrants, last_place, base, since_ms, per_s, now_ms, *of_sale = row
+    admission = Admission(base, since_ms, per_s)
+    return WaitingRoom(event_id, bytes(seed), opens_ms, is_open, entrants, last_place, admission, now_ms, *of_sale)

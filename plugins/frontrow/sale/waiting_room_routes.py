@@ -26,6 +26,7 @@ QUEUE: Final = f"{EVENTS}/{{event_id}}/queue"
 PUSH_S: Final = 1.0
 """The interval at which watchers are sent their queue position."""
 
+_PRECISION_S: Final = 0.001
 _AWAY: Final = "The database is unavailable"
 _REFUSALS: Final = {404: "No such event or room", 503: _AWAY}
 
@@ -39,9 +40,16 @@ class EnterRequest(StrictBody):
 class RoomRequest(StrictBody):
     """A waiting room: when it opens (Unix seconds), how many buyers it admits at first, and how many per second."""
 
-    opens_at: float = Field(ge=0, le=4e9)
+    opens_at: float | None = Field(None, ge=0, le=4e9, description="Leave it out to open the room with the sale.")
     at_once: int = Field(0, ge=0, le=1_000_000)
     per_s: float = Field(ge=0, le=100_000, allow_inf_nan=False)
+
+    def describes(self, room: WaitingRoom) -> bool:
+        if room.admission.base != self.at_once or room.admission.per_s != self.per_s:
+            return False
+        if self.opens_at is None:
+            return room.opens_with_sale
+        return room.announced_at is not None and abs(room.announced_at - self.opens_at) <= _PRECISION_S
 
 
 class RateRequest(StrictBody):
@@ -79,7 +87,7 @@ class WaitingRoomRoutes:
         responses={
             200: "Room",
             404: "No such event",
-            409: "Type “room-open”: its opening time cannot change any more",
+            409: "Type “room-open”: only its rate can still change",
             422: "Not a room",
             503: _AWAY,
         },
@@ -91,9 +99,9 @@ class WaitingRoomRoutes:
         event_id = id_of(request, "event_id")
         await self._venues.require(event_id)
         room = await self._rooms.make(event_id, wanted.opens_at, wanted.at_once, wanted.per_s)
-        if abs(room.opens_ms - wanted.opens_at * 1000) > 1:
+        if not wanted.describes(room):
             text = "the waiting room is open already: change how fast it empties, or remove it"
-            raise HttpProblem(409, text, type="room-open", title="Room open", opens_at=room.opens_ms / 1000)
+            raise HttpProblem(409, text, type="room-open", title="Room open", opens_at=room.announced_at)
         return _answer(room)
 
     @Operation(
@@ -154,7 +162,7 @@ class WaitingRoomRoutes:
             raise _no_room()
         if not room.is_open:
             raise HttpProblem(
-                409, "the lottery is drawn at the opening", type="not-drawn", opens_at=room.opens_ms / 1000
+                409, "the lottery is drawn at the opening", type="not-drawn", opens_at=room.announced_at
             )
         places = [{"ticket": ticket, "place": place} for ticket, place in await self._rooms.lottery(event_id)]
         return json_response(room.document() | {"order_by": "HMAC-SHA256(seed, ticket)", "places": places})

@@ -46,10 +46,9 @@ export class WaitingRoom {
   /** Shows the room, or the place that this tab has in it. */
   async begin() {
     const { data: room } = await requestJson(this.#url);
-    const opens = moment(toDate(room.opens_at));
-    const how = room.open
-      ? say("The queue is open. New arrivals join at the end.")
-      : say("It opens on {time}. Everybody who is in by then takes part in a lottery for the first places; coming earlier is no advantage.", { time: opens });
+    let how = say("The queue is open. New arrivals join at the end.");
+    if (room.opens_at === null) how = say("It opens with the sale. Everybody who is in by then takes part in a lottery for the first places.");
+    else if (!room.open) how = say("It opens on {time}. Everybody who is in by then takes part in a lottery for the first places; coming earlier is no advantage.", { time: moment(toDate(room.opens_at)) });
     const about = html(
       "details",
       { class: "room-about small" },
@@ -105,7 +104,7 @@ export class WaitingRoom {
     });
   }
 
-  /** @param {{place: number | null, ahead: number | null, admitted: boolean, estimate_s: number | null, opens_at: number}} place */
+  /** @param {{place: number | null, ahead: number | null, admitted: boolean, estimate_s: number | null, opens_at: number | null}} place */
   #show({ place, ahead, admitted, estimate_s, opens_at }) {
     this.#root.toggleAttribute("data-admitted", admitted);
     if (admitted) {
@@ -113,7 +112,8 @@ export class WaitingRoom {
       write(this.#words, say("You had place {place}. Choose your seats.", { place: count(place) }));
     } else if (place === null) {
       write(this.#place, say("You are in"));
-      write(this.#words, say("The lottery is drawn on {time}. You may reload this page; your place is kept.", { time: moment(toDate(opens_at)) }));
+      if (opens_at === null) write(this.#words, say("The lottery is drawn when the sale opens. You may reload this page; your place is kept."));
+      else write(this.#words, say("The lottery is drawn on {time}. You may reload this page; your place is kept.", { time: moment(toDate(opens_at)) }));
     } else {
       write(this.#place, say("{n} before you", { n: count(ahead) }));
       const wait = estimate_s === null ? say("Nobody is let in just now.") : say("Your turn comes in {time}.", { time: roughly(estimate_s) });

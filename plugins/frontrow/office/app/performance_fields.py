@@ -17,7 +17,8 @@ def detail_fields(stored: Performance) -> Fields:
     start = ("starts_at", "time_zone")
     return {
         "name": Stored(say("Name"), stored.name),
-        "series": Stored(say("Series"), stored.series),
+        "series_id": Stored(say("Series"), str(stored.series_id or ""), stored.series),
+        "series": Stored(say("Name of the series"), stored.series, follows=("series_id",)),
         "text": Stored(say("Text"), stored.text),
         "picture": picture("picture", str(stored.picture_id or "")),
         "starts_at": clock(say("Start"), stored.starts_at, zone),

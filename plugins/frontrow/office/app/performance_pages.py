@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 from datetime import UTC, datetime
-from functools import partial
+from functools import cache, partial
 from typing import Final
 from zoneinfo import ZoneInfo, available_timezones
 
@@ -18,6 +18,7 @@ from plugins.frontrow.office.app.inputs import FILE, FLAG, NUMBER, TEXT, Takes, 
 from plugins.frontrow.office.app.performance_fields import detail_fields, lacking_rates, rate_refusal, sale_fields
 from plugins.frontrow.office.app.performance_times import TIMES, read_times
 from plugins.frontrow.office.app.questions import AGREED_FIELD, NotAgreed, Question, ask, require_agreement
+from plugins.frontrow.office.app.series_fields import CHOICE_FIELD, series_choices, take_series
 from plugins.frontrow.office.app.texts import money, say, when
 from plugins.frontrow.office.cancellations import has_imported_orders, stake_of
 from plugins.frontrow.office.open_refunds import count_refunds
@@ -27,6 +28,7 @@ from plugins.frontrow.office.pictures import InvalidPicture, to_webp
 from plugins.frontrow.office.prices import Tier
 from plugins.frontrow.office.programme import InvalidProgramme, PerformanceEdit
 from plugins.frontrow.office.repeats import SEATS_NAMED_MAX, new_places
+from plugins.frontrow.office.series import count_vouchers
 from plugins.frontrow.office.setup import read_setup
 from plugins.frontrow.office.tax_guard import RateUndecided
 from plugins.frontrow.sale.performances import Performance
@@ -39,8 +41,9 @@ REPEATS_MAX: Final = 6
 """Further dates in one form."""
 VENUES_MAX: Final = 500
 
+_LEFT_VOUCHERS: Final = "vouchers"
 _DETAILS: Final = {
-    **texts("name", "series", "place", "address", "text", "places_per_buyer_max", "time_zone", *TIMES),
+    **texts("name", "series_id", "series", "place", "address", "text", "places_per_buyer_max", "time_zone", *TIMES),
     SHOWN_FIELD: TEXT,
     "picture": FILE,
     "no_picture": FLAG,
@@ -106,12 +109,15 @@ class PerformancePages:
     @Takes(query=texts("saved"))
     async def performance(self, event_id: int) -> ResponseReturnValue:
         saved = say("Saved.") if "saved" in request.args else ""
+        if request.args.get("saved") == _LEFT_VOUCHERS:
+            saved = say("Saved. The vouchers of the former series are no longer valid for this performance.")
         return await self._page(event_id, saved=saved)
 
     @Takes(_DETAILS)
     async def save_performance(self, event_id: int) -> ResponseReturnValue:
         await self._performance(event_id)
         form = Form(await request.form)
+        has_series_choice = CHOICE_FIELD in form.values
         picture = await _picture(form)
         replaces = {"picture": "new" if picture else ""} if picture or form.is_checked("no_picture") else {}
         # A sale of a moment ago gets its invoice with the details that the buyer saw.
@@ -120,12 +126,8 @@ class PerformancePages:
             async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
                 merge(form, detail_fields(edit.stored), replaces)
                 details = _read_details(form, edit.stored)
-                if not form.errors and (other := await edit.other_spelling(details.series)):
-                    text = say(
-                        "The series “{name}” exists, and has other performances or vouchers. Write it exactly so, or choose another name.",  # noqa: E501
-                        name=other,
-                    )
-                    form.refuse("series", text)
+                if not form.errors:
+                    details = replace(details, series=await take_series(edit, form, has_choice=has_series_choice))
                 if not form.errors:
                     if replaces:
                         await edit.set_picture(picture)
@@ -134,7 +136,16 @@ class PerformancePages:
             return await self._page(event_id, form=form, refused=rate_refusal(error)), 422
         if form.errors:
             return await self._page(event_id, form=form), form.refusal_status
+        if await self._has_left_vouchers(edit.stored):
+            return redirect(url_for("performance", event_id=event_id, saved=_LEFT_VOUCHERS), 303)
         return _saved(event_id)
+
+    async def _has_left_vouchers(self, before: Performance) -> bool:
+        """Whether the performance has left a series that has vouchers."""
+        now = await self._performance(before.event_id)
+        if before.series_id is None or before.series_id == now.series_id:
+            return False
+        return await count_vouchers(self._ctx.postgres, before.series_id) > 0
 
     @Takes({"sure": FLAG, **texts("state", "tax", SHOWN_FIELD)})
     async def set_sale(self, event_id: int) -> ResponseReturnValue:
@@ -286,6 +297,7 @@ class PerformancePages:
             "performance.html",
             performance=found,
             detail_fields=detail_fields(found),
+            series_choices=await series_choices(self._ctx.postgres),
             sale_fields=sale_fields(found, tiers),
             holders=await self._office().programme.bookings(event_id),
             reached=await self._reach(event_id),
@@ -331,5 +343,6 @@ def _saved(event_id: int) -> ResponseReturnValue:
     return redirect(url_for("performance", event_id=event_id, saved=1), 303)
 
 
+@cache
 def _zones() -> list[str]:
     return sorted(zone for zone in available_timezones() if "/" in zone and not zone.startswith("Etc/"))

@@ -5,6 +5,7 @@ from contextlib import aclosing
 
 from icalendar import Calendar
 
+from plugins.frontrow.office.vouchers import list_vouchers
 from tests.plugins.frontrow.office.app.kit import details
 from tests.plugins.frontrow.shop import ORDERS, opened
 from tests.plugins.frontrow.small_venue import PLAN, hold
@@ -87,8 +88,8 @@ async def test_untouched_times_vouchers_and_the_calendar_follow_the_start(organi
     await organiser.send(path, **moved)
     followed = ["03-29T22:30:00+01:00", "03-30T03:30:00+02:00", "03-29T23:00:00+01:00"]
     assert await saved() == followed
-    days = await shop.value("SELECT array_agg(last_day::text ORDER BY code) FROM frontrow.vouchers")
-    assert days == ["2031-01-01", "2031-03-29"]
+    vouchers, _ = await list_vouchers(shop.front_row.ctx.postgres, 0)
+    assert {each.code: str(each.terms.last_day) for each in vouchers} == {"EARLY": "2031-01-01", "LATE": "2031-03-29"}
     assert await calendar() == (uid, sequence + 1, "CONFIRMED")
     # The back button brings the form with the old doors and end.
     await organiser.send(path, **page_before | moved | {"text": "New."})

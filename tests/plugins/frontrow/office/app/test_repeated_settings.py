@@ -19,7 +19,7 @@ COLUMNS = {
     "reductions": ("tier name price per_order_max", "event_id"),
     "areas": ("name tier x y capacity", "id event_id sold"),
     "seats": ("position label is_blocked", "id event_id booking_id is_lent"),
-    "rooms": ("opens_at base since per_s", "event_id seed opened_at entrants_sha256 last_place"),
+    "rooms": ("opens_with_sale opens_at base since per_s", "event_id seed opened_at entrants_sha256 last_place"),
 }
 # What has happened to one performance. A voucher's code is unique, so it is valid for one performance or a series.
 HISTORY = """admissions bookings buyer_counts demo_sales door_keepers imported_tickets new_places offline_admissions
@@ -53,7 +53,7 @@ async def test_a_repeat_has_every_setting_of_its_original(organiser, shop):
     await organiser.send(f"{path}/prices/assign", place="area:Floor", tier="tin")
     await organiser.send(f"{path}/sell", keep="back", seat=shop.seats[0])
     await reduce(organiser, shop, "Child", gold="20", per_order_max="2")
-    await put_up_room(shop, at(2030, 12, 1, 9))
+    await put_up_room(shop, at(2030, 12, 1, 8))
     copy = await repeat(organiser, shop, "2031-01-22T20:00")
     for table, (shared, own) in COLUMNS.items():
         assert set(schema[table]) == {*shared.split(), *own.split()}, table
