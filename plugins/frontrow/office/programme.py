@@ -20,10 +20,11 @@ from plugins.frontrow.office.locked import EVENT, locked
 from plugins.frontrow.office.pictures import to_webp
 from plugins.frontrow.office.prices import Prices
 from plugins.frontrow.office.repeats import copy_room
+from plugins.frontrow.office.reservations import Reservations
 from plugins.frontrow.office.schedule import follow
 from plugins.frontrow.office.tax_guard import guarding_rates
 from plugins.frontrow.sale.drafts import Drafts
-from plugins.frontrow.sale.performances import Performance, Performances
+from plugins.frontrow.sale.performances import Performance, Performances, zone_of
 from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.trail import log_action
 
@@ -246,6 +247,9 @@ class Programme:
             after = await performances.find(event_id) or before
         self._venues.forget(event_id)
         self._drafts.forget(event_id)
+        if after.time_zone != before.time_zone:
+            reservations = Reservations(self.postgres)
+            await reservations.keep_clock_times(event_id, zone_of(before.time_zone), zone_of(after.time_zone))
         has_limit = after.places_per_buyer_max is not None
         had_limit = before.places_per_buyer_max is not None
         if has_limit != had_limit and await self.postgres.fetch_value(HAS_BOOKINGS, [event_id]):

@@ -6,15 +6,17 @@ tickets, and outlives its deadline.
 """
 
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
+from zoneinfo import ZoneInfo
 
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import order_state
 from plugins.frontrow.core.checkout import NEVER
 from plugins.frontrow.core.desk import RESERVED
 from plugins.frontrow.office.desk_claims import claim_in, lock_places, refuse_cancelled
+from plugins.frontrow.office.locked import ORDER, locked
 from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.invoices import issue_credit_note, issue_unpaid, items_of, prepare_change, refresh_rates
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
@@ -100,6 +102,20 @@ class Reservations:
             await connection.execute(_CHANGE, [note, due, order_id])
             if await order_state.move_deadline(connection, order_id, end):
                 await announce(connection, order_id)
+
+    async def keep_clock_times(self, event_id: int, old_zone: ZoneInfo, new_zone: ZoneInfo) -> None:
+        """After a performance's time zone has changed, let its deadlines show the times that the buyers were given.
+
+        A deadline stays as it is if that time has passed in the new zone.
+        """
+        for each in await self.unpaid(event_id):
+            with suppress(HttpProblem):  # It has just been paid, or has ended.
+                async with locked(self._postgres, ORDER, each.order_id) as postgres:
+                    reservations = Reservations(postgres)
+                    stored = await reservations.find(each.order_id) or each
+                    until = stored.until.astimezone(old_zone).replace(tzinfo=new_zone)
+                    if until > datetime.now(UTC):
+                        await reservations.change(each.order_id, until, stored.note, "FrontRow")
 
     async def invoice(self, order_id: str, terms: str, actor: str) -> None:
         """Issue an invoice that is due at the deadline. It replaces an earlier one."""

@@ -45,7 +45,8 @@ class RoomRequest(StrictBody):
     per_s: float = Field(ge=0, le=100_000, allow_inf_nan=False)
 
     def describes(self, room: WaitingRoom) -> bool:
-        if room.admission.base != self.at_once or room.admission.per_s != self.per_s:
+        has_other_base = "at_once" in self.model_fields_set and room.admission.base != self.at_once
+        if has_other_base or room.admission.per_s != self.per_s:
             return False
         if self.opens_at is None:
             return room.opens_with_sale
@@ -161,9 +162,7 @@ class WaitingRoomRoutes:
         if room is None:
             raise _no_room()
         if not room.is_open:
-            raise HttpProblem(
-                409, "the lottery is drawn at the opening", type="not-drawn", opens_at=room.announced_at
-            )
+            raise HttpProblem(409, "the lottery is drawn at the opening", type="not-drawn", opens_at=room.announced_at)
         places = [{"ticket": ticket, "place": place} for ticket, place in await self._rooms.lottery(event_id)]
         return json_response(room.document() | {"order_by": "HMAC-SHA256(seed, ticket)", "places": places})
 

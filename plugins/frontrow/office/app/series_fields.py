@@ -70,14 +70,18 @@ async def _chosen(edit: PerformanceEdit, form: Form, choice: str, name: str) -> 
         return ""
     # The field of the name still shows the former series, unless the organiser has typed in it.
     if name not in ("", edit.stored.series, chosen):
-        form.refuse(NAME_FIELD, say("This name does not belong to the series that you chose. Empty it, and save again."))
+        form.refuse(
+            NAME_FIELD, say("This name does not belong to the series that you chose. Empty it, and save again.")
+        )
     return chosen
 
 
 async def _rename(edit: PerformanceEdit, form: Form, name: str) -> None:
     assert edit.stored.series_id is not None
     try:
-        await series.rename(edit.postgres, series.Series(edit.stored.series_id, edit.stored.series), name, account().name)
+        await series.rename(
+            edit.postgres, series.Series(edit.stored.series_id, edit.stored.series), name, account().name
+        )
     except series.NameTaken:
         form.refuse(NAME_FIELD, _name_taken())
     except series.RenamedMeanwhile:
