@@ -118,7 +118,8 @@ async def test_no_field_of_any_form_is_undone_by_a_second_save(organiser, shop):
         selector = selectors.get(endpoint, f"[name={list(fields)[-1]}]")
         stale = await open_form(organiser, path, selector)
         controls = stale.tag.select("input:not([type=hidden], [type=file], [type=password]), select, textarea")
-        assert {each["name"] for each in controls} == fields.keys(), endpoint
+        # test_series.py has the choice of a series, which changes the field of its name too.
+        assert {each["name"] for each in controls} - {"series_id"} == fields.keys(), endpoint
         for name, (first, *second) in fields.items():
             assert has_acted(await stale.send(**{name: first})), (name, organiser.text)
             answer = await stale.send()

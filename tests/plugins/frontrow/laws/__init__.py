@@ -1,0 +1,1 @@
+"""The laws of `tests/laws.py`, for a performance with everything that depends on it."""
