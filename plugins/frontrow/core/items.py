@@ -29,6 +29,16 @@ def scaled(items: Sequence[Item], total: int) -> tuple[Item, ...]:
     return tuple(replace(item, amount=amount) for item, amount in zip(items, amounts, strict=True))
 
 
+def netted(items: Sequence[Item]) -> tuple[Item, ...]:
+    """Items with the same sum per tax rate, in which negative amounts are set off against positive ones."""
+    left: list[Item] = []
+    for rate in dict.fromkeys(item.tax_rate for item in items):
+        own = [item for item in items if item.tax_rate == rate]
+        if total := total_of(own):
+            left += scaled([item for item in own if item.amount * total > 0], total)
+    return tuple(item for item in left if item.amount)
+
+
 def difference(before: Sequence[Item], after: Sequence[Item]) -> tuple[Item, ...]:
     """By how much each item has dropped. Both lists have the same places in the same order."""
     return tuple(replace(old, amount=old.amount - new.amount) for old, new in zip(before, after, strict=True))

@@ -2,11 +2,14 @@
 
 The new tickets are a new order. One transaction claims its places, ends the old tickets, moves their money and issues
 the credit note. So the buyer has either the old tickets or the new ones.
+
+The new order keeps the voucher, if that is for its performance too. Of a fixed amount, it gets what the tickets that
+stay in the old order do not use.
 """
 
 import uuid
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -14,18 +17,20 @@ from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.demo_ids import is_demo
 from plugins.frontrow.core.desk import BUYER, EXCHANGE, EXCHANGED, IMPORTED, WITHOUT_PROVIDER
-from plugins.frontrow.core.items import scaled
+from plugins.frontrow.core.items import scaled, total_of
+from plugins.frontrow.core.pricing import Discount, order_price
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places, refuse_cancelled
-from plugins.frontrow.office.order_changes import LockedOrder, lock_for_change, names_of, remove_places, tell_change
+from plugins.frontrow.office.order_changes import LockedOrder, lock_with_unit, names_of, remove_places, tell_change
+from plugins.frontrow.office.repricing import reprice
 from plugins.frontrow.orders import details
 from plugins.frontrow.orders.checks import check_order
 from plugins.frontrow.orders.exchange_links import take_share
-from plugins.frontrow.orders.invoices import items_of
 from plugins.frontrow.orders.refund_ledger import open_books
 from plugins.frontrow.orders.refunds import Refunds
 from plugins.frontrow.orders.store import NewOrder, Order, Transition, insert_order, lock_order, made_or_found, step_in
+from plugins.frontrow.orders.vouchers import redeemed_by
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
 from plugins.frontrow.sale.performances import zone_of
@@ -43,8 +48,8 @@ SELECT event.id, event.name, starts_at, coalesce(time_zone, 'UTC')
 """
 _HOLDERS: Final = "SELECT coalesce(nullif(nth, 0), place_id), holder FROM frontrow.valid_tickets WHERE booking_id = %s"
 _LINK: Final = """
-INSERT INTO frontrow.exchanges (order_id, source_id, first_id, tickets, carried, at_provider)
-VALUES (%s, %s, %s, %s, %s, %s)
+INSERT INTO frontrow.exchanges (order_id, source_id, first_id, tickets, carried, at_provider, has_voucher, voucher_amount)
+VALUES (%s, %s, %s, %s, %s, %s, %s, %s)
 """
 # Release 0.1.4 frees the voucher of an order that has ended, although the new tickets still have the discount.
 _KEEP_VOUCHER: Final = "UPDATE frontrow.voucher_uses SET order_id = %s WHERE order_id = %s"
@@ -52,7 +57,10 @@ _KEEP_VOUCHER: Final = "UPDATE frontrow.voucher_uses SET order_id = %s WHERE ord
 
 @dataclass(frozen=True, slots=True)
 class Quote:
-    """The nth `old` place becomes the nth `new` one. `paid` is what the old ones cost, and `price` the new ones."""
+    """The nth `old` place becomes the nth `new` one. `price` is what the new ones cost.
+
+    `paid` is by how much the old order's price drops without the old ones.
+    """
 
     order: Order
     old: list[Line]
@@ -61,6 +69,13 @@ class Quote:
     price: int
     holders: Sequence[str] = ()
     """The name on each old ticket, which the new one gets."""
+    discount: int = 0
+    """What the voucher takes off the new places."""
+    voucher_amount: int = 0
+    """How much of a voucher's fixed amount goes to the new order."""
+    has_voucher: bool = False
+    loses_voucher: bool = False
+    """Whether the old order has a voucher that is not for the new performance."""
 
     @property
     def difference(self) -> int:
@@ -95,7 +110,7 @@ class DateChanges:
         event = await self._venues.require(wanted.event_id)
         async with holding(self._hold_service, wanted) as hold, self._postgres.transaction() as connection:
             old = await _lock_paid(connection, order_id)
-            locked = await lock_for_change(connection, order_id)
+            locked = await lock_with_unit(connection, order_id, self._refunds)
             quote = await self._quote(connection, old, tickets, wanted, event)
             if quote.difference != difference:
                 raise _refusal("price-changed")
@@ -117,7 +132,8 @@ class DateChanges:
     async def _quote(
         self, connection: Any, order: Order, tickets: Sequence[int], wanted: SeatSelection, event: SeatMap
     ) -> Quote:
-        lines = {line.nth or line.seat_id: line for line in await places_in(connection, order.id)}
+        places = await places_in(connection, order.id)
+        lines = {line.nth or line.seat_id: line for line in places}
         old = [lines[ticket] for ticket in dict.fromkeys(tickets) if ticket in lines]
         if not 0 < len(old) == len(tickets) == wanted.places:
             raise _refusal("tickets-changed")
@@ -130,16 +146,34 @@ class DateChanges:
             for line, place in zip(old, priced_places(event, hold, ()), strict=True)
         ]
         new = priced_places(event, hold, reductions)
-        paid, price = sum(line.price for line in old), sum(place.price for place in new)
-        if order.method == IMPORTED:
-            # FrontRow does not know what was paid, and the guest must not pay twice.
-            price = 0
-        await check_order(connection, event.event_id, max(paid, price), order.currency)
+        voucher = await redeemed_by(connection, order.id, event.event_id)
         # The provider must be able to refund each part of the payment. The buyer gains by the rounding.
         unit = await self._refunds.unit_of(connection, order)
+        kept = reprice(places, dict.fromkeys(old), voucher.discount, unit)
+        dropped = order.price - kept.price
+        paid = min(dropped + -dropped % unit, order.price)
+        rest = voucher.part
+        if voucher.applies:
+            amount_used = sum(line.full_price for line in kept.places)
+            rest = replace(rest, amount=max(rest.amount - amount_used, 0))
+        discount = rest if voucher.is_for_event else Discount()
+        full_prices = [place.price for place in new]
+        # FrontRow does not know what was paid for imported tickets, and the guest must not pay twice.
+        price = 0 if order.method == IMPORTED else order_price(full_prices, discount, unit)
+        await check_order(connection, event.event_id, max(paid, price), order.currency)
         names = dict(await (await connection.execute(_HOLDERS, [order.id])).fetchall())
-        holders = [names[ticket] for ticket in tickets]
-        return Quote(order, old, new, min(paid + -paid % unit, order.price), price - price % unit, holders)
+        return Quote(
+            order,
+            old,
+            new,
+            paid,
+            price,
+            holders=[names[ticket] for ticket in tickets],
+            discount=sum(full_prices) - order_price(full_prices, discount),
+            voucher_amount=rest.amount,
+            has_voucher=discount != Discount(),
+            loses_voucher=voucher.applies and not voucher.is_for_event,
+        )
 
 
 def in_order_of_seats(tickets: Sequence[int], seats: Sequence[int]) -> tuple[int, ...]:
@@ -194,10 +228,12 @@ async def _take_back(connection: Any, quote: Quote, locked: LockedOrder, new: Or
         first_id, share = await take_share(connection, locked.id, carried)
         tickets = [line.nth or line.seat_id for line in quote.old]
         at_provider = share if books.is_paid_at_desk else carried
-        await connection.execute(_LINK, [new.id, locked.id, first_id, tickets, carried, at_provider])
-        if rounded := quote.paid - sum(line.price for line in quote.old):
+        voucher = [quote.has_voucher, quote.voucher_amount]
+        await connection.execute(_LINK, [new.id, locked.id, first_id, tickets, carried, at_provider, *voucher])
+        credit = locked.without(quote.old).credit
+        if rounded := quote.paid - total_of(credit):
             await books.lower_price(rounded)
-        await books.owe(scaled(items_of(grouped(quote.old)), quote.paid), EXCHANGED, is_whole=is_whole, carried=carried)
+        await books.owe(scaled(credit, quote.paid), EXCHANGED, is_whole=is_whole, carried=carried)
     return quote.paid - carried
 
 

@@ -1,12 +1,12 @@
 """Refunds or exchanges some of the places of a confirmed order or a reservation.
 
 A change is one transaction, with rows locked in the order of a claim: orders, seats, areas, buyers. The same
-transaction records the refund and issues its credit note.
+transaction records the refund and issues its credit note. `repricing` says what the order costs afterwards.
 """
 
 from collections.abc import Callable, Collection, Sequence
 from contextlib import nullcontext
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 import structlog
@@ -15,14 +15,16 @@ from host.api import HostError, Postgres
 from plugins.frontrow import order_state
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.items import Item
-from plugins.frontrow.core.shares import shares
+from plugins.frontrow.core.pricing import Discount
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.office.desk_claims import holding
+from plugins.frontrow.office.repricing import Repriced, reprice
 from plugins.frontrow.office.reservations import announce
-from plugins.frontrow.orders.invoices import issue_credit_note, item_of, items_of, prepare_change
+from plugins.frontrow.orders.invoices import issue_credit_note, prepare_change
 from plugins.frontrow.orders.payments import PaymentProvider
 from plugins.frontrow.orders.refunds import Refunds
-from plugins.frontrow.orders.store import OrderStore
+from plugins.frontrow.orders.store import OrderStore, lock_order
+from plugins.frontrow.orders.vouchers import redeemed_by
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.order_lines import Line, grouped, places_in
 from plugins.frontrow.seats.box_office import new_nonce
@@ -45,11 +47,12 @@ _FREE_SEATS: Final = (
 )
 # With a voucher, places cost less than their categories say. The lines keep what was really paid.
 _KEEP_PAID: Final = """
-INSERT INTO frontrow.order_lines (order_id, seat_id, nth, tier_name, reduction, price, tax_rate)
-SELECT %s, * FROM unnest(%s::bigint[], %s::int[], %s::text[], %s::text[], %s::bigint[], %s::numeric[])
+INSERT INTO frontrow.order_lines (order_id, seat_id, nth, tier_name, reduction, price, tax_rate, full_price)
+SELECT %s, *
+  FROM unnest(%s::bigint[], %s::int[], %s::text[], %s::text[], %s::bigint[], %s::numeric[], %s::bigint[])
 ON CONFLICT (order_id, seat_id, nth) DO UPDATE
    SET tier_name = excluded.tier_name, reduction = excluded.reduction, price = excluded.price,
-       tax_rate = excluded.tax_rate
+       tax_rate = excluded.tax_rate, full_price = excluded.full_price
 """
 # The category whose rate a seat's line has, by the rule of `orders.invoices`.
 _TAXED_AS: Final = """
@@ -88,7 +91,7 @@ class InvalidChange(HostError):
 
 @dataclass(frozen=True, slots=True)
 class LockedOrder:
-    """An order with one line for each place. `area` is 0 if it has seats."""
+    """An order with one line for each place. `area` is 0 if it has seats. `unit` is as in `order_price`."""
 
     id: str
     event_id: int
@@ -96,6 +99,12 @@ class LockedOrder:
     area: int
     places: list[Line]
     is_reserved: bool
+    discount: Discount = field(default_factory=Discount)
+    unit: int = 1
+
+    def without(self, given: Sequence[Line]) -> Repriced:
+        """The order as it would be without some of its places."""
+        return reprice(self.places, dict.fromkeys(given), self.discount, self.unit)
 
 
 class OrderChanges:
@@ -132,11 +141,11 @@ class OrderChanges:
             InvalidChange: they are not the order's, or all that it has: refund the order then.
         """
         async with self._postgres.transaction() as connection:
-            order = await lock_for_change(connection, order_id)
+            order = await lock_with_unit(connection, order_id, self._refunds)
             used = await used_places(connection, order.event_id, order_id)
             given = _chosen(order, used, seats, places, nths)
             old = await remove_places(connection, order, given)
-            back = await self._owe(connection, order, items_of(grouped(given)), BY_OFFICE)
+            back = await self._owe(connection, order, order.without(given).credit, BY_OFFICE)
             if approve:
                 approve(back)
             told = {"given_back": len(given) if order.area else old, "refunded": back}
@@ -153,11 +162,13 @@ class OrderChanges:
         actor: str,
         *,
         approve: Callable[[int], None] | None = None,
+        approve_waiver: Callable[[int], None] | None = None,
     ) -> int:
         """Give an order the nth `new` seat for its nth `old` one; how much goes back because they cost less.
 
-        Dearer seats cost nothing more. Each ticket keeps its name, reduction, tax rate and check-in. A new seat
-        may be one that the order gives up, so a pair can shift by one seat. `approve` is as in `give_back`.
+        Each ticket keeps its name, reduction, tax rate and check-in. A new seat may be one that the order gives up,
+        so a pair can shift by one seat. `approve` is as in `give_back`. If the order would become dearer, the
+        difference is waived, and `approve_waiver` gets it in the same way.
 
         Raises:
             InvalidChange: the old ones are not the order's, or there are not as many new ones.
@@ -172,17 +183,22 @@ class OrderChanges:
         if set(owned) & set(wanted.seats):
             raise InvalidChange("the order already has one of these seats; name a new seat for that one, too")
         async with holding(self._hold_service, wanted) if wanted.seats else nullcontext():
-            back = await self._exchange(order_id, pairs, actor, approve)
+            back = await self._exchange(order_id, pairs, actor, approve, approve_waiver)
         if wanted.seats:
             await self._put_back(event_id, sorted(set(old) - set(new)), 0, 0)
         await self._refunds.settle(order_id)
         return back
 
     async def _exchange(
-        self, order_id: str, pairs: dict[int, int], actor: str, approve: Callable[[int], None] | None
+        self,
+        order_id: str,
+        pairs: dict[int, int],
+        actor: str,
+        approve: Callable[[int], None] | None,
+        approve_waiver: Callable[[int], None] | None,
     ) -> int:
         async with self._postgres.transaction() as connection:
-            order = await lock_for_change(connection, order_id)
+            order = await lock_with_unit(connection, order_id, self._refunds)
             before = {line.seat_id: line for line in order.places}
             freed, taken = pairs.keys() - pairs.values(), pairs.values() - pairs.keys()
             both = sorted([*pairs, *taken])
@@ -190,26 +206,22 @@ class OrderChanges:
             if len(rows) != len(both) or not before.keys() >= pairs.keys() or before.keys() & taken:
                 raise InvalidChange("one of these seats was sold, or given back, meanwhile")
             await carry_admissions(connection, order.event_id, order_id, pairs)
-            today = {old: await _moved(connection, order.event_id, before[old], new) for old, new in pairs.items()}
-            drops = [max(before[old].price - today[old].price, 0) for old in pairs]
-            if freed != pairs.keys():
-                # One guest takes another's seat, so only the sum can have become cheaper.
-                drops = shares(max(sum(before[old].price - today[old].price for old in pairs), 0), drops)
-            moved = {
-                old: replace(today[old], price=before[old].price - drop) for old, drop in zip(pairs, drops, strict=True)
-            }
-            kept = list((before | moved).values())
+            changes: dict[Line, Line | None] = {}
+            for old, new in pairs.items():
+                changes[before[old]] = await _moved(connection, order.event_id, before[old], new)
+            repriced = reprice(order.places, changes, order.discount, order.unit)
+            if repriced.waived and approve_waiver:
+                approve_waiver(repriced.waived)
             taxed_as = {new: await _taxed_as(connection, order, old) for old, new in pairs.items()}
-            await _keep_paid(connection, order_id, kept)
+            await _keep_paid(connection, order_id, repriced.places)
             for new, code in taxed_as.items():
                 await connection.execute(_KEEP_TAXED_AS, [code, order_id, new])
             values = {"order": order_id, "old": sorted(freed), "new": sorted(taken)}
             for sql in (*_FREE_SEATS, *_TAKE_SEATS):
                 await connection.execute(sql, values)
             came_from = {pairs.get(seat, seat): seat for seat in before}
-            await order_state.change_places(connection, order_id, _price_of(kept), came_from)
-            items = [item_of(before[old], before[old].price - moved[old].price) for old in pairs]
-            back = await self._owe(connection, order, items, "exchanged for cheaper seats")
+            await order_state.change_places(connection, order_id, repriced.price, came_from)
+            back = await self._owe(connection, order, repriced.credit, "exchanged for cheaper seats")
             if approve:
                 approve(back)
             after = {line.seat_id: line for line in await places_in(connection, order_id)}
@@ -217,6 +229,8 @@ class OrderChanges:
             new_seats = [*sorted(taken), *sorted(pairs.keys() - freed)]
             names = names_of([before[old] for old in sorted(freed)], [after[new] for new in new_seats])
             told = {"given_back": values["old"], "taken": values["new"], "refunded": back}
+            if repriced.waived:
+                told["waived"] = repriced.waived
             await tell_change(connection, order, actor, "exchange", told | names)
         return back
 
@@ -237,14 +251,23 @@ async def lock_for_change(connection: Any, order_id: str) -> LockedOrder:
         raise InvalidChange("only a confirmed order can be changed")
     await prepare_change(connection, order_id)
     event_id, buyer, area, is_reserved = row
-    return LockedOrder(order_id, event_id, buyer, area, await places_in(connection, order_id), is_reserved)
+    places = await places_in(connection, order_id)
+    voucher = await redeemed_by(connection, order_id, event_id)
+    return LockedOrder(order_id, event_id, buyer, area, places, is_reserved, voucher.discount)
+
+
+async def lock_with_unit(connection: Any, order_id: str, refunds: Refunds) -> LockedOrder:
+    """Like `lock_for_change`. The order's prices are then rounded to amounts that its payment provider can count."""
+    order = await lock_for_change(connection, order_id)
+    unit = await refunds.unit_of(connection, await lock_order(connection, order_id))
+    return replace(order, unit=unit)
 
 
 async def remove_places(connection: Any, order: LockedOrder, given: Sequence[Line]) -> list[int]:
-    """Free some of an order's places, and lower its price by theirs. Returns the seats among them."""
+    """Free some of an order's places, and price the others again. Returns the seats among them."""
     old = [line.seat_id for line in given if line.seat_id]
-    kept = [line for line in order.places if line not in given]
-    await _keep_paid(connection, order.id, kept)
+    kept = order.without(given)
+    await _keep_paid(connection, order.id, kept.places)
     await connection.execute(_LOCK_SEATS, [old, order.event_id, order.id])
     values = {
         "order": order.id,
@@ -256,14 +279,10 @@ async def remove_places(connection: Any, order: LockedOrder, given: Sequence[Lin
     }
     for sql in (*(_FREE_PLACES if order.area else _FREE_SEATS), _COUNT_BUYER):
         await connection.execute(sql, values)
-    came_from = {line.seat_id: line.seat_id for line in kept if line.seat_id}
+    came_from = {line.seat_id: line.seat_id for line in kept.places if line.seat_id}
     nths_given_back = [line.nth for line in given if line.nth]
-    await order_state.change_places(connection, order.id, _price_of(kept), came_from, nths_given_back)
+    await order_state.change_places(connection, order.id, kept.price, came_from, nths_given_back)
     return old
-
-
-def _price_of(places: Sequence[Line]) -> int:
-    return sum(line.price for line in places)
 
 
 def _chosen(
@@ -281,10 +300,10 @@ def _chosen(
 
 
 async def _moved(connection: Any, event_id: int, line: Line, seat_id: int) -> Line:
-    """A line for another seat, at today's price with its reduction."""
+    """A line for another seat, at today's full price with its reduction."""
     row = await (await connection.execute(_PRICE_TODAY, [event_id, line.reduction, seat_id])).fetchone()
-    tier, price = row or (line.tier, line.price)
-    return replace(line, seat_id=seat_id, tier=tier, price=price)
+    tier, price = row or (line.tier, line.full_price)
+    return replace(line, seat_id=seat_id, tier=tier, full_price=price)
 
 
 async def _taxed_as(connection: Any, order: LockedOrder, seat_id: int) -> str | None:
@@ -294,8 +313,9 @@ async def _taxed_as(connection: Any, order: LockedOrder, seat_id: int) -> str | 
 
 
 async def _keep_paid(connection: Any, order_id: str, places: Sequence[Line]) -> None:
-    rows = [(line.seat_id, line.nth, line.tier, line.reduction, line.price, line.tax_rate) for line in places]
-    await connection.execute(_KEEP_PAID, [order_id, *map(list, zip(*rows, strict=True))])
+    names = ("seat_id", "nth", "tier", "reduction", "price", "tax_rate", "full_price")
+    columns = [[getattr(line, name) for line in places] for name in names]
+    await connection.execute(_KEEP_PAID, [order_id, *columns])
 
 
 def names_of(given_back: Sequence[Line], taken: Sequence[Line]) -> dict[str, Any]:

@@ -37,7 +37,7 @@ SELECT order_id::text FROM frontrow.invoices_due WHERE order_id = coalesce(%s::u
  ORDER BY position LIMIT %s
 """
 _TAKE_DUE: Final = "DELETE FROM frontrow.invoices_due WHERE order_id = ANY(%s::uuid[]) RETURNING order_id::text"
-# After an exchange, an invoice names the voucher unless the buyer has paid up to the full price.
+# After an exchange of an earlier release, an invoice names the voucher unless the buyer has paid up to the full price.
 # With NOT EXISTS in place of the count, the planner may read all invoices for each batch.
 _DETAILS: Final = f"""
 SELECT known.id::text, jsonb_build_object(
@@ -50,7 +50,8 @@ SELECT known.id::text, jsonb_build_object(
        'currency', known.currency, 'voucher', coalesce((
            SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
             WHERE order_id = {ORDERS_OF.format("known.id")} AND NOT EXISTS (
-                  SELECT FROM frontrow.exchanges WHERE order_id = known.id AND carried < known.captured)), ''))
+                  SELECT FROM frontrow.exchanges
+                   WHERE order_id = known.id AND NOT coalesce(has_voucher, carried >= known.captured))), ''))
   FROM frontrow.organiser AS seller, frontrow.orders AS known
   JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id

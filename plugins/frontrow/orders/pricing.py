@@ -1,13 +1,14 @@
 """Works out what a hold costs, and writes its order at that price.
 
-Reductions apply first, then the voucher, then the provider's smallest unit.
+Reductions apply first, then the voucher, then the provider's smallest unit. `core.pricing` has the arithmetic.
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 from host.api import HttpProblem, Postgres
+from plugins.frontrow.core.pricing import Discount, order_price
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.by_seat import HeldPlaces
 from plugins.frontrow.orders.models import OrderRequest, QuoteRequest
@@ -17,6 +18,14 @@ from plugins.frontrow.orders.vouchers import Vouchers
 from plugins.frontrow.sale.hold_service import price_of
 from plugins.frontrow.sale.reductions import REFUSAL, PricedPlace, check_online_limits, keep_places, priced_places
 from plugins.frontrow.sale.venues import SeatMap, Venues
+
+
+@dataclass(frozen=True, slots=True)
+class Cost:
+    """The `price` of an order, and the `discount` that its voucher has taken off."""
+
+    price: int
+    discount: int
 
 
 class Pricing:
@@ -37,12 +46,18 @@ class Pricing:
     async def quote(self, hold: Hold, wanted: QuoteRequest) -> dict[str, Any]:
         """What an order of the hold would cost now. Reserves nothing."""
         event = await self._venues.require(hold.event_id)
-        price = price_with(event, hold, _online_reductions(event, hold, wanted))[0]
+        full_price = price_with(event, hold, _online_reductions(event, hold, wanted))[0]
         currency = event.currency or "EUR"
-        discount = 0
-        if wanted.voucher:
-            discount = await self.vouchers.discount(wanted.voucher, hold.event_id, price, currency)
-        return {"price": self._chargeable(price - discount, currency), "discount": discount, "currency": currency}
+        cost = await self.cost(event, full_price, wanted.voucher)
+        return {"price": self._chargeable(cost.price, currency), "discount": cost.discount, "currency": currency}
+
+    async def cost(self, event: SeatMap, full_price: int, voucher: str) -> Cost:
+        """What places cost with a voucher's code, which may be empty. Raises `HttpProblem` 422 for a refused one."""
+        discount = Discount()
+        if voucher:
+            discount = await self.vouchers.find(voucher, event.event_id, event.currency or "EUR")
+        price = order_price([full_price], discount)
+        return Cost(price, full_price - price)
 
     async def make_order(
         self, hold: Hold, order_id: str, wanted: OrderRequest, pay_s: float, *, is_rehearsal: bool = False

@@ -6,11 +6,12 @@ its whole purchase is cancelled, refunded or not paid in time. No voucher pays f
 
 import unicodedata
 from collections.abc import Awaitable, Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import order_state
+from plugins.frontrow.core.pricing import Discount, order_price
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
 from plugins.frontrow.trail import log_action
@@ -41,9 +42,54 @@ SELECT count(*) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state 
        OR EXISTS (SELECT FROM frontrow.orders WHERE id = {ORDERS_OF.format("known.id")} AND state = 'confirmed'))
 """
 _USE: Final = "INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount) VALUES (%s, %s, %s)"
+# The first order of a purchase starts with all of a fixed amount. Each exchange passes a part on to its new order.
+_OF_ORDER: Final = f"""
+SELECT coalesce(percent, 0),
+       coalesce(link.voucher_amount, voucher.amount, 0)
+       - (SELECT coalesce(sum(voucher_amount), 0) FROM frontrow.exchanges WHERE source_id = %(order)s)::bigint,
+       link.order_id IS NULL OR coalesce(link.has_voucher, false),
+       coalesce(voucher.event_id = %(event)s, true)
+       AND (voucher.series_id IS NULL OR coalesce(voucher.series_id = performance.series_id, false))
+  FROM frontrow.voucher_uses AS used JOIN frontrow.vouchers AS voucher ON voucher.id = voucher_id
+  LEFT JOIN frontrow.exchanges AS link ON link.order_id = %(order)s
+  LEFT JOIN frontrow.performances AS performance ON performance.event_id = %(event)s
+ WHERE used.order_id = {ORDERS_OF.format("%(order)s::uuid")}
+"""
 
 Insert = Callable[[Any, int], Awaitable[Order | None]]
 """Writes an order at a price, in a connection's transaction. Returns None if its hold already has one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Redeemed:
+    """An order's part of the voucher of its purchase. It outlasts the voucher's last day, and its being switched off."""
+
+    part: Discount
+    applies: bool
+    """Whether it lowers this order's price. An exchange may have led to a performance that the voucher is not for."""
+    is_for_event: bool
+    """Whether the voucher is for the performance that the caller has asked about."""
+
+    @property
+    def discount(self) -> Discount:
+        return self.part if self.applies else Discount()
+
+
+@dataclass(frozen=True, slots=True)
+class _Terms:
+    voucher_id: int
+    uses_max: int | None
+    discount: Discount
+
+
+async def redeemed_by(connection: Any, order_id: str, event_id: int) -> Redeemed:
+    """The voucher of an order. Without one, its part takes nothing off."""
+    cursor = await connection.execute(_OF_ORDER, {"order": order_id, "event": event_id})
+    row = await cursor.fetchone()
+    if row is None:
+        return Redeemed(Discount(), applies=False, is_for_event=False)
+    percent, amount, applies, is_for_event = row
+    return Redeemed(Discount(percent, amount), applies, is_for_event)
 
 
 def normalise(code: str) -> str:
@@ -52,18 +98,22 @@ def normalise(code: str) -> str:
 
 
 class Vouchers:
-    """Safe for any number of tasks and hosts. Both methods raise `HttpProblem` 422 with a type of `REFUSALS`."""
+    """Safe for any number of tasks and hosts. All methods raise `HttpProblem` 422 with a type of `REFUSALS`."""
 
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
     async def discount(self, code: str, event_id: int, price: int, currency: str) -> int:
         """How much a voucher would take off a price now. Reserves nothing."""
+        return price - order_price([price], await self.find(code, event_id, currency))
+
+    async def find(self, code: str, event_id: int, currency: str) -> Discount:
+        """The discount of a voucher that an order could use now. Reserves nothing."""
         row = await self._postgres.fetch_one(_FIND, {"code": normalise(code), "event": event_id, "currency": currency})
-        voucher_id, uses_max, discount = _terms(row, price)
-        if uses_max is not None and await self._postgres.fetch_value(_USES, [voucher_id]) >= uses_max:
+        terms = _terms(row)
+        if terms.uses_max is not None and await self._postgres.fetch_value(_USES, [terms.voucher_id]) >= terms.uses_max:
             raise _refusal("voucher-used")
-        return discount
+        return terms.discount
 
     async def redeem(self, code: str, new: NewOrder, insert: Insert | None = None) -> Order:
         """Create an order at the lower price, or return the order that its hold already has."""
@@ -76,11 +126,12 @@ class Vouchers:
             row = await (await connection.execute(_FIND + " FOR NO KEY UPDATE OF voucher", values)).fetchone()
             if order := await find_by_hold(connection, new.hold):
                 return order
-            voucher_id, uses_max, discount = _terms(row, new.price)
-            if uses_max is not None and not await _make_room(connection, voucher_id, uses_max):
+            terms = _terms(row)
+            if terms.uses_max is not None and not await _make_room(connection, terms.voucher_id, terms.uses_max):
                 raise _refusal("voucher-used")
-            if order := await (insert or insert_as_given)(connection, new.price - discount):
-                await connection.execute(_USE, [order.id, voucher_id, discount])
+            price = order_price([new.price], terms.discount)
+            if order := await (insert or insert_as_given)(connection, price):
+                await connection.execute(_USE, [order.id, terms.voucher_id, new.price - price])
             order = order or await find_by_hold(connection, new.hold)
         assert order is not None, "the insert only fails when the hold has an order"
         return order
@@ -98,14 +149,13 @@ async def _make_room(connection: Any, voucher_id: int, uses_max: int) -> bool:
     return True
 
 
-def _terms(row: Any, price: int) -> tuple[int, int | None, int]:
-    """A voucher's id, its limit of uses and its discount on a price."""
+def _terms(row: Any) -> _Terms:
     if row is None:
         raise _refusal("voucher-unknown")
     voucher_id, percent, amount, uses_max, is_expired = row
     if is_expired:
         raise _refusal("voucher-expired")
-    return voucher_id, uses_max, min(amount, price) if percent is None else (price * percent + 50) // 100
+    return _Terms(voucher_id, uses_max, Discount(percent or 0, amount or 0))
 
 
 def _refusal(kind: str) -> HttpProblem:

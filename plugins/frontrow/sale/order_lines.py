@@ -13,7 +13,8 @@ from plugins.frontrow.pacing import paced
 _PLACES: Final = """
 SELECT known.id::text, known.price, 0, asked.seat_id, 1, place.section, place.row_label, place.number, '', seat.label,
        coalesce(line.tier_name, tier.name, ''), coalesce(line.price, tier.price, 0),
-       coalesce(line.tax_rate, tier.tax_rate, 0), coalesce(line.reduction, '')
+       coalesce(line.tax_rate, tier.tax_rate, 0), coalesce(line.reduction, ''),
+       coalesce(line.full_price, line.price, tier.price, 0)
   FROM frontrow.orders AS known CROSS JOIN LATERAL unnest(known.seats) AS asked (seat_id)
   JOIN frontrow.seats AS seat ON seat.id = asked.seat_id
   LEFT JOIN frontrow.places AS place ON place.seat_id = asked.seat_id
@@ -23,7 +24,8 @@ SELECT known.id::text, known.price, 0, asked.seat_id, 1, place.section, place.ro
 UNION ALL
 SELECT known.id::text, known.price, place.nth, 0, 1, '', '', '', area.name, '',
        coalesce(own.tier_name, line.tier_name, tier.name, ''), coalesce(own.price, line.price, tier.price, 0),
-       coalesce(own.tax_rate, line.tax_rate, tier.tax_rate, 0), coalesce(own.reduction, '')
+       coalesce(own.tax_rate, line.tax_rate, tier.tax_rate, 0), coalesce(own.reduction, ''),
+       coalesce(own.full_price, own.price, line.price, tier.price, 0)
   FROM frontrow.orders AS known JOIN frontrow.areas AS area ON area.id = known.area_id
  CROSS JOIN LATERAL generate_series(1, known.quantity + cardinality(known.nths_given_back)) AS place (nth)
   LEFT JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (known.event_id, area.tier)
@@ -54,6 +56,7 @@ class Line:
     """A seat, or `quantity` places of an `area`. `price` is that of all of them, in the currency's smallest unit.
 
     `reduction` is the name of a reduced price, or empty. `nths` has the numbers of an area's places.
+    `full_price` is the price before the order's voucher.
     """
 
     seat_id: int
@@ -68,6 +71,7 @@ class Line:
     tax_rate: Decimal
     reduction: str = ""
     nths: tuple[int, ...] = ()
+    full_price: int = 0
 
     @property
     def nth(self) -> int:
@@ -126,7 +130,10 @@ def grouped(places: Iterable[Line]) -> list[Line]:
             lines[key] = place
         else:
             quantity, price = line.quantity + place.quantity, line.price + place.price
-            lines[key] = replace(line, quantity=quantity, price=price, nths=line.nths + place.nths)
+            full_price = line.full_price + place.full_price
+            lines[key] = replace(
+                line, quantity=quantity, price=price, nths=line.nths + place.nths, full_price=full_price
+            )
     return list(lines.values())
 
 
@@ -139,7 +146,8 @@ async def _by_order(rows: Iterable[Any]) -> dict[str, list[Line]]:
 
 def _adding_up(rows: list[Any]) -> list[Line]:
     """An order's own price counts: it may be free, or from the second in which a price was corrected."""
-    total, lines = rows[0][1], [Line(*(*row[3:], (row[2],) if row[2] else ())) for row in rows]
+    total = rows[0][1]
+    lines = [Line(*(*row[3:-1], (row[2],) if row[2] else (), row[-1])) for row in rows]
     lines.sort(key=lambda line: (line.seat_id, line.nth))
     prices = shares(total, [line.price for line in lines])
     return [

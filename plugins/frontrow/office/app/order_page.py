@@ -11,7 +11,7 @@ from host.api import HttpProblem, PluginContext
 from plugins.frontrow.core.desk import IMPORTED, PAID_LATER
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
-from plugins.frontrow.office.app.questions import Question, ask
+from plugins.frontrow.office.app.questions import Link, Question, ask
 from plugins.frontrow.office.app.texts import method_of, money, reason_of, say, when
 from plugins.frontrow.office.order_search import FoundOrder, find_order
 from plugins.frontrow.orders.disputes import disputes_of
@@ -62,14 +62,22 @@ class OrderPage:
         return await self.refuse(UUID(order.id), say("This order has changed meanwhile. Check it, then try again."))
 
     async def ask(
-        self, order: FoundOrder, title: str, amount: int, lines: Sequence[str], button: str, back: str = ""
+        self,
+        order: FoundOrder,
+        title: str,
+        amount: int,
+        lines: Sequence[str],
+        button: str,
+        back: str = "",
+        other_way: Link | None = None,
     ) -> ResponseReturnValue:
         """The question before an order's money moves."""
         about = (order.who or say("Order without a name"), order.event, when(order.starts_at))
         subject = " · ".join(filter(None, about))
         if order.is_rehearsal:
             lines = [say("This order is a rehearsal. Only pretend to take or return its money."), *lines]
-        return await ask(Question(title, subject, amount, lines, button, back or url_for("order", order_id=order.id)))
+        back = back or url_for("order", order_id=order.id)
+        return await ask(Question(title, subject, amount, lines, button, back, other_way))
 
     async def refund_lines(self, order: FoundOrder, amount: int) -> list[str]:
         """For a question: how much a refund pays, and in which way."""

@@ -1,21 +1,28 @@
 """The forms that refund or exchange some places of an order."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from typing import Final
 from uuid import UUID
 
-from quart import request
+from quart import request, url_for
 from quart.typing import ResponseReturnValue
 
-from host.api import HttpProblem, PluginContext
+from host.api import HostError, HttpProblem, PluginContext
 from plugins.frontrow.office.app.desk_refusals import refusal_of
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import FLAG, NUMBERS, Takes, texts
 from plugins.frontrow.office.app.order_page import OrderPage
-from plugins.frontrow.office.app.questions import AGREED_FIELD, NotAgreed, has_answer, require_agreement
+from plugins.frontrow.office.app.questions import (
+    AGREED_FIELD,
+    Link,
+    NotAgreed,
+    has_answer,
+    is_agreed,
+    require_agreement,
+)
 from plugins.frontrow.office.app.sell_pages import live_seats
 from plugins.frontrow.office.app.texts import money, say
 from plugins.frontrow.office.order_changes import InvalidChange
@@ -38,6 +45,15 @@ class ShownPlace:
     line: Line
     place_id: int
     holder: str
+
+
+class _Dearer(HostError):
+    """The clerk has yet to decide about the amount by which new seats cost more. `moves` has them by the old seats."""
+
+    def __init__(self, amount: int, moves: Mapping[int, int]) -> None:
+        super().__init__(f"nobody has agreed to waive the amount {amount}")
+        self.amount = amount
+        self.moves = moves
 
 
 class PlacePages:
@@ -72,6 +88,8 @@ class PlacePages:
                 await self._give_back(found, form, seats, _numbers(values.getlist("nth")))
         except NotAgreed as question:
             return await self._ask(found, form, question.amount)
+        except _Dearer as dearer:
+            return await self._ask_about_waiver(found, form, dearer)
         except InvalidChange as error:
             return await self._page.refuse(order_id, say("Not possible: {reason}.", reason=say(str(error))))
         if form.errors:
@@ -102,9 +120,10 @@ class PlacePages:
             form.refuse("new_seats", text.format(name=missing[0]))
             return
         office, wanted = self._office(), [seat for seat in new if seat]
+        approve_waiver = partial(_approve_waiver, form, dict(zip(seats, wanted, strict=False)))
         try:
             await office.order_changes.exchange(
-                found.id, seats, wanted, account().name, approve=partial(_approve, form)
+                found.id, seats, wanted, account().name, approve=partial(_approve, form), approve_waiver=approve_waiver
             )
         except HttpProblem as problem:
             form.refuse("new_seats", refusal_of(problem, await live_seats(office, found.event_id), wanted))
@@ -124,6 +143,22 @@ class PlacePages:
         button = say("Refund {sum}", sum=total) if amount else say("Release the places")
         return await self._page.ask(order, say("Take these places back?"), amount, lines, button)
 
+    async def _ask_about_waiver(self, order: FoundOrder, form: Form, dearer: _Dearer) -> ResponseReturnValue:
+        places = [place.line for place in await self._places(order)]
+        total = money(dearer.amount, order.currency)
+        lines = [say("The new tickets cost {sum} more.", sum=total), *_moves(form, places)]
+        charge = None
+        # A further payment needs a new order. Its seats must be free, and the old order must be paid.
+        if order.state == "confirmed" and not dearer.moves.keys() & dearer.moves.values():
+            old = list(dearer.moves)
+            new = list(dearer.moves.values())
+            address = url_for("another_date", order_id=order.id, ticket=old, to=order.event_id, seat=new, quote="yes")
+            charge = Link(say("Charge the difference"), address)
+        button = say("Exchange and waive {sum}", sum=total)
+        return await self._page.ask(
+            order, say("Exchange these seats?"), -dearer.amount, lines, button, other_way=charge
+        )
+
     async def _places(self, order: FoundOrder) -> list[ShownPlace]:
         postgres = self._ctx.postgres
         tickets = {row[0]: row[1:] for row in await postgres.fetch_all(_TICKETS, [order.id])}
@@ -135,6 +170,12 @@ def _approve(form: Form, amount: int) -> None:
     """An exchange without a refund needs no question, unless the clerk has agreed to one."""
     if amount or has_answer(form):
         require_agreement(form, amount)
+
+
+def _approve_waiver(form: Form, moves: Mapping[int, int], amount: int) -> None:
+    """The answer names a waived amount as a negative one. A script may also just agree that no money moves."""
+    if not is_agreed(form, -amount) and not is_agreed(form, 0):
+        raise _Dearer(amount, moves)
 
 
 def _moves(form: Form, places: list[Line]) -> list[str]:

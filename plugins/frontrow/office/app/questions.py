@@ -31,6 +31,14 @@ class NotAgreed(HostError):
 
 
 @dataclass(frozen=True, slots=True)
+class Link:
+    """A page that offers another way than the question's button."""
+
+    text: str
+    address: str
+
+
+@dataclass(frozen=True, slots=True)
 class Question:
     """`subject` says whose money it is, and `back` is the address of the page that has the form."""
 
@@ -40,6 +48,7 @@ class Question:
     lines: Sequence[str]
     button: str
     back: str
+    other_way: Link | None = None
 
 
 def wants_question(form: Form) -> bool:

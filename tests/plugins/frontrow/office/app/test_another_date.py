@@ -129,7 +129,7 @@ async def test_reduction_voucher_and_erasure_follow_an_exchange(organiser, shop)
     await offer(organiser, shop)
     old = await sell(organiser, shop, 0, name="Kim", voucher="THIRD", **{f"reduction-{shop.seats[0]}": "Child"})
     wanted = SeatSelection(shop.event_id, "", (shop.seats[1],))
-    new = await desk_of(shop).exchange(old, shop.seats[:1], wanted, difference=660, method="waived", actor="A")
+    new = await desk_of(shop).exchange(old, shop.seats[:1], wanted, difference=0, method="waived", actor="A")
     ((place, price),) = await lines(shop, new)
     assert (place[-7:], price) == ("(Child)", 1340)
     assert await shop.value("SELECT order_id::text FROM frontrow.voucher_uses") == new
