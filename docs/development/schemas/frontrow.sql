@@ -227,7 +227,7 @@ CREATE TABLE frontrow.exchanged_seats (
     CONSTRAINT exchanged_seats_booking_id_fkey FOREIGN KEY (booking_id) REFERENCES frontrow.bookings(id) ON DELETE CASCADE
 );
 
--- Migrations: 0046_exchanges.sql
+-- Migrations: 0046_exchanges.sql, 0066_full_prices.sql
 CREATE TABLE frontrow.exchanges (
     order_id uuid NOT NULL,
     source_id uuid NOT NULL,
@@ -235,6 +235,8 @@ CREATE TABLE frontrow.exchanges (
     tickets bigint[] NOT NULL,
     carried bigint NOT NULL,
     at_provider bigint NOT NULL,
+    has_voucher boolean,
+    voucher_amount bigint NOT NULL DEFAULT 0,
     CONSTRAINT exchanges_pkey PRIMARY KEY (order_id),
     CONSTRAINT exchanges_first_id_fkey FOREIGN KEY (first_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
     CONSTRAINT exchanges_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
@@ -392,7 +394,7 @@ CREATE INDEX operations_of_order ON frontrow.operations USING btree ((detail ->>
 CREATE TRIGGER details_are_kept BEFORE UPDATE ON frontrow.operations FOR EACH ROW WHEN (new.detail <> (old.detail - 'reason'::text)) EXECUTE FUNCTION frontrow.refuse_change();
 CREATE TRIGGER operations_are_kept BEFORE DELETE OR UPDATE OF id, at, actor, action, event_id OR TRUNCATE ON frontrow.operations FOR EACH STATEMENT EXECUTE FUNCTION frontrow.refuse_change();
 
--- Migrations: 0018_order_lines.sql, 0029_reductions.sql, 0059_taxed_as.sql
+-- Migrations: 0018_order_lines.sql, 0029_reductions.sql, 0059_taxed_as.sql, 0066_full_prices.sql
 CREATE TABLE frontrow.order_lines (
     order_id uuid NOT NULL,
     seat_id bigint NOT NULL,
@@ -402,8 +404,10 @@ CREATE TABLE frontrow.order_lines (
     nth integer NOT NULL DEFAULT 0,
     reduction text NOT NULL DEFAULT ''::text,
     taxed_as text,
+    full_price bigint,
     CONSTRAINT order_lines_pkey PRIMARY KEY (order_id, seat_id, nth),
     CONSTRAINT order_lines_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
+    CONSTRAINT order_lines_full_price_check CHECK (full_price >= 0),
     CONSTRAINT order_lines_price_check CHECK (price >= 0)
 );
 
