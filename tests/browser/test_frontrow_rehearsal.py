@@ -106,7 +106,7 @@ def sell(page, *, is_rehearsal):
     expect(tick).to_have_count(int(is_rehearsal))
     if is_rehearsal:
         tick.check()
-    page.get_by_role("button", name="Sell", exact=True).click()
+    press(page, named("Sell as a rehearsal") if is_rehearsal else "Sell")
     expect(page.get_by_text("Sold. Take 25.00 EUR.")).to_be_visible()
     expect(page.get_by_text("This order is a rehearsal")).to_have_count(int(is_rehearsal))
 

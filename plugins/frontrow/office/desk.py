@@ -4,6 +4,7 @@ import uuid
 from contextlib import nullcontext, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 from typing import Final
 
 import trio
@@ -18,7 +19,7 @@ from plugins.frontrow.office.operators import Operators
 from plugins.frontrow.office.reservations import Reservations
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.models import BuyerDetails
-from plugins.frontrow.orders.pricing import price_with
+from plugins.frontrow.orders.pricing import Cost, price_with
 from plugins.frontrow.orders.store import NewOrder, Order
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.venues import Venues
@@ -46,7 +47,8 @@ class SaleUndecided(HostError):
 class DeskSale:
     """A desk sale: places, buyer and payment method. Has either `seats` (ascending ids) or an area.
 
-    `reductions` has a name for each place, as in an online order. `seen_price` is the sum that the clerk saw.
+    `reductions` has a name for each place, as in an online order. `seen_total` is the amount to take that the clerk
+    saw. `seen_price` is the sum of the places before the voucher, which older scripts send in its place.
     """
 
     event_id: int
@@ -61,6 +63,7 @@ class DeskSale:
     reductions: tuple[str, ...] = ()
     seen_price: int | None = None
     is_rehearsal: bool = False
+    seen_total: int | None = None
 
     @property
     def selection(self) -> SeatSelection:
@@ -79,6 +82,13 @@ class Desk:
         self._checkout = checkout
         self._operators = operators
         self.reservations = Reservations(postgres)
+
+    async def quote(self, sale: DeskSale) -> Cost:
+        """What `sell` would take now. Holds nothing. Raises `HttpProblem` 422 as `sell` does."""
+        event = await self._venues.require(sale.event_id)
+        places = Hold(sale.event_id, sale.seats, "", sale.area, sale.quantity)
+        full_price, _ = price_with(event, places, sale.reductions)
+        return await self._checkout.pricing.cost(event, _price_to_pay(sale, full_price), sale.voucher)
 
     async def sell(self, sale: DeskSale, actor: str) -> Order:
         """Sell all of it at once, or nothing; the confirmed order.
@@ -128,16 +138,14 @@ class Desk:
     async def _write(self, sale: DeskSale, hold: Hold) -> Order:
         event = await self._venues.require(sale.event_id)
         price, places = price_with(event, hold, sale.reductions)
-        if sale.seen_price not in (None, price):
-            raise HttpProblem(409, "the price has changed", type="price-changed")
-        price = 0 if sale.method == "free" else price
-        if sale.voucher and not price:
-            raise HttpProblem(422, "free places need no voucher", type="voucher-needless")
+        _require_seen(sale.seen_price, price)
+        price = _price_to_pay(sale, price)
         order_id, currency = str(uuid.uuid4()), event.currency or "EUR"
         details = BuyerDetails(name=sale.name, email=sale.email, language=sale.language)
         new = NewOrder(order_id, hold, f"{BUYER} {order_id}", currency, price, sale.method, CLAIM_S, details)
         new = replace(new, is_rehearsal=sale.is_rehearsal)
-        return await self._checkout.pricing.write(new, places, sale.voucher, is_online=False)
+        approve = partial(_require_seen, sale.seen_total)
+        return await self._checkout.pricing.write(new, places, sale.voucher, is_online=False, approve=approve)
 
     async def _pay(self, order: Order) -> Order:
         """Process an order until it is confirmed or has failed for good. Raises `SaleUndecided`."""
@@ -154,3 +162,16 @@ class Desk:
                 if order.state not in UNDER_WAY:
                     return order
         raise SaleUndecided(order.id)
+
+
+def _price_to_pay(sale: DeskSale, full_price: int) -> int:
+    """The price before the voucher. Raises `HttpProblem` 422 for a voucher that would be used up for nothing."""
+    price = 0 if sale.method == "free" else full_price
+    if sale.voucher and not price:
+        raise HttpProblem(422, "free places need no voucher", type="voucher-needless")
+    return price
+
+
+def _require_seen(seen: int | None, price: int) -> None:
+    if seen not in (None, price):
+        raise HttpProblem(409, "the price has changed", type="price-changed")

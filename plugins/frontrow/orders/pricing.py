@@ -3,7 +3,7 @@
 Reductions apply first, then the voucher, then the provider's smallest unit. `core.pricing` has the arithmetic.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -77,8 +77,18 @@ class Pricing:
         new = NewOrder(order_id, hold, wanted.buyer, event.currency or "EUR", price, wanted.method, pay_s, details)
         return await self.write(replace(new, is_rehearsal=is_rehearsal), places, wanted.voucher, is_online=True)
 
-    async def write(self, new: NewOrder, places: Sequence[PricedPlace], voucher: str, *, is_online: bool) -> Order:
+    async def write(
+        self,
+        new: NewOrder,
+        places: Sequence[PricedPlace],
+        voucher: str,
+        *,
+        is_online: bool,
+        approve: Callable[[int], None] | None = None,
+    ) -> Order:
         """Write an order, or return the order that its hold already has. `new` and `places` are as of `price_with`.
+
+        `approve` gets the final price first. If it raises an error, nothing is written.
 
         Raises:
             HttpProblem: 422 for a refused voucher, or an amount that is too small for the provider.
@@ -86,6 +96,8 @@ class Pricing:
 
         def at(price: int) -> NewOrder:
             price = self._chargeable(price, new.currency) if is_online else price
+            if approve:
+                approve(price)
             return new if price == new.price > 0 else replace(new, price=price, method=new.method if price else "free")
 
         async def insert(connection: Any, price: int) -> Order | None:

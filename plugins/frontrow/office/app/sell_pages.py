@@ -5,7 +5,7 @@ from itertools import zip_longest
 from typing import Any, Final
 
 import trio
-from quart import abort, redirect, render_template, request, url_for
+from quart import abort, jsonify, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import HttpProblem, read_flag
@@ -15,9 +15,9 @@ from plugins.frontrow.core.tokens import GROUP_MAX
 from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
-from plugins.frontrow.office.app.inputs import FLAG, NUMBER, NUMBERS, Takes, one_of, texts
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, NUMBERS, SIGNED_NUMBER, Takes, one_of, texts
 from plugins.frontrow.office.app.reservation_pages import read_reservation
-from plugins.frontrow.office.app.texts import say
+from plugins.frontrow.office.app.texts import money, say
 from plugins.frontrow.office.desk import DeskSale, SaleUndecided
 from plugins.frontrow.office.service import Office
 from plugins.frontrow.sale.hold_service import SeatSelection
@@ -27,10 +27,14 @@ from plugins.frontrow.texts import LANGUAGE_NAMES, LANGUAGES
 
 MAP_AGE_MAX_S: Final = 0.5
 ALL_SECTIONS: Final = "*"
+_BAND_COLOURS: Final = 6
+"""As many as the shop's `map.css` has."""
 
 _SALE: Final = {
     "seat": NUMBERS,
     "seen_price": NUMBER,
+    "seen_total": SIGNED_NUMBER,
+    "quote": FLAG,
     "rehearsal": FLAG,
     "keep": one_of("back", "release"),
     **texts("area-*", "reduction-*", "for_all", "method", "until", "note", "name", "email", "language", "voucher"),
@@ -56,6 +60,15 @@ class ShownSeat:
         return self.state in (STATE_LETTERS[FREE], STATE_LETTERS[BLOCKED])
 
 
+@dataclass(frozen=True, slots=True)
+class PriceBand:
+    """A category that has seats. `colour` is the number of its colour, which is the same as in the shop."""
+
+    name: str
+    price: int
+    colour: int
+
+
 class SellPages:
     """For the box office."""
 
@@ -73,6 +86,8 @@ class SellPages:
         form = Form(values)
         live = await live_seats(self._office(), event_id)
         seats = tuple(sorted(set(map(id_of, values.getlist("seat"))) - {0}))
+        if read_flag(values, "quote"):
+            return jsonify(await self._quote(form, live, seats))
         try:
             if location := await (self._keep if "keep" in values else self._sell)(form, live.event, seats):
                 return redirect(location, 303)
@@ -81,6 +96,19 @@ class SellPages:
         except HttpProblem as problem:
             form.refuse("voucher" if problem.type.startswith("voucher") else "places", refusal_of(problem, live, seats))
         return await self._page(event_id, form, chosen=frozenset(seats)), 422
+
+    async def _quote(self, form: Form, live: LiveSeats, seats: tuple[int, ...]) -> dict[str, Any]:
+        """What the form would take, for the page to show before the sale. `total` is None if it would be refused."""
+        sale = _read_priced(form, live.event, seats)
+        if form.errors:
+            return {"total": None, "text": "", "note": next(iter(form.errors.values()))}
+        try:
+            cost = await self._office().desk.quote(sale)
+        except HttpProblem as problem:
+            return {"total": None, "text": "", "note": refusal_of(problem)}
+        currency = live.event.currency or "EUR"
+        note = say("The voucher takes off {sum}.", sum=money(cost.discount, currency)) if sale.voucher else ""
+        return {"total": cost.price, "text": money(cost.price, currency), "note": note}
 
     async def _sell(self, form: Form, event: SeatMap, seats: tuple[int, ...]) -> str:
         """Returns the address of the order, or "" if the form has errors."""
@@ -135,7 +163,13 @@ def shown_places(live: LiveSeats) -> dict[str, Any]:
         {"area": area, "free": live.free_of(area), "price": live.event.prices[area.tier]} for area in live.event.areas
     ]
     rows = {each: rows_of(live, each) for each in sections if section in (each, ALL_SECTIONS)}
-    return {"sections": sections, "section": section, "rows": rows, "areas": areas, "most": GROUP_MAX}
+    shown_tiers = {place.tier for place in live.event.places if place.section in rows}
+    bands = {
+        code: PriceBand(name, price, nth % _BAND_COLOURS)
+        for nth, (code, name, price) in enumerate(live.event.tiers)
+        if code in shown_tiers
+    }
+    return {"sections": sections, "section": section, "rows": rows, "bands": bands, "areas": areas, "most": GROUP_MAX}
 
 
 def rows_of(live: LiveSeats, section: str) -> list[tuple[str, list[ShownSeat]]]:
@@ -193,14 +227,22 @@ def _reduction_of(form: Form, event: SeatMap, seat: int) -> str:
     return for_all if place.tier in tiers else ""
 
 
-def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
+def _read_priced(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
+    """The fields of a sale that decide its price."""
     return replace(
         read_places(form, event, seats),
         method="cash" if form.values.get("method") == RESERVED else form.choice("method", DESK_METHODS),
+        voucher=form.text("voucher"),
+    )
+
+
+def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
+    return replace(
+        _read_priced(form, event, seats),
         name=form.person("name"),
         email=form.email("email"),
         language=form.choice("language", LANGUAGES),
-        voucher=form.text("voucher"),
+        seen_total=int(form.values["seen_total"]) if form.values.get("seen_total") else None,
         seen_price=id_of(form.values["seen_price"]) if form.values.get("seen_price") else None,
         is_rehearsal=read_flag(form.values, "rehearsal"),
     )

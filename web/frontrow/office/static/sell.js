@@ -1,7 +1,10 @@
-// The sum of what is chosen at the desk, and a choice of reductions for each ticked seat.
+// The desk: the number of chosen places, and a choice of reductions for each ticked seat.
+
+import { keepRehearsalTick } from "./sell-rehearsal.js";
+import { Total } from "./sell-total.js";
 
 const form = /** @type {HTMLFormElement | null} */ (document.querySelector("form.sell"));
-const total = /** @type {HTMLOutputElement | null} */ (document.querySelector("#sell-total"));
+const total = form?.querySelector("#sell-total") ? new Total(form) : null;
 const count = document.querySelector("#sell-count");
 /** @type {Map<HTMLInputElement, HTMLSelectElement>} by the box of each ticked seat that has reductions */
 const choices = new Map();
@@ -44,25 +47,21 @@ function offerReductions(seat) {
 
 function show() {
   if (!form || !count) return;
-  let [places, sum] = [0, 0];
-  for (const input of /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll("input[data-price]"))) {
-    const quantity = input.type === "checkbox" ? Number(input.checked) : Math.max(Math.floor(input.valueAsNumber) || 0, 0);
-    if (input.dataset["tier"]) offerReductions(input);
-    places += quantity;
-    sum += quantity * Number(choices.get(input)?.selectedOptions[0]?.dataset["price"] ?? input.dataset["price"]);
+  for (const seat of seats) if (seat.dataset["tier"]) offerReductions(seat);
+  let places = seats.filter((seat) => seat.checked).length;
+  for (const input of /** @type {NodeListOf<HTMLInputElement>} */ (form.querySelectorAll("input[name^=area-]"))) {
+    places += Math.max(Math.floor(input.valueAsNumber) || 0, 0);
   }
-  form.querySelector("[name=seen_price]")?.setAttribute("value", String(sum));
   forAll?.parentElement?.toggleAttribute("hidden", choices.size < 2 && !forAll.value);
-  const isFree = new FormData(form).get("method") === "free";
-  const decimals = Number(form.dataset["decimals"]);
   count.textContent = (form.dataset["count"] ?? "").replace("{count}", String(places));
-  if (total) total.value = places ? `${((isFree ? 0 : sum) / 10 ** decimals).toFixed(decimals).replace(".", document.documentElement.lang === "en" ? "." : ",")} ${total.dataset["currency"]}` : "–";
+  void total?.update(places);
 }
 
 for (const seat of seats) seat.addEventListener("click", tickRun);
 forAll?.addEventListener("input", () => {
   for (const select of choices.values()) choose(select, forAll.value);
 });
+if (form && total) keepRehearsalTick(form);
 form?.addEventListener("input", show);
 // Going back restores the ticks after this script has run.
 addEventListener("pageshow", show);

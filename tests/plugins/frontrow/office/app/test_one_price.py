@@ -261,3 +261,25 @@ async def test_voucher_for_one_performance_counts_only_there(organiser, shop):
     assert has_acted(await move(organiser, sunday, second, {0: 1}))
     third = await exchange(organiser, address(second, sunday.seats[1:2], shop, 0), method="refunded")
     assert [await price_of(shop, each) for each in (second, third)] == [5000, 3350]
+
+
+@pytest.mark.parametrize("method", ["cash", "reserved"])
+async def test_desk_takes_only_the_amount_that_it_has_shown(organiser, shop, method):
+    await offer(organiser, shop)
+    await shop.front_row.ctx.postgres.execute("UPDATE frontrow.vouchers SET uses_max = 1")
+    typed = {"method": method, "voucher": "third", f"reduction-{shop.seats[1]}": "Child", "name": "Kim"}
+    if method == "reserved":
+        typed["until"] = "2099-01-01T12:00"
+    await sell(organiser, shop, 0, 1, quote="1", **typed)
+    assert organiser.page.json() == {"total": 4690, "text": "46.90 EUR", "note": "The voucher takes off 23.10 EUR."}
+    await sell(organiser, shop, 0, 1, seen_total=7000, **typed)
+    assert "The price has changed" in organiser.text
+    assert await price_of(shop, await sell(organiser, shop, 0, 1, seen_total=4690, **typed)) == 4690
+    await sell(organiser, shop, 2, quote="1", voucher="third")
+    assert organiser.page.json() == {"total": None, "text": "", "note": "This voucher has already been used."}
+
+
+async def test_script_may_still_name_the_sum_before_the_voucher(organiser, shop):
+    await offer(organiser, shop)
+    await sell(organiser, shop, 0, voucher="THIRD", seen_price=5000)
+    assert "Take 33.50 EUR" in organiser.text
