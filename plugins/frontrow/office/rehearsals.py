@@ -70,6 +70,15 @@ SELECT FROM frontrow.journal_orders WHERE id = {ORDERS_OF.format("%(first)s::uui
 """
 # The live account knows nothing of a test card's dispute, so it would hold the refund up for ever.
 _CLOSE_DISPUTES: Final = "DELETE FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
+_ADMISSION_HOURS: Final = 2
+"""How long before its start a performance without a time for its doors may be letting guests in."""
+# The phone that rehearsed the door would keep the list on the real evening, so that no other could scan offline.
+# Once real guests are coming in, the keeper may be offline and deciding by itself, so it stays.
+_FREE_DOOR_LIST: Final = f"""
+DELETE FROM frontrow.door_keepers AS keeper WHERE event_id = %s AND NOT EXISTS (
+       SELECT FROM frontrow.performances WHERE event_id = keeper.event_id
+          AND coalesce(doors_at, starts_at - interval '{_ADMISSION_HOURS} hours') < now())
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +128,7 @@ class Rehearsals:
         return await self._list(_NEEDS_CORRECTION)
 
     async def remove(self, actor: str) -> int:
-        """Delete all rehearsals, and put their places back on sale. Returns the number of orders."""
+        """Delete all rehearsals, put their places back on sale and free their doors' lists. Returns the number of orders."""
         removed = 0
         for first_id in _purchases(await self.removable()):
             removed += await _with_retries(partial(self._remove_purchase, first_id, actor))
@@ -149,6 +158,7 @@ class Rehearsals:
                 for order in orders:
                     if places := await delete_sale(connection, order.id, order.event_id, order.hold_nonce):
                         freed.append(places)
+                    await connection.execute(_FREE_DOOR_LIST, [order.event_id])
                     await log_action(connection, actor, "remove rehearsal", order.event_id, {"order": order.id})
         except NoOrder:
             # Somebody else has removed it.

@@ -9,7 +9,7 @@ from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.refund_ledger import refunds_of
 
 _OVER: Final = "the payment was a rehearsal in Stripe's test mode, which is over"
-_PAYMENT: Final = "SELECT payment_id, captured, refunded FROM frontrow.orders WHERE id = %s AND captured > 0"
+_PAYMENT: Final = "SELECT payment_id, captured FROM frontrow.orders WHERE id = %s AND captured > 0"
 _ORDER_OF: Final = "SELECT id::text FROM frontrow.orders WHERE payment_id = %s"
 
 
@@ -32,8 +32,10 @@ class PastRehearsals:
         row = await self._postgres.fetch_one(_PAYMENT, [order_id])
         if row is None:
             return None
-        payment_id, captured, refunded = row
+        payment_id, captured = row
         refunds = await self._open_refunds_as_done(order_id)
+        # The order's own sum also has money that an exchange has moved, or that the office has paid by hand.
+        refunded = sum(refund.amount for refund in refunds)
         return Payment(payment_id, order_id, captured, "captured", captured, captured, refunded, refunds=refunds)
 
     async def close(self, order_id: str) -> None:

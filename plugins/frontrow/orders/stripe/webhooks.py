@@ -36,6 +36,7 @@ REPORTS: Final = "/api/frontrow/payments/stripe"
 HEADER: Final = "stripe-signature"
 REPORT_BYTES_MAX: Final = 256 * 1024
 _OF_PAYMENT: Final = "SELECT id::text FROM frontrow.orders WHERE payment_id = %s"
+_IS_TEST_PAYMENT: Final = "SELECT EXISTS (SELECT FROM frontrow.test_payments WHERE order_id = %s)"
 
 
 class StripeWebhooks:
@@ -83,9 +84,13 @@ class StripeWebhooks:
             kind, about = event["type"], event["data"]["object"]
             report = report_of(event["id"], kind, about)
             dispute = dispute_of(about) if kind.startswith("charge.dispute.") else None
+            is_test = event.get("livemode") is False or about.get("livemode") is False
             is_refund = kind.startswith(("refund.", "charge.refund"))
         except (ValueError, KeyError, TypeError, AttributeError):
             raise HttpProblem(400, "this is no event of Stripe") from None
+        if is_test and self._is_live:
+            # Stripe repeats an event for days. The live key cannot reach its payment.
+            return json_response({"noted": False})
         if self._status is not None:
             await self._status.note_webhook()
         if dispute is not None or is_refund:
@@ -97,14 +102,26 @@ class StripeWebhooks:
             raise answer
         return json_response({"noted": answer is True})
 
+    @property
+    def _is_live(self) -> bool:
+        return self._checkout.mode.kind == "real"
+
+    async def _is_past_rehearsal(self, order_id: str) -> bool:
+        return self._is_live and bool(await self._postgres.fetch_value(_IS_TEST_PAYMENT, [order_id]))
+
     async def _names_a_payment(self, body: bytes) -> bool:
-        """Whether an unverified event names a real payment of ours. A stranger's request must raise no alarm."""
+        """Whether an unverified event names a payment of ours that the configured secret should have signed.
+
+        A stranger's request must raise no alarm. Nor must a late event of the test mode, which has its own secret.
+        """
         try:
             about = from_json(body)["data"]["object"]
             payment_id: str = without_nul(str(about.get("payment_intent") or about["id"]))
-            if await self._postgres.fetch_value(_OF_PAYMENT, [payment_id]):
-                return payment_id.startswith("pi_")
+            if known_id := await self._postgres.fetch_value(_OF_PAYMENT, [payment_id]):
+                return payment_id.startswith("pi_") and not await self._is_past_rehearsal(known_id)
             order_id = str(uuid.UUID(about["metadata"]["order_id"]))
+            if await self._is_past_rehearsal(order_id):
+                return False
             payment = await self._checkout.provider.find(order_id)
         except (ValueError, KeyError, TypeError, AttributeError, Refused, OutcomeUnknown):
             return False

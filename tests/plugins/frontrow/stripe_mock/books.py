@@ -251,6 +251,7 @@ class Books:
     def tell(self, kind: str, about: Document) -> None:
         if kind.startswith(self.reported):
             event = {"id": new_id("evt"), "object": "event", "api_version": stripe.api_version, "created": self.now()}
+            event["livemode"] = self.is_live
             self.events.append(event | {"type": kind, "data": {"object": shown(about)}})
 
     def _intent_of(self, session: Document) -> Document:
