@@ -63,6 +63,14 @@ class UnreadableTable(HostError):
 
 
 @dataclass(frozen=True, slots=True)
+class Header:
+    """The `row` in which a table begins, and the `delimiter` between its cells."""
+
+    delimiter: str
+    row: int
+
+
+@dataclass(frozen=True, slots=True)
 class _Split:
     """The top of a file, divided at one delimiter. `widths` has the number of cells by each row's number."""
 
@@ -103,17 +111,35 @@ def rows_from_header(text: str, is_header: Callable[[Sequence[str]], bool]) -> I
     Raises:
         UnreadableTable: a quotation mark is out of place.
     """
+    if header := find_header(text, is_header):
+        yield from rows_from(text, header)
+
+
+def rows_from_any_header(text: str) -> Iterator[tuple[int, list[str]]]:
+    """As `rows_from_header`, with the header of `guess_header`."""
+    if header := guess_header(text):
+        yield from rows_from(text, header)
+
+
+def rows_from(text: str, header: Header) -> Iterator[tuple[int, list[str]]]:
+    """As `rows_from_header`, for a header that is known. Row 0 gives all rows but a line that names the delimiter."""
+    first = max(header.row, 2) if _SEPARATOR_LINE.match(text) else header.row
+    yield from ((number, cells) for number, cells in _rows(text, header.delimiter, is_strict=True) if number >= first)
+
+
+def find_header(text: str, is_header: Callable[[Sequence[str]], bool]) -> Header | None:
+    """The first row near the top that is a header, at any delimiter."""
     named = _SEPARATOR_LINE.match(text)
     for delimiter in (named[1] if named else "") + _DELIMITERS:
         top = islice(_rows(text, delimiter, is_strict=False), TITLE_ROWS_MAX)
         first = next((number for number, cells in top if is_header(cells)), None)
         if first is not None:
-            yield from ((number, cells) for number, cells in _rows(text, delimiter, is_strict=True) if number >= first)
-            return
+            return Header(delimiter, first)
+    return None
 
 
-def rows_from_any_header(text: str) -> Iterator[tuple[int, list[str]]]:
-    """As `rows_from_header`, for a table with unknown headings. Show the header to a person, because it is a guess.
+def guess_header(text: str) -> Header | None:
+    """The header of a table with unknown headings. Show it to a person, because it is a guess.
 
     The header is the first row with more than half as many different values as the fullest row, and at least two.
     That line decides the delimiter.
@@ -122,10 +148,9 @@ def rows_from_any_header(text: str) -> Iterator[tuple[int, list[str]]]:
     delimiters = named[1] if named else _RAREST_FIRST
     splits = [split for each in delimiters if (split := _split_at(text, each))]
     if not splits:
-        return
+        return None
     best = _best_split([split for split in splits if split.is_table] or splits)
-    rows = _rows(text, best.delimiter, is_strict=True)
-    yield from ((number, cells) for number, cells in rows if number >= best.header_row)
+    return Header(best.delimiter, best.header_row)
 
 
 def _split_at(text: str, delimiter: str) -> _Split | None:

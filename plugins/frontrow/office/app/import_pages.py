@@ -11,7 +11,7 @@ from quart.typing import ResponseReturnValue
 from host.api import PluginContext
 from plugins.frontrow.core.ticket_code import digest_of
 from plugins.frontrow.office.app.guard import Guard, account
-from plugins.frontrow.office.app.inputs import FILE, TEXT, Takes, one_of, texts
+from plugins.frontrow.office.app.inputs import FILE, NUMBER, TEXT, Takes, one_of, texts
 from plugins.frontrow.office.app.texts import language_now
 from plugins.frontrow.office.import_columns import Reading
 from plugins.frontrow.office.import_headings import MEANINGS, VERDICTS
@@ -19,7 +19,7 @@ from plugins.frontrow.office.import_nights import Nights
 from plugins.frontrow.office.import_places import place_name_of
 from plugins.frontrow.office.import_plan import ImportPlan, quantity_of
 from plugins.frontrow.office.imports import RUNS, plan_import, run_import, undo_run
-from plugins.frontrow.office.ticket_table import ROWS_MAX, TOO_LARGE, Rows, packed, read_table
+from plugins.frontrow.office.ticket_table import ROWS_MAX, TOO_LARGE, Rows, Table, packed, read_table
 from plugins.frontrow.sale.performances import Performance, with_local_times
 from plugins.frontrow.sale.table_file import Remark, UnreadableTable
 
@@ -35,6 +35,8 @@ _CHANGED: Final = "Nothing was imported, because you changed an answer. Check th
 _FIELDS: Final = {
     "file": FILE,
     "anyway": {"type": "array", "items": TEXT},
+    "header": NUMBER,
+    "previewed_header": NUMBER,
     "column-*": one_of("", *MEANINGS),
     "status-*": one_of("", *VERDICTS),
     **texts("table", "night", "confirm", "undo", "place-*", "previewed"),
@@ -59,7 +61,7 @@ class _Preview:
         """Changes with each answer, so that an import never follows answers whose preview nobody saw."""
         meanings = [column.meaning for column in self.reading.columns]
         verdicts = [status.verdict for status in self.reading.statuses]
-        return digest_of(repr((meanings, verdicts, self.night, self.places)))
+        return digest_of(repr((self.reading.table.header_row, meanings, verdicts, self.night, self.places)))
 
 
 class ImportPages:
@@ -132,8 +134,9 @@ class ImportPages:
 
 def _preview_of(data: bytes, form: Mapping[str, str], event: Performance, language: str) -> _Preview:
     """Follow the form's answers as far as they go. Raises `UnreadableTable`."""
-    table = read_table(data)
-    reading = Reading(table, form)
+    table = read_table(data, int(form["header"]) if form.get("header") else None)
+    is_new_header = form.get("previewed_header", str(table.header_row)) != str(table.header_row)
+    reading = Reading(table, _answers_that_stay(table, form) if is_new_header else form)
     preview = _Preview(reading, packed(table), [*table.warnings, *reading.objections])
     if not reading.is_complete or not table.rows:
         return preview
@@ -151,6 +154,12 @@ def _preview_of(data: bytes, form: Mapping[str, str], event: Performance, langua
     for row in preview.rows.values():
         row["language"] = row["language"] or language
     return preview
+
+
+def _answers_that_stay(table: Table, form: Mapping[str, str]) -> dict[str, str]:
+    """After the choice of another header, its known headings may answer the open questions."""
+    columns = {column.field for column in Reading(table, {}).columns}
+    return {name: value for name, value in form.items() if value and (name in columns or name.startswith("status-"))}
 
 
 def _night_in(form: Mapping[str, str], nights: Nights) -> str | None:
