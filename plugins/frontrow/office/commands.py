@@ -15,7 +15,7 @@ import httpx
 from host.api import Command, HostError, HttpProblem, OutcomeUnknown, PluginContext, print_result
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.samples import SAMPLES
-from plugins.frontrow.office.operator_routes import RECONCILIATION, RECONCILIATION_S
+from plugins.frontrow.office.operator_routes import OPERATIONS_LOG, RECONCILIATION, RECONCILIATION_S
 from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.plan_files import read_plan_file
 from plugins.frontrow.office.service import Office
@@ -25,6 +25,7 @@ from plugins.frontrow.sale.venues import VenueExists
 
 PLACES_MAX: Final = 1000
 """The highest limit that an event may have for one buyer."""
+_OPERATIONS_MAX: Final = 100
 
 Open = Callable[[PluginContext], AbstractAsyncContextManager[Office]]
 """Opens FrontRow in this process, beside the hosts that serve the same database."""
@@ -269,7 +270,12 @@ async def _cancel(office: Office, given: Namespace) -> int:
 
 
 async def _operations(office: Office, given: Namespace) -> int:
-    print_result(await office.operators.trail(given.event, None, 100))
+    newest = await office.operators.trail(given.event, None, _OPERATIONS_MAX)
+    print_result(newest)
+    if len(newest) == _OPERATIONS_MAX and (total := await office.operators.trail_length(given.event)) > len(newest):
+        of_event = "" if given.event is None else f"&event_id={given.event}"
+        older = f"GET {OPERATIONS_LOG}?before={newest[-1]['id']}{of_event}"
+        _complain(f"these are the newest {len(newest)} of {total} operations; {older} lists older ones")
     return 0
 
 

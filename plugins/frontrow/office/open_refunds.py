@@ -94,8 +94,8 @@ async def count_refunds(postgres: Postgres, event_id: int | None = None) -> Refu
 
 
 async def overpayments(
-    postgres: Postgres, *, event_id: int | None = None, order_id: str | None = None
+    postgres: Postgres, *, event_id: int | None = None, order_id: str | None = None, limit: int = PAGE
 ) -> list[Overpayment]:
     """The newest overpayments of an order, or the real ones of an event or of all."""
-    rows = await postgres.fetch_all(_OVERPAID, {"event": event_id, "order": order_id, "limit": PAGE})
+    rows = await postgres.fetch_all(_OVERPAID, {"event": event_id, "order": order_id, "limit": limit})
     return [Overpayment(*row) for row in rows]

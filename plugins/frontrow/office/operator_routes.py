@@ -207,8 +207,9 @@ class OperatorRoutes:
         self._ctx.require_admin(request.scope)
         query = request.query_as(TrailQuery)
         await self._check_event(query.event_id)
-        found = await self._operators.trail(query.event_id, query.before, query.limit)
-        return json_response({"operations": found}, 200, {"cache-control": "no-store"})
+        found = await self._operators.trail(query.event_id, query.before, query.limit + 1)
+        page = {"operations": found[: query.limit], "has_more": len(found) > query.limit}
+        return json_response(page, 200, {"cache-control": "no-store"})
 
     async def _check_event(self, event_id: int | None) -> None:
         """Raise `HttpProblem` 404 for a filter that names no event."""

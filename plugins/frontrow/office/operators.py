@@ -52,6 +52,9 @@ _REASONS: Final = """
 SELECT at, actor, detail ->> 'reason' FROM frontrow.operations
  WHERE detail ? 'reason' AND detail ->> 'order' = %s AND detail ->> 'reason' <> '' ORDER BY id
 """
+_TRAIL_LENGTH: Final = (
+    "SELECT count(*) FROM frontrow.operations WHERE %(event)s::bigint IS NULL OR event_id = %(event)s"
+)
 _TRAIL: Final = """
 SELECT id, extract(epoch FROM at)::float8, actor, action, event_id, detail FROM frontrow.operations
  WHERE (%(event)s::bigint IS NULL OR event_id = %(event)s) AND (%(before)s::bigint IS NULL OR id < %(before)s)
@@ -195,6 +198,10 @@ class Operators:
         """The audit trail, the newest first."""
         rows = await self._postgres.fetch_all(_TRAIL, {"event": event_id, "before": before, "limit": limit})
         return [dict(zip(_TRAIL_FIELDS, row, strict=True)) for row in rows]
+
+    async def trail_length(self, event_id: int | None) -> int:
+        """How many entries the audit trail has."""
+        return int(await self._postgres.fetch_value(_TRAIL_LENGTH, {"event": event_id}))
 
     async def export(self, event_id: int | None) -> AsyncIterator[str]:
         """All orders and free bookings as CSV, page by page, so that any number of them takes little memory.

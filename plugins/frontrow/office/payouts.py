@@ -48,9 +48,9 @@ class Payouts:
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
-    async def latest(self) -> list[Payout]:
-        """The latest `SHOWN_MAX`, the newest first."""
-        return [Payout(*row) for row in await self._postgres.fetch_all(_LATEST, [SHOWN_MAX])]
+    async def latest(self, limit: int = SHOWN_MAX) -> list[Payout]:
+        """The latest payouts, the newest first."""
+        return [Payout(*row) for row in await self._postgres.fetch_all(_LATEST, [limit])]
 
     async def outstanding(self) -> dict[str, int]:
         """The provider's balance by currency: payments minus refunds, fees and payouts."""

@@ -33,7 +33,7 @@ SELECT id, url, kinds, state, reason, created_at,
        (SELECT count(*) FROM frontrow.deliveries WHERE subscription_id = known.id AND state = 'due'),
        (SELECT count(*) FROM frontrow.deliveries WHERE subscription_id = known.id AND state = 'delivered'),
        (SELECT count(*) FROM frontrow.deliveries WHERE subscription_id = known.id AND state = 'given_up')
-  FROM frontrow.subscriptions AS known ORDER BY id LIMIT 200
+  FROM frontrow.subscriptions AS known ORDER BY id
 """
 _FIELDS: Final = ("id", "url", "kinds", "state", "reason", "created_at", "due", "delivered", "given_up")
 _DROP: Final = "DELETE FROM frontrow.subscriptions WHERE id = %s"

@@ -187,9 +187,9 @@ class MailQueue:
         details = Jsonb({"subject": subject, "text": text})
         return await self._postgres.execute(_WRITE, {"event": event_id, "details": details, "actor": actor})
 
-    async def messages(self, event_id: int) -> list[tuple[str, int, int, int]]:
+    async def messages(self, event_id: int, limit: int = MESSAGES_SHOWN_MAX) -> list[tuple[str, int, int, int]]:
         """The organiser's newest messages: the subject, and how many e-mails are sent, waiting and given up."""
-        return await self._postgres.fetch_all(_MESSAGES, [event_id, MESSAGES_SHOWN_MAX])
+        return await self._postgres.fetch_all(_MESSAGES, [event_id, limit])
 
     async def send_test(self, address: str, language: Language) -> str:
         """Send a test e-mail now. Returns the error, or "" if the mail server took it."""

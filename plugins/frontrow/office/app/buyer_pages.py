@@ -1,5 +1,6 @@
 """The forms that write to buyers and erase their data."""
 
+from functools import partial
 from typing import Final
 from uuid import UUID
 
@@ -10,11 +11,13 @@ from host.api import PluginContext
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import FLAG, NUMBER, Takes, texts
+from plugins.frontrow.office.app.newest import newest
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.erasure import StillOpen, count_orders, erase_buyer
 from plugins.frontrow.office.order_search import FoundOrder
 from plugins.frontrow.sale.performances import Performance
+from plugins.frontrow.tickets.mail_queue import MESSAGES_SHOWN_MAX
 
 MESSAGE_CHARS_MAX: Final = 10_000
 
@@ -69,7 +72,7 @@ class BuyerPages:
             performance=performance,
             reached=reached,
             without_address=without_address,
-            messages=await mails.messages(performance.event_id),
+            messages=await newest(partial(mails.messages, performance.event_id), MESSAGES_SHOWN_MAX),
             queued=request.args.get("queued", type=int),
             chars_max=MESSAGE_CHARS_MAX,
         )

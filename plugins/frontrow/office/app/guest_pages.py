@@ -61,7 +61,7 @@ class GuestPages:
 
     async def guest_file(self, event_id: int) -> ResponseReturnValue:
         headings = [say(word) for word in ("Name", "Place", "Category", "E-mail", "Order", "Kind", "Note")]
-        found = await guests(self._ctx.postgres, event_id)
+        found = await guests(self._ctx.postgres, event_id, with_unpaid=True)
         lines = await paced(_line(guest) for guest in found)
         headers = {"content-disposition": f'attachment; filename="frontrow-guests-{event_id}.xlsx"'}
         return Response(await table(headings, lines), content_type=MEDIA_TYPE, headers=headers)
@@ -69,5 +69,8 @@ class GuestPages:
 
 def _line(guest: Guest) -> list[str]:
     """A guest's line in the workbook."""
-    note = say("Rehearsal: no real ticket") if guest.is_rehearsal else ""
+    notes = [say("Unpaid")] if guest.is_unpaid else []
+    if guest.is_rehearsal:
+        notes.append(say("Rehearsal: no real ticket"))
+    note = " · ".join(notes)
     return [guest.name, guest.place, guest.category, guest.email, guest.booking_id, kind_of(guest.kind), note]

@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from datetime import UTC, date, datetime, timedelta
+from functools import partial
 from typing import Final
 
 from quart import Response, redirect, render_template, request, url_for
@@ -11,10 +12,11 @@ from host.api import HttpProblem, OutcomeUnknown, PluginContext
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import NUMBER, Takes, texts
+from plugins.frontrow.office.app.newest import newest
 from plugins.frontrow.office.app.texts import method_of, say
 from plugins.frontrow.office.money import Summary, add_to, categories, journal
 from plugins.frontrow.office.open_refunds import overpayments
-from plugins.frontrow.office.payouts import Payout, Payouts
+from plugins.frontrow.office.payouts import SHOWN_MAX, Payout, Payouts
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE, WORDS, workbook
 from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.reconciliation import Reconciliation
@@ -101,7 +103,7 @@ class MoneyPages:
             "event_money.html",
             performance=performance,
             summaries=await self._sums(event_id=event_id),
-            overpayments=await overpayments(self._postgres, event_id=event_id),
+            overpayments=await newest(partial(overpayments, self._postgres, event_id=event_id), SHOWN_MAX),
             categories=await categories(self._postgres, event_id),
             compared=compared,
             differences_shown=DIFFERENCES_SHOWN,
@@ -117,8 +119,8 @@ class MoneyPages:
             first=first,
             last=last,
             summaries=await self._sums(first=first, last=last),
-            overpayments=await overpayments(self._postgres),
-            payouts=await self._payouts.latest(),
+            overpayments=await newest(partial(overpayments, self._postgres), SHOWN_MAX),
+            payouts=await newest(self._payouts.latest, SHOWN_MAX),
             outstanding=await self._payouts.outstanding(),
         )
 

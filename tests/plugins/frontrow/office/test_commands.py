@@ -1,6 +1,7 @@
 """FrontRow's commands change only what they are asked to, and say why they refuse."""
 
 import io
+import re
 from argparse import ArgumentParser
 
 import pytest
@@ -9,6 +10,11 @@ from plugins import frontrow
 from plugins.frontrow.accounts.accounts import AccountExists
 from plugins.frontrow.metrics import metrics
 from tests.plugins.frontrow.shop import opened
+
+OPERATIONS = """
+INSERT INTO frontrow.operations (actor, action, event_id, detail)
+SELECT 'ada', 'sell', %s, '{}' FROM generate_series(1, %s)
+"""
 
 
 @pytest.fixture
@@ -66,6 +72,18 @@ async def test_commands_name_what_they_could_not_do(front_row, run):
     assert "nobody can buy" not in (await run("sale", shop.event_id, "open"))[1]
     await front_row.ctx.postgres.execute("UPDATE frontrow.events SET sale_starts_at = '2091-06-15'")
     assert "nobody can buy before 2091" in (await run("sale", shop.event_id, "open"))[1]
+
+
+async def test_operations_says_when_it_prints_only_the_newest(front_row, run):
+    shop = await opened(front_row)
+    await front_row.ctx.postgres.execute(OPERATIONS, [shop.event_id, 100])
+    assert "the newest" not in (await run("operations", "--event", shop.event_id))[1]
+    await front_row.ctx.postgres.execute(OPERATIONS, [shop.event_id, 3])
+    code, said = await run("operations", "--event", shop.event_id)
+    assert (code, "the newest 100 of 103 operations" in said) == (0, True)
+    older = (await shop.client.get(re.search(r"GET (\S+)", said)[1])).json()
+    assert (len(older["operations"]), older["has_more"]) == (3, False)
+    assert (await shop.client.get("/api/frontrow/operations")).json()["has_more"]
 
 
 def test_no_metric_has_its_own_name_as_its_help():
