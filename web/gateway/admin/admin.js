@@ -4,10 +4,19 @@
 import { adminHeaders, askForToken, wantsAdmin } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { html, one } from "/assets/dom.js";
+import { Drafts } from "/assets/drafts.js";
 import { connectionFailed, Problem, problemFrom, reach } from "/assets/fetch.js";
 import { revealTabs } from "../tabs.js";
 
 const DOWNLOAD_KEPT_MS = 60_000;
+
+export const drafts = new Drafts({
+  item: "gateway:drafts",
+  owner: "",
+  acting: "#content form:not([method=get])",
+  words: { kept: "Your entries below have not been sent yet.", unanswered: "", unkept: "", discard: "Discard entries" },
+  onOvertaken: (field, base) => field.dispatchEvent(new CustomEvent("overtaken", { bubbles: true, detail: base })),
+});
 
 /**
  * Puts what a page shows now in the place of what is there.
@@ -21,8 +30,10 @@ export async function show(url) {
   const page = new DOMParser().parseFromString(text, "text/html");
   const focused = document.activeElement;
   const content = one("#content", HTMLElement, page);
+  drafts.keep("carried");
   one("#content", HTMLElement).replaceWith(content);
   begin();
+  drafts.restore();
   if (focused === null || focused.isConnected || document.activeElement !== document.body) return;
   const isSame = (/** @type {Element} */ each) => (focused.matches("input, select") ? each.getAttribute("name") === focused.getAttribute("name") : each.isEqualNode(focused));
   const twin = [...content.querySelectorAll(focused.localName)].find(isSame);
@@ -102,6 +113,7 @@ document.addEventListener("submit", (event) => {
   event.preventDefault();
   const asked = new URLSearchParams();
   for (const [name, value] of new FormData(form, event.submitter)) if (value !== "") asked.set(name, String(value));
+  drafts.close(form);
   follow(`${form.getAttribute("action")}?${asked}`);
 });
 document.addEventListener("click", (event) => {
@@ -111,5 +123,13 @@ document.addEventListener("click", (event) => {
   void attempt(() => download(link));
 });
 addEventListener("popstate", () => void attempt(() => show(location.href)));
+// After Back, the browser shows the page from one of its caches, with the stored values of that time.
+addEventListener("pageshow", ({ persisted }) => {
+  if (persisted) void attempt(() => show(location.href));
+});
+addEventListener("DOMContentLoaded", () => {
+  drafts.arrive();
+  const isRefused = document.querySelector("[data-refused]") !== null;
+  if (isRefused ? hasToken() : drafts.isReturn) void attempt(() => show(location.href));
+});
 begin();
-if (document.querySelector("[data-refused]") !== null && hasToken()) void attempt(() => show(location.href));

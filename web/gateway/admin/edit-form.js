@@ -11,6 +11,17 @@ import { listOf } from "./admin.js";
 /** @type {Record<string, string>} */
 const WHEN_EMPTY = { models: "all", tools: "all", team: "none", member_groups: "none", lead_groups: "none" };
 
+// A restored entry replaces the value that its user saw, which may be older than the rendered one.
+document.addEventListener("overtaken", (event) => {
+  const field = /** @type {Field} */ (event.target);
+  const { form, type, dataset } = field;
+  if (form?.dataset.shown === undefined) return;
+  const seen = valueIn({ type, value: /** @type {CustomEvent} */ (event).detail, dataset });
+  const shown = JSON.parse(form.dataset.shown);
+  shown[field.name] = seen ?? (type === "textarea" ? [] : null);
+  form.dataset.shown = JSON.stringify(shown);
+});
+
 /** The values of the fields that are not empty. @param {HTMLFormElement} form */
 export function filledIn(form) {
   const filled = fieldsOf(form).filter((field) => valueIn(field) !== null);
@@ -49,7 +60,7 @@ function fieldsOf(form) {
   return /** @type {Field[]} */ ([...form.querySelectorAll("input:not([name=name], [type=radio]), select, textarea")]);
 }
 
-/** @param {Field} field @returns {unknown} null when it is empty */
+/** @param {Pick<Field, "type" | "value" | "dataset">} field @returns {unknown} null when it is empty */
 function valueIn({ type, value, dataset }) {
   if (value.trim() === "") return null;
   if (type === "textarea") return listOf(value);

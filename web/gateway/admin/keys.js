@@ -3,7 +3,7 @@
 import "/assets/components/copy-text.js";
 import { one } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
-import { attempt, follow, show } from "./admin.js";
+import { attempt, drafts, follow, show } from "./admin.js";
 import { filledIn, saveEdit } from "./edit-form.js";
 
 const API = "/api/gateway";
@@ -32,6 +32,7 @@ async function save(form) {
   const name = one("[name=name]", HTMLInputElement, form).value.trim();
   const answer = await send(form, name);
   if (answer === null) return;
+  drafts.close(form);
   const { data } = answer;
   const made = one("[data-made]", HTMLElement);
   const isNewKey = form.dataset.save === "new-key";
@@ -80,6 +81,8 @@ document.addEventListener("click", (event) => {
   if (button?.dataset.deleteUrl !== undefined) remove(button);
   if (button?.dataset.editUrl !== undefined) {
     tell("");
+    // Only Cancel is inside a form.
+    if (button.form) drafts.close(button.form);
     follow(button.dataset.editUrl);
   }
 });
