@@ -96,7 +96,7 @@ async function start() {
     const found = plan.sections[section];
     if (found !== undefined && plan.sections.length > 1) {
       const tier = found.tiers.map((each) => plan.tiers[each]?.name).join(", ");
-      return `${say("Section")} ${found.name} · ${tier} · ${say("{n} of {all} free", { n: count(seats.freeIn[section]), all: count(found.count) })}`;
+      return `${say("Section")} ${found.name} · ${tier} · ${say("{n} of {all} places available", { n: count(seats.freeIn[section]), all: count(found.count) })}`;
     }
     return plan.areas.find(({ id }) => id === area)?.name ?? "";
   }
@@ -104,7 +104,7 @@ async function start() {
   /** @param {number} tier */
   function freeOf(tier) {
     const ofAreas = plan.areas.filter((area) => area.tier === tier).reduce((sum, area) => sum + (seats.areas.get(area.id) ?? area.capacity), 0);
-    return say("{n} free", { n: count((seats.freeOf[tier] ?? 0) + ofAreas) });
+    return say("{n} available", { n: count((seats.freeOf[tier] ?? 0) + ofAreas) });
   }
 
   /** The legend shows one price alone when pressed. */
@@ -127,7 +127,7 @@ async function start() {
     for (const [tier, words] of [...document.querySelectorAll("#prices [data-free]")].entries()) words.textContent = freeOf(tier);
     for (const form of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(".area-form"))) {
       const left = form.querySelector("[data-area-free]");
-      if (left !== null) left.textContent = count(seats.areas.get(Number(form.dataset.area)));
+      if (left !== null) left.textContent = say("{n} available", { n: count(seats.areas.get(Number(form.dataset.area))) });
     }
   }
 

@@ -2,6 +2,7 @@
 
 import { contextOf, resizeCanvas } from "/assets/canvas.js";
 import { inkOf, tierColour, word } from "./ink.js";
+import { rowLabels } from "./row-labels.js";
 import { SeatPainter } from "./seat-painter.js";
 import { ROWS_PX, seen, SEATS_PX } from "./view.js";
 import { count, say } from "./words.js";
@@ -68,7 +69,7 @@ export class HousePainter {
     for (const section of sections) this.#drawFloor(section, view, pitch, marked);
     this.#drawAreas(view, marked);
     this.#marks.draw(view, part, pitch, marked.tier, isQuick);
-    if (pitch >= ROWS_PX) this.#nameRows(sections, view, pitch);
+    for (const { text, x, y, size } of rowLabels(this.#plan, sections, view, this.#size)) word(context, text, x, y, { size, colour: this.#ink.soft, font: this.#ink.font });
     this.#nameSections(sections, view, pitch);
     if (marked.seat >= 0) this.#marks.ring(marked.seat, view);
   }
@@ -138,25 +139,7 @@ export class HousePainter {
       if (radius < 24) continue;
       const high = Math.min(Math.max(radius * 0.16, WORDS_PX), 22);
       word(this.#context, area.name, x, y - high * 0.6, { size: high, colour: this.#ink.ink, font: this.#ink.font, weight: 600 });
-      word(this.#context, say("{n} free", { n: count(free) }), x, y + high * 0.7, { size: Math.max(high * 0.72, 11), colour: this.#ink.soft, font: this.#ink.font });
-    }
-  }
-
-  /**
-   * @param {Section[]} sections
-   * @param {View} view
-   * @param {number} pitch
-   */
-  #nameRows(sections, view, pitch) {
-    const { x, y, half } = this.#plan;
-    for (const { rows } of sections) {
-      for (const row of rows) {
-        for (const [seat, way] of /** @type {const} */ ([[row.along[0] ?? 0, -1], [row.along.at(-1) ?? 0, 1]])) {
-          const away = (2.1 * way * row.pitch_m) / Math.max(Math.hypot(half.x[seat] ?? 0, half.y[seat] ?? 0) * 2, 1e-6);
-          const at = [((x[seat] ?? 0) + (half.x[seat] ?? 0) * away) * view.scale + view.x, ((y[seat] ?? 0) + (half.y[seat] ?? 0) * away) * view.scale + view.y];
-          word(this.#context, row.label, at[0] ?? 0, at[1] ?? 0, { size: Math.min(Math.max(pitch * 0.5, 9), 14), colour: this.#ink.soft, font: this.#ink.font });
-        }
-      }
+      word(this.#context, say("{n} available", { n: count(free) }), x, y + high * 0.7, { size: Math.max(high * 0.72, 11), colour: this.#ink.soft, font: this.#ink.font });
     }
   }
 

@@ -169,7 +169,7 @@ export class SalePanel {
     if (sale.step === before.step || !(document.activeElement === document.body || document.activeElement?.closest("[hidden]"))) return;
     if (sale.step === "held") one("#pay-now", HTMLButtonElement, this.#root).focus({ preventScroll: true });
     if (sale.step === "done") one("#receipt", HTMLAnchorElement, this.#root).focus({ preventScroll: true });
-    if (sale.step === "choosing" || sale.step === "over") one("#hold", HTMLButtonElement, this.#root).focus({ preventScroll: true });
+    if (sale.step === "choosing" || sale.step === "over") one(this.#plan.rows.length > 0 ? "#hold" : ".area-form button", HTMLButtonElement, this.#root).focus({ preventScroll: true });
   }
 
   /** @param {string} step "" shows none */

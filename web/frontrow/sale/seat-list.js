@@ -71,7 +71,7 @@ export class SeatList {
   #nameSections() {
     const options = this.#plan.sections.map(({ name, tiers }, place) => {
       const names = tiers.map((tier) => this.#plan.tiers[tier]?.name).join(", ");
-      return html("option", { value: place }, `${name || say("All")} · ${names} · ${say("{n} free", { n: count(this.#seats.freeIn[place]) })}`);
+      return html("option", { value: place }, `${name || say("All")} · ${names} · ${say("{n} available", { n: count(this.#seats.freeIn[place]) })}`);
     });
     const chosen = Math.max(this.#section, 0);
     this.#select.replaceChildren(...options);

@@ -9,7 +9,7 @@ export const HELD = 1;
 export const SOLD = 2;
 export const BLOCKED = 3;
 const LETTERS = "fhsb";
-export const STATE_WORDS = [say("free"), say("held by somebody"), say("sold"), say("not for sale")];
+export const STATE_WORDS = [say("available"), say("held by somebody"), say("sold"), say("not for sale")];
 /** The box office holds no more than this at once. */
 export const HOLD_MAX = 10;
 

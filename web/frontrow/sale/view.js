@@ -6,7 +6,7 @@
 
 /** A seat is never drawn wider than this; and at home, all of the plan is seen. */
 const PITCH_PX_MAX = 46;
-/** From here on seats are told apart, have numbers, and rows have names. */
+/** From here on seats are told apart, every row has its name, and seats have numbers. */
 export const SEATS_PX = 4.5;
 export const ROWS_PX = 8;
 export const NUMBERS_PX = 19;
