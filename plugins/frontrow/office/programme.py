@@ -1,7 +1,7 @@
 """Creates, corrects, repeats, moves, cancels and archives performances.
 
 Every change leaves a line in the audit trail, in its own transaction. When a performance with ticket holders is moved,
-renamed or called off, the same transaction leaves an event for each booking in the outbox.
+renamed or called off, the same transaction leaves an outbox event for each booking and each order under way.
 """
 
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -63,11 +63,20 @@ ON CONFLICT (event_id) DO UPDATE
         excluded.place, excluded.address, excluded.text, excluded.tax_name),
        calendar_sequence = known.calendar_sequence + 1
 """
+# One statement sees an order either under way or with its booking. An expired order keeps its `try_at` while a delayed
+# payment is pending.
 _TELL_HOLDERS: Final = """
+WITH holder AS (
+    SELECT id, jsonb_build_object('buyer', buyer) AS about FROM frontrow.bookings WHERE event_id = %(event_id)s
+       AND (state = 'confirmed' OR id IN (SELECT order_id FROM frontrow.reservations WHERE is_open))
+), paying AS (
+    SELECT id, jsonb_build_object('buyer', buyer, 'is_under_way', true) FROM frontrow.orders
+     WHERE event_id = %(event_id)s AND method <> 'reserved' AND id NOT IN (SELECT id FROM holder)
+       AND (state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured')
+            OR state = 'expired' AND try_at IS NOT NULL)
+)
 INSERT INTO frontrow.outbox (booking_id, event_id, kind, payload)
-SELECT id, event_id, %(kind)s, jsonb_build_object('buyer', buyer) || %(told)s
-  FROM frontrow.bookings WHERE event_id = %(event_id)s
-   AND (state = 'confirmed' OR id IN (SELECT order_id FROM frontrow.reservations WHERE is_open)) ORDER BY id
+SELECT id, %(event_id)s, %(kind)s, about || %(told)s FROM (TABLE holder UNION ALL TABLE paying) AS told ORDER BY id
 """
 _CANCEL: Final = """
 INSERT INTO frontrow.performances AS known (event_id, cancelled_at, refunds_until)
