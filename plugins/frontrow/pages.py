@@ -158,6 +158,7 @@ class SalePages:
     ) -> dict[str, Any]:
         return self._frame(data.shop, language) | {
             "performance": performance_document(data.performance, language, now),
+            "facts": _facts_of(data.performance),
             "organiser": data.organiser,
             "event": {
                 "id": event.event_id,
@@ -338,3 +339,9 @@ def places_of(event: SeatMap, order: Order, lines: list[Line], language: Languag
         return found or [shown(f"{order.quantity} × {label}", tier, None)]
     paid = {each.seat_id: each for each in lines}
     return [shown(*seat_names(event, seat, language), paid.get(seat)) for seat in order.seats]
+
+
+def _facts_of(performance: Performance) -> str:
+    """What a buyer must know of the performance before paying, in no language. The page does not show the end."""
+    told = performance.as_told()
+    return json.dumps([told[name] for name in ("name", "starts_at", "doors_at", "place", "address")])

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 from plugins.frontrow.core.desk import DESK_METHODS, IMPORTED, RESERVED
 from plugins.frontrow.orders.refund_states import Refund
@@ -25,6 +25,9 @@ Kind = Literal[
     "reserved",
     "unreserved",
 ]
+
+_NEVER_TICKETS: Final = ("cancelled", "declined", "voiding", "voided", "refunding", "refunded")
+"""An order that reaches one of these states without tickets cannot get any."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,9 +67,7 @@ def news_of(
         opening += f" {say('exchanged')}" if "new_order" in details else ""
         paragraphs = [opening, "\n".join([*places, *renamed]), money_back(details.get("refunded", 0))]
     elif kind == "moved" and "before" in details:
-        changed = {name for name, value in details["before"].items() if value != details["after"].get(name)}
-        lines = [say(name, details=_when_and_where(details[name], changed, language)) for name in ("before", "after")]
-        paragraphs.append("\n".join(lines) if changed else "")
+        paragraphs.append(_before_and_after(details, language))
     elif key == "cancelled":
         paragraphs += [details.get("reason", ""), money_back(order.price if order.captured else 0)]
         if order.method == RESERVED and order.price:
@@ -86,6 +87,30 @@ def news_of(
     if order.method == IMPORTED and key in ("cancelled", "withdrawn"):
         paragraphs.append(say("money_elsewhere"))
     return News(say(f"{key}_subject"), tuple(filter(None, paragraphs)))
+
+
+def news_while_paying(kind: Kind, details: Mapping[str, Any], order: Order, language: Language) -> News | None:
+    """The news of a performance for a buyer who has no tickets yet. None if it no longer concerns the buyer."""
+    texts = texts_in(language)
+    event = details["after"]["name"]
+    if kind == "cancelled":
+        subject = texts["mail_cancelled_subject"].format(event=event)
+        return News(subject, (texts["mail_cancelled_under_way"], details["reason"]))
+    change = _before_and_after(details, language)
+    if not change or order.state in _NEVER_TICKETS:
+        return None
+    key = _news_of_move(details["before"], details["after"])
+    return News(texts[f"mail_{key}_subject"].format(event=event), (texts["mail_moved_under_way"], change))
+
+
+def _before_and_after(details: Mapping[str, Any], language: Language) -> str:
+    texts = texts_in(language)
+    changed = {name for name, value in details["before"].items() if value != details["after"].get(name)}
+    lines = [
+        texts[f"mail_{name}"].format(details=_when_and_where(details[name], changed, language))
+        for name in ("before", "after")
+    ]
+    return "\n".join(lines) if changed else ""
 
 
 def _news_of_move(before: Mapping[str, Any], after: Mapping[str, Any]) -> str:

@@ -20,7 +20,7 @@ from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.calendar import as_rehearsal, calendar_file
 from plugins.frontrow.tickets.desk_news import after_exchange, owed_at_desk, reservation_news
 from plugins.frontrow.tickets.lost_tickets import AT_ONCE_MAX, LostTickets
-from plugins.frontrow.tickets.mail_news import news_of
+from plugins.frontrow.tickets.mail_news import news_of, news_while_paying
 from plugins.frontrow.tickets.mail_queue import INTERVAL_S, MailQueue
 from plugins.frontrow.tickets.messages import WITH_CALENDAR, WITH_TICKETS, Kind, message
 from plugins.frontrow.tickets.routes import TicketRoutes
@@ -85,6 +85,9 @@ def open_tickets(
         is_outdated = kind == "refund_failed" and all(
             each.state == "done" for each in (*refunds, *purchase.refunds_for(booking_id))
         )
+        if buyer[1] and details.get("is_under_way") and "confirmed@" not in order.steps:
+            paying = news_while_paying(kind, {**details, "after": performance.as_told()}, order, buyer[2])
+            return paying and message(kind, booked, buyer, settings.mail_from, url, b"", b"", news=paying)
         if is_outdated or not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
             return None
         if kind == "reserved" or not (told := after_exchange(kind, details, order, refunds)):

@@ -1,6 +1,7 @@
 // The customer's side of the box office: asks, keeps what was asked in this browser, and asks again until there is an answer.
 
 import { Problem, requestJson } from "/assets/fetch.js";
+import { factsInWords, refreshFacts, shownFacts } from "./facts.js";
 import { money } from "./money.js";
 import { asking, bySeat, discounted, held, lapsed, NEW, notOrdered, ordered, over, paid, quoted, refusal, refused, restored } from "./sale.js";
 import { say } from "./words.js";
@@ -93,7 +94,7 @@ export class BoxOffice {
    */
   async hold(what) {
     const body = { event_id: this.#eventId, ...what, buyer: this.buyer, ...this.#shownTicket() };
-    this.#become(asking(NEW, "holding", { url: HOLDS, body, key: random() }, say("Holding your seats …")));
+    this.#become(asking({ ...NEW, facts: shownFacts() }, "holding", { url: HOLDS, body, key: random() }, say("Holding your seats …")));
     await this.#hold();
   }
 
@@ -104,7 +105,7 @@ export class BoxOffice {
   async best(wish) {
     const url = `/api/frontrow/events/${this.#eventId}/best-available`;
     const body = { ...wish, buyer: this.buyer, ...this.#shownTicket() };
-    this.#become(asking(NEW, "holding", { url, body, key: random() }, say("Finding the best seats …")));
+    this.#become(asking({ ...NEW, facts: shownFacts() }, "holding", { url, body, key: random() }, say("Finding the best seats …")));
     await this.#hold();
   }
 
@@ -209,9 +210,30 @@ export class BoxOffice {
   async pay(card, details) {
     const body = this.sale.isOrderSent ? { card, details } : { card };
     if (this.sale.order === "" && !(await this.#order(details))) return;
+    if (!(await this.#confirmFacts())) return;
     const url = `${ORDERS}/${this.sale.order}/payment`;
     this.#become(asking(this.sale, "paying", { url, body, key: random() }, this.sale.price > 0 ? say("Contacting the payment provider …") : say("Booking …")));
     return this.#pay();
+  }
+
+  /**
+   * Tells the buyer if the performance has changed. The order exists by now, so a later change comes by e-mail.
+   * @returns {Promise<boolean>} whether the payment may follow
+   */
+  async #confirmFacts() {
+    const { order } = this.sale;
+    const seen = this.sale.facts || shownFacts();
+    try {
+      await refreshFacts();
+    } catch {
+      this.#say(say("The box office does not answer; your seats are still held. Try again."));
+      return false;
+    }
+    if (this.sale.step !== "held" || this.sale.order !== order) return false;
+    const facts = shownFacts();
+    const sentence = say("This performance has changed. It is now: {facts}. Check this before you go on.", { facts: factsInWords() });
+    if (facts !== seen) this.#become({ ...this.sale, facts, sentence });
+    return facts === seen;
   }
 
   /** Back to the map. */

@@ -52,6 +52,12 @@ async function start() {
     addEventListener("storage", ({ key }) => {
       if (key === `frontrow:sale:${eventId}`) office.refresh();
     });
+    // The buyer may have paid, or held other seats, while the browser kept this page for Back.
+    addEventListener("pageshow", ({ persisted }) => {
+      if (!persisted) return;
+      office.refresh();
+      office.resume();
+    });
     if (page.dataset.room === "yes") await enterBy(office, made);
     else office.resume();
     return made;

@@ -29,6 +29,7 @@ import { say } from "./words.js";
  * @property {string | null} currency
  * @property {number} total_ms the hold's or the payment's whole time
  * @property {number} until Unix milliseconds by this browser's clock: decoration, the box office decides
+ * @property {string} facts the performance's name, times and place as the buyer has seen them
  * @property {string} order id, "" before there is one; also of a booking that costs nothing
  */
 
@@ -50,6 +51,7 @@ export const NEW = {
   currency: null,
   total_ms: 0,
   until: 0,
+  facts: "",
   order: "",
 };
 
@@ -135,7 +137,7 @@ export function held(sale, hold, now) {
   const [area, quantity] = [hold.area ?? null, hold.quantity ?? 0];
   const kept = seats.length + quantity === 1 ? say("Held for you; nobody else can take it.") : say("Held for you; nobody else can take them.");
   const sentence = `${hold.protected === false ? say("Holds are not guaranteed right now: whoever pays first gets the seats.") : kept}${apart}`;
-  return { ...NEW, step: "held", sentence, token, seats, area, quantity, price, currency, total_ms: hold.ttl_ms, until: now + hold.ttl_ms };
+  return { ...NEW, facts: sale.facts, step: "held", sentence, token, seats, area, quantity, price, currency, total_ms: hold.ttl_ms, until: now + hold.ttl_ms };
 }
 
 /**
