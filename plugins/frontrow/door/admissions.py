@@ -48,6 +48,7 @@ SELECT booking_id, place_id, nth, frontrow.latest_issue(booking_id, place_id, nt
 _LIST_VERSION: Final = """
 SELECT concat_ws(' ', count(*), sum(extract(epoch FROM changed_at)::numeric),
                  (SELECT count(*) FROM frontrow.bookings WHERE event_id = %(event)s AND state = 'cancelled'),
+                 (SELECT nullif(layout, 0) FROM frontrow.events WHERE id = %(event)s),
                  (SELECT cancelled_at FROM frontrow.performances WHERE event_id = %(event)s))
   FROM frontrow.orders WHERE event_id = %(event)s AND state IN ('confirmed', 'unpaid')
 """
@@ -68,7 +69,7 @@ class Change:
 class SyncResult:
     """The update for a phone. `keeper_door` keeps the list; `is_silent` means that door is offline.
 
-    `is_keeper` is true only once the phone has all changes. `list_version` changes with the event's orders.
+    `is_keeper` is true only once the phone has all changes. `list_version` changes with the event's orders and seats.
     """
 
     changes: tuple[Change, ...]

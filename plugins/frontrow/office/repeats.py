@@ -44,7 +44,9 @@ COPY: Final = (
            UNION ALL (SELECT name FROM frontrow.areas WHERE event_id = %(to)s
                       EXCEPT SELECT name FROM frontrow.areas WHERE event_id = %(from)s))
            ON CONFLICT (event_id) DO UPDATE SET places = excluded.places""",
-    """UPDATE frontrow.areas SET tier = old.tier FROM frontrow.areas AS old
+    """UPDATE frontrow.areas SET tier = old.tier, has_own_capacity = old.has_own_capacity,
+              capacity = CASE WHEN old.has_own_capacity THEN old.capacity ELSE areas.capacity END
+         FROM frontrow.areas AS old
         WHERE areas.event_id = %(to)s AND old.event_id = %(from)s AND old.name = areas.name""",
     """DELETE FROM frontrow.tiers WHERE event_id = %(to)s AND code NOT IN (
            SELECT tier FROM frontrow.seats JOIN frontrow.places ON seat_id = id WHERE event_id = %(to)s

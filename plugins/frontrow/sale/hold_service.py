@@ -399,7 +399,8 @@ class HoldService:
 
 
 def price_of(event: SeatMap, hold: Hold) -> int:
-    """The price of a hold, in the currency's smallest unit."""
+    """The price of a hold, in the currency's smallest unit. Raises `HttpProblem` 409 for a removed place."""
+    event.check_places(hold)
     area = event.area(hold.area)
     if area is not None:
         return event.prices[area.tier] * hold.quantity

@@ -5,9 +5,9 @@ noted at once, and the whole is read again when it is older than `MAP_AGE_MAX_S`
 look, never a seat.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Final
 
 import trio
 from cachetools import LRUCache
@@ -25,10 +25,14 @@ LIVE_MAX: Final = 8
 
 _STATES: Final = """
 SELECT string_agg(CASE WHEN booking_id IS NOT NULL THEN 's' WHEN is_blocked OR is_lent THEN 'b' ELSE 'f' END,
-                  '' ORDER BY position)
-  FROM frontrow.seats WHERE event_id = %s
+                  '' ORDER BY position),
+       (SELECT layout FROM frontrow.events WHERE id = %(event)s)
+  FROM frontrow.seats WHERE event_id = %(event)s
 """
-_AREAS: Final = "SELECT id, sold FROM frontrow.areas WHERE event_id = %s"
+_AREAS: Final = """
+SELECT event.revision, area.id, area.sold
+  FROM frontrow.events AS event LEFT JOIN frontrow.areas AS area ON area.event_id = event.id WHERE event.id = %s
+"""
 _STATE_OF: Final = {"f": FREE, "s": SOLD, "b": BLOCKED}
 
 
@@ -45,11 +49,25 @@ class LiveSeats:
 
     def free_of(self, area: Area) -> int:
         """The places that an area has left."""
-        return area.capacity - self.areas_sold.get(area.id, 0)
+        # The sales may be newer than the capacity.
+        return max(area.capacity - self.areas_sold.get(area.id, 0), 0)
 
     def free(self) -> dict[int, int]:
         """The number of free places in each area, by area id."""
         return {area.id: self.free_of(area) for area in self.event.areas}
+
+    def follow(self, event: SeatMap) -> None:
+        """Change to a corrected seat map. The seats that stay keep their states, until the next reading."""
+        if event is self.event or event.revision < self.event.revision:
+            return
+        states: Iterable[int] = self.availability.states
+        if event.seat_ids != self.event.seat_ids:
+            known = dict(zip(self.event.seat_ids, states, strict=True))
+            states = [known.get(seat, BLOCKED) for seat in event.seat_ids]
+        if (event.layout, event.areas) != (self.event.layout, self.event.areas):
+            self.read_at = float("-inf")
+        self.event = event
+        self.availability = Availability(event.seating, states)
 
     def update(self, seats: tuple[int, ...], state: int) -> None:
         """Set the state of seats, given by id."""
@@ -78,9 +96,7 @@ class LiveSeatsCache:
         live = self._live.get(event_id)
         if live is None:
             live = self._live[event_id] = LiveSeats(event, Availability(event.seating))
-        elif live.event is not event:
-            # Corrected since: the seats stay, and so does how they stand.
-            live.event, live.availability = event, Availability(event.seating, live.availability.states)
+        live.follow(event)
         if trio.current_time() - live.read_at > age_max_s:
             async with self._reads.after_first(live):
                 if trio.current_time() - live.read_at > age_max_s:
@@ -97,26 +113,34 @@ class LiveSeatsCache:
             return
         places = tuple((event.position_of[seat], seat) for seat in seats if seat in event.position_of)
         if state == HELD and ttl_ms:
-            self._feed.publish_held(event_id, places, ttl_ms)
+            self._feed.publish_held(event_id, places, ttl_ms, event.layout)
         else:
-            self._feed.publish(event_id, tuple(position for position, _ in places), state)
+            self._feed.publish(event_id, tuple(position for position, _ in places), state, event.layout)
 
     def update_areas(self, event_id: int) -> None:
-        """Announce that area places were sold or released, so that watchers reload the remaining counts."""
+        """Announce that area places were sold or released, or that the places changed, so that watchers reload them."""
         self._feed.publish_areas(event_id)
 
     async def read_areas(self, live: LiveSeats) -> None:
-        """Read again how many places of its areas are sold."""
-        areas: list[Any] = await self._postgres.fetch_all(_AREAS, [live.event.event_id])
-        live.areas_sold = dict(areas)
+        """Read again how many places of its areas are sold, and the seat map if that was corrected."""
+        event_id = live.event.event_id
+        rows = await self._postgres.fetch_all(_AREAS, [event_id])
+        live.areas_sold = {area: sold for _, area, sold in rows if area is not None}
+        revision = rows[0][0] if rows else 0
+        if revision > live.event.revision and (event := await self._venues.seat_map(event_id, revision)):
+            live.follow(event)
 
     async def read(self, live: LiveSeats) -> None:
         """Reload the database state and the holds. Without Redis, no seats are shown as held."""
-        event = live.event
-        held = await self._holds.held_among(event.event_id, event.seat_ids)
-        letters: str = await self._postgres.fetch_value(_STATES, [event.event_id]) or ""
-        await self.read_areas(live)
-        for position, letter in enumerate(letters):
+        while True:
+            event = live.event
+            held = await self._holds.held_among(event.event_id, event.seat_ids)
+            letters, layout = await self._postgres.fetch_one(_STATES, {"event": event.event_id}) or ("", None)
+            await self.read_areas(live)
+            # The positions of holds, letters and map must all be of one layout.
+            if event.layout == live.event.layout and (layout or 0) <= event.layout:
+                break
+        for position, letter in enumerate(letters or ""):
             state = _STATE_OF[letter]
             if state == FREE and held[position]:
                 state = HELD

@@ -27,6 +27,7 @@ def map_document(event: SeatMap) -> CachedDocument:
     document = {
         "event_id": event.event_id,
         "name": event.name,
+        "layout": event.layout,
         "currency": event.currency,
         "decimals": decimals_of(event.currency or "EUR"),
         "stage": {"x": event.seating.stage[0], "y": event.seating.stage[1]},

@@ -35,6 +35,13 @@ class Entry(NamedTuple):
     id: str
     states: dict[int, int]
     is_of_areas: bool
+    layout: int = 0
+    """The layout of the event's seats for which the positions are valid."""
+
+
+class _Map(NamedTuple):
+    event_id: int
+    layout: int
 
 
 class MapFeed:
@@ -44,17 +51,17 @@ class MapFeed:
         self._redis = redis
         self._namespace = namespace
         self._holds = holds
-        self._pending: dict[int, dict[int, int]] = {}
+        self._pending: dict[_Map, dict[int, int]] = {}
         self._areas_of: set[int] = set()
         self._published = trio.Event()
         self._rejections = OutageLog(structlog.get_logger("plugin.frontrow"), "Redis rejects changes of seat maps")
-        self._lapses: list[tuple[float, int, tuple[tuple[int, int], ...]]] = []
+        self._lapses: list[tuple[float, _Map, tuple[tuple[int, int], ...]]] = []
 
-    def publish(self, event_id: int, positions: tuple[int, ...], state: int) -> None:
+    def publish(self, event_id: int, positions: tuple[int, ...], state: int, layout: int = 0) -> None:
         """Queue seat states for broadcast. Never blocks. Area places have no seats to publish."""
         if not positions:
             return
-        pending = self._pending.setdefault(event_id, {})
+        pending = self._pending.setdefault(_Map(event_id, layout), {})
         for position in positions:
             pending[position] = state
         self._published.set()
@@ -64,11 +71,12 @@ class MapFeed:
         self._areas_of.add(event_id)
         self._published.set()
 
-    def publish_held(self, event_id: int, seats: tuple[tuple[int, int], ...], ttl_ms: int) -> None:
+    def publish_held(self, event_id: int, seats: tuple[tuple[int, int], ...], ttl_ms: int, layout: int = 0) -> None:
         """Let everybody know that seats, as (position, id), are held for so long, and later that they are not."""
-        self.publish(event_id, tuple(position for position, _ in seats), HELD)
+        self.publish(event_id, tuple(position for position, _ in seats), HELD, layout)
         if len(self._lapses) < LAPSES_MAX:
-            heapq.heappush(self._lapses, (trio.current_time() + ttl_ms / 1000 + MARGIN_S, event_id, seats))
+            lapses_at = trio.current_time() + ttl_ms / 1000 + MARGIN_S
+            heapq.heappush(self._lapses, (lapses_at, _Map(event_id, layout), seats))
 
     async def run(self) -> None:
         """Write the published changes until cancelled."""
@@ -81,9 +89,11 @@ class MapFeed:
             await self._look_at_lapsed()
             pending, self._pending = self._pending, {}
             areas_of, self._areas_of = self._areas_of, set()
-            for event_id in {**pending, **dict.fromkeys(areas_of)}:
+            for event_id in areas_of - {each.event_id for each in pending}:
+                pending[_Map(event_id, 0)] = {}
+            for (event_id, layout), states in pending.items():
                 try:
-                    await self._append(event_id, pending.get(event_id, {}), is_of_areas=event_id in areas_of)
+                    await self._append(event_id, states, is_of_areas=event_id in areas_of, layout=layout)
                 except RedisError as error:
                     self._rejections.failed(error)
                 except AWAY:
@@ -100,21 +110,26 @@ class MapFeed:
         found = await self._redis.execute_command("XREVRANGE", self._key(event_id), "+", "-", "COUNT", 1)
         return _text(found[0][0]) if found else "0-0"
 
-    async def _append(self, event_id: int, states: dict[int, int], *, is_of_areas: bool = False) -> None:
+    async def _append(
+        self, event_id: int, states: dict[int, int], *, is_of_areas: bool = False, layout: int = 0
+    ) -> None:
         text = ",".join(f"{position}{STATE_LETTERS[state]}" for position, state in states.items())
         key = self._key(event_id)
-        await self._redis.execute_command(
-            "XADD", key, "MAXLEN", "~", ENTRIES_MAX, "*", "s", text, *(_OF_AREAS if is_of_areas else ())
-        )
+        fields = ["s", text]
+        if is_of_areas:
+            fields += _OF_AREAS
+        if layout:
+            fields += ["l", str(layout)]
+        await self._redis.execute_command("XADD", key, "MAXLEN", "~", ENTRIES_MAX, "*", *fields)
 
     async def _look_at_lapsed(self) -> None:
         now = trio.current_time()
         while self._lapses and self._lapses[0][0] <= now:
-            _, event_id, seats = heapq.heappop(self._lapses)
+            _, (event_id, layout), seats = heapq.heappop(self._lapses)
             held = await self._holds.held_among(event_id, [seat for _, seat in seats])
             lapsed = tuple(position for (position, _), is_held in zip(seats, held, strict=True) if not is_held)
             if lapsed:
-                self.publish(event_id, lapsed, FREE)
+                self.publish(event_id, lapsed, FREE, layout)
 
     def _key(self, event_id: int) -> str:
         return f"frontrow:{self._namespace}:{{{event_id}}}:map"
@@ -128,4 +143,4 @@ def _entry(entry_id: str, fields: dict[bytes, bytes] | list[bytes]) -> Entry:
     told = fields if isinstance(fields, dict) else dict(zip(fields[::2], fields[1::2], strict=True))
     parts = told[b"s"].decode().split(",")
     states = {int(part[:-1]): STATE_LETTERS.index(part[-1]) for part in parts if part}
-    return Entry(entry_id, states, b"a" in told)
+    return Entry(entry_id, states, b"a" in told, int(told.get(b"l", 0)))

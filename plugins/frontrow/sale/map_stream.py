@@ -7,6 +7,7 @@ frames. The reader writes to the watchers itself, in waves, and requests are ser
 task runs only if a write has to wait, because waking a task costs more than the write.
 """
 
+import math
 from collections import deque
 from collections.abc import Callable, Mapping
 from contextlib import suppress
@@ -22,6 +23,7 @@ from plugins.frontrow.core.seating import SOLD, STATE_LETTERS
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.live_seats import LiveSeats, LiveSeatsCache
 from plugins.frontrow.sale.map_feed import AWAY, MapFeed
+from plugins.frontrow.sale.venues import SeatMap
 
 INTERVAL_S: Final = 0.1
 WRITE_COST_S: Final = 0.0002
@@ -69,10 +71,18 @@ class WatchedMap:
     """The reading of the seats that was compared with it last."""
     free: dict[int, int] = field(default_factory=dict)
     """Each area's free places as last sent to watchers."""
+    event: SeatMap | None = None
+    """The seat map that watchers were last sent the states of."""
     _whole: tuple[Version, bytes] = ((-1, -1), b"")
     _waiting: dict[Task, Callable[[], bool]] = field(default_factory=dict)
     woken: int = 0
     """How many tasks the last `wake` woke."""
+
+    def next_version(self) -> Version:
+        """Raise the version, at least to the cursor. Returns the version before."""
+        before = self.version
+        self.version = max(parse_version(self.cursor) or (0, 0), (before[0], before[1] + 1))
+        return before
 
     def missed(self, seen: int) -> bytes:
         """The data that brings a watcher up to date after `seen` frames."""
@@ -100,7 +110,8 @@ class WatchedMap:
                 {"id": area.id, "capacity": area.capacity, "free": live.free_of(area)} for area in live.event.areas
             ]
             version = version_text(self.version)
-            document = {"version": version, "seats": live.availability.letters(), "areas": areas}
+            seats = live.availability.letters()
+            document = {"version": version, "layout": live.event.layout, "seats": seats, "areas": areas}
             self._whole = self.version, encode_event(document, event="state", id=version)
         return self._whole[1]
 
@@ -187,7 +198,7 @@ class MapStreams:
             watched = self._watched.get(event_id)
             if watched is None:
                 told = bytearray(live.availability.states)
-                watched = WatchedMap(live, told=told, read_at=live.read_at, free=live.free())
+                watched = WatchedMap(live, told=told, read_at=live.read_at, free=live.free(), event=live.event)
                 self._watched[event_id] = watched
                 await self._catch_up(watched)
                 if self._nursery is not None:
@@ -199,24 +210,30 @@ class MapStreams:
             watched.cursor = await self._feed.end(watched.live.event.event_id)
         except AWAY:
             watched.cursor = "0-0"
-        watched.version = max(parse_version(watched.cursor) or (0, 0), (watched.version[0], watched.version[1] + 1))
+        watched.next_version()
 
     async def _read_on(self, watched: WatchedMap) -> None:
         """Read updates until the map has no watchers left."""
         event_id = watched.live.event.event_id
         read_at = began_at = trio.current_time()
         was_away = False
+        is_behind = False
         while watched.watchers or not watched.idle.is_set():
             await trio.sleep_until(began_at + frame_interval_s(watched.watchers, watched.woken, self.watchers))
             began_at = trio.current_time()
             changes: dict[int, int] = {}
             read_after_s = READ_S
+            layout = watched.live.event.layout
             try:
                 watched.is_draft = await self._drafts.is_draft(event_id)
                 entries = await self._feed.since(event_id, watched.cursor)
                 for entry in entries:
                     watched.cursor = entry.id
-                    changes |= entry.states
+                    if entry.layout == layout:
+                        changes |= entry.states
+                    elif entry.states:
+                        # The positions of another layout mean other seats.
+                        is_behind = True
                 if any(entry.is_of_areas for entry in entries):
                     await self._live_seats.read_areas(watched.live)
                 if was_away:
@@ -224,8 +241,13 @@ class MapStreams:
                     was_away, read_after_s = False, 0.0
             except AWAY:
                 was_away, read_after_s = True, READ_WITHOUT_REDIS_S
-            if trio.current_time() - read_at > read_after_s:
+            if is_behind:
+                read_after_s = min(read_after_s, READ_WITHOUT_REDIS_S)
+            if watched.live.event.layout != layout:
+                changes = {}
+            if watched.live.read_at == -math.inf or trio.current_time() - read_at > read_after_s:
                 read_at = trio.current_time()
+                is_behind = False
                 # The reload is newer than these changes, and has the last word.
                 self._apply(watched, changes)
                 changes = {}
@@ -247,15 +269,30 @@ class MapStreams:
 
     def _apply(self, watched: WatchedMap, changes: Mapping[int, int]) -> None:
         live = watched.live
+        if live.read_at == -math.inf:
+            # The seats have changed, and their states are not read yet.
+            return
         states = live.availability.states
         known = {position: state for position, state in changes.items() if 0 <= position < len(states)}
         for position, state in known.items():
             live.availability.set(position, state)
+        told_of, watched.event = watched.event, live.event
+        if told_of is not None and (told_of.layout, told_of.areas) != (live.event.layout, live.event.areas):
+            self._frame_whole(watched)
+            return
         if watched.read_at != live.read_at:
             watched.read_at = live.read_at
             both = enumerate(zip(states, watched.told, strict=False))
             known |= {position: state for position, (state, told) in both if state != told}
         self._frame(watched, known)
+
+    def _frame_whole(self, watched: WatchedMap) -> None:
+        """The places have changed, so every watcher gets the whole map."""
+        watched.told = bytearray(watched.live.availability.states)
+        watched.free = watched.live.free()
+        after = watched.next_version()
+        watched.frames.append(Frame(after, watched.version, watched.whole()))
+        watched.frames_made += 1
 
     def _frame(self, watched: WatchedMap, changes: Mapping[int, int]) -> None:
         free = watched.live.free()
@@ -265,8 +302,7 @@ class MapStreams:
         watched.free = free
         for position, state in changes.items():
             watched.told[position] = state
-        after = watched.version
-        watched.version = max(parse_version(watched.cursor) or (0, 0), (after[0], after[1] + 1))
+        after = watched.next_version()
         version = version_text(watched.version)
         document: dict[str, Any] = {
             "version": version,

@@ -39,6 +39,7 @@ def priced_places(event: SeatMap, hold: Hold, reductions: Sequence[str]) -> list
     Raises:
         HttpProblem: 422, a place's category does not offer its reduction, or there are more names than places.
     """
+    event.check_places(hold)
     if (area := event.area(hold.area)) is not None:
         places = [(0, nth, area.tier) for nth in range(1, hold.quantity + 1)]
     else:

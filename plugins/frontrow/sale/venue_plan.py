@@ -25,6 +25,7 @@ from plugins.frontrow.models import StrictBody
 
 SEATS_MAX = 100_000
 """Seats of one venue: a football stadium."""
+CAPACITY_MAX = 1_000_000
 TIERS_MAX = 100
 PRICE_MAX = 10**9
 COORDINATE_MAX = 10_000.0
@@ -120,7 +121,7 @@ class AreaPlan(_Strict):
 
     name: Name
     tier: Code
-    capacity: int = Field(strict=True, ge=1, le=1_000_000)
+    capacity: int = Field(strict=True, ge=1, le=CAPACITY_MAX)
     x: Metres = 0.0
     y: Metres = 0.0
 

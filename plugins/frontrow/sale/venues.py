@@ -11,6 +11,7 @@ from psycopg import errors as sql_error
 from host.api import HostError, Postgres, ServiceError, next_tick
 from plugins.frontrow import problems
 from plugins.frontrow.core.seating import Place, Seating
+from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.sale.plan_text import SEATS_AT_ONCE, plan_text, seat_batches
 from plugins.frontrow.sale.venue_plan import VenuePlan
 
@@ -69,7 +70,7 @@ SELECT seat.id, section, row_label, number, x, y, tier, kind, aisle_after
   FROM seat JOIN plan USING (position)
 """
 _EVENT: Final = """
-SELECT id, name, state, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample
+SELECT id, name, state, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample, layout
   FROM frontrow.events WHERE id = %s AND is_public
 """
 _REVISIONS: Final = "SELECT id, revision FROM frontrow.events WHERE id = ANY(%s)"
@@ -118,7 +119,7 @@ class Area:
 class SeatMap:
     """An event's seats and areas, and what they cost. Prices in the smallest unit.
 
-    Seats never change. A correction of the name, a price or a limit has a map of its own, with a higher `revision`.
+    A map never changes. A correction of the name, a price, a limit or the places makes one with a higher `revision`.
     """
 
     event_id: int
@@ -140,6 +141,8 @@ class SeatMap:
     """Whether it is a sample that no organiser has taken over."""
     reduction_limits: Mapping[str, int] = field(default_factory=dict)
     """How many places of an online order may have a reduction, by its name. Only the desk sells one with 0."""
+    layout: int = 0
+    """Rises when seats or areas are added, removed, renamed or moved. Positions are valid for one layout."""
 
     def reductions_of(self, tier: str) -> Mapping[str, int]:
         """The reduced prices that a category offers online by their names, the highest first."""
@@ -165,6 +168,12 @@ class SeatMap:
     def area(self, area_id: int) -> Area | None:
         """One of its areas."""
         return next((area for area in self.areas if area.id == area_id), None)
+
+    def check_places(self, hold: Hold) -> None:
+        """Raise `HttpProblem` 409 "blocked" if the event lacks a place of the hold. A token outlives its hold."""
+        lacking = [seat for seat in hold.seats if seat not in self.position_of]
+        if lacking or (hold.area and self.area(hold.area) is None):
+            raise problems.blocked(lacking)
 
     def price_of_seat(self, seat_id: int) -> int:
         """The price of a seat, or 0 if the event has no prices."""
@@ -195,7 +204,7 @@ class Venues:
     async def change_plan(self, venue_id: int, revision: int, plan: VenuePlan) -> bool:
         """Save a changed plan; False when somebody else changed it after this `revision`, or there is no such venue.
 
-        Events that were made from the venue keep their seats.
+        Events that were made from the venue keep their places until they take the plan over.
 
         Raises:
             VenueExists: another venue has the name.
@@ -292,15 +301,20 @@ class Venues:
         except KeyError:
             return None
 
-    async def seat_map(self, event_id: int) -> SeatMap | None:
-        """The seat map of an event on public sale, None when there is none such. Kept in memory."""
-        if (known := self.cached(event_id)) is not None:
+    async def seat_map(self, event_id: int, revision_min: int = 0) -> SeatMap | None:
+        """The seat map of an event on public sale, None when there is none such. Kept in memory.
+
+        A map may be `CORRECTIONS_S` old. A caller who has read the event's revision passes it, and gets no older map.
+        """
+        if (known := self.cached(event_id)) is not None and known.revision >= revision_min:
             return known
         event = await self._postgres.fetch_one(_EVENT, [event_id])
         if event is None:
             return None
         async with self._reading:
-            return self._seat_maps.get(event_id) or await self._read(event_id, event)
+            if (known := self.cached(event_id)) is not None and known.revision >= revision_min:
+                return known
+            return await self._read(event_id, event)
 
     async def require(self, event_id: int) -> SeatMap:
         """Like `seat_map`, but raises `HttpProblem` 404 if there is no such event."""
@@ -330,7 +344,7 @@ def _places_by_id(rows: list[Any]) -> dict[int, Place]:
 def _seat_map(
     event: Any, seats: dict[int, Place], tiers: list[Any], areas: list[Any], limits: dict[str, int]
 ) -> SeatMap:
-    event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample = event
+    event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample, layout = event
     seat_ids, places = tuple(seats), tuple(seats.values())
     return SeatMap(
         event_id=event_id,
@@ -350,6 +364,7 @@ def _seat_map(
         reductions={code: reduced for code, _, _, reduced in tiers if reduced},
         is_sample=is_sample,
         reduction_limits=limits,
+        layout=layout,
     )
 
 

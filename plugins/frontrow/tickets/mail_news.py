@@ -63,6 +63,7 @@ def news_of(
         names = {name: ", ".join(details.get(f"{name}_names", ())) for name in ("given_back", "taken")}
         places = [say(name, places=text) for name, text in names.items() if text]
         renamed = [say("renamed", place=each["place"], name=each["name"]) for each in details.get("renamed", ())]
+        renamed += [say("place_renamed", **each) for each in details.get("renamed_places", ())]
         opening = say("changed" if has_tickets else "changed_without_tickets")
         opening += f" {say('exchanged')}" if "new_order" in details else ""
         paragraphs = [opening, "\n".join([*places, *renamed]), money_back(details.get("refunded", 0))]

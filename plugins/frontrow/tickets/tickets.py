@@ -24,7 +24,8 @@ _TICKETS: Final = f"""
 SELECT ticket.booking_id::text, ticket.place_id, ticket.nth, ticket.issue, ticket.holder, ticket.reduction,
        coalesce(paid.buyer_name, ''), booking.has_plain_codes AND ticket.issue = 0,
        CASE WHEN ticket.issue = 0 THEN coalesce(old.digest, '') ELSE '' END,
-       coalesce(paid.method = '{IMPORTED}', false), coalesce(paid.is_rehearsal, false)
+       coalesce(paid.method = '{IMPORTED}', false), coalesce(paid.is_rehearsal, false),
+       (SELECT revision FROM frontrow.events WHERE id = ticket.event_id)
   FROM frontrow.guest_places AS ticket JOIN frontrow.bookings AS booking ON booking.id = ticket.booking_id
   LEFT JOIN frontrow.orders AS paid ON paid.id = ticket.booking_id
   LEFT JOIN frontrow.imported_tickets AS old USING (booking_id, place_id, nth)
@@ -52,6 +53,7 @@ class _Row(NamedTuple):
     imported_digest: str
     is_imported: bool
     is_rehearsal: bool
+    revision: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,7 +145,8 @@ class Tickets:
         return (row[0], row[1], row[2]) if row else ("", "", "en")
 
     async def _made(self, event_id: int, rows: Sequence[Any], language: Language) -> tuple[Ticket, ...]:
-        event = await self._venues.seat_map(event_id) if rows else None
+        # Another host may just have renamed a seat, and a ticket is printed or sent only once.
+        event = await self._venues.seat_map(event_id, _Row(*rows[0]).revision) if rows else None
         if event is None:
             return ()
         return tuple(await paced(self._ticket(event, language, _Row(*row)) for row in rows))

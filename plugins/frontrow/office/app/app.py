@@ -29,6 +29,7 @@ from plugins.frontrow.office.app.price_pages import PricePages
 from plugins.frontrow.office.app.refund_pages import RefundPages
 from plugins.frontrow.office.app.rehearsal_pages import RehearsalPages
 from plugins.frontrow.office.app.reservation_pages import ReservationPages
+from plugins.frontrow.office.app.seating_pages import SeatingPages
 from plugins.frontrow.office.app.sell_pages import SellPages
 from plugins.frontrow.office.app.settings_pages import SettingsPages
 from plugins.frontrow.office.app.setup_pages import SetupPages
@@ -80,6 +81,7 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     AttentionPages(guard, ctx)
     PerformancePages(guard, ctx)
     PricePages(guard)
+    SeatingPages(guard, ctx)
     PlanPages(guard)
     SellPages(guard)
     order_page = OrderPage(guard, ctx)

@@ -13,7 +13,8 @@ from plugins.frontrow.core.money import UNUSUAL_DECIMALS
 from plugins.frontrow.office.app.forms import currencies, id_of
 from plugins.frontrow.office.app.guard import Guard
 from plugins.frontrow.office.app.inputs import NUMBER, Takes
-from plugins.frontrow.office.app.texts import say
+from plugins.frontrow.office.app.texts import say, when
+from plugins.frontrow.office.places import upcoming_in
 from plugins.frontrow.office.plan_files import from_pretix, is_json
 from plugins.frontrow.sale.plan_table import read_seats, table_text
 from plugins.frontrow.sale.plan_warnings import plan_warnings
@@ -95,7 +96,21 @@ class PlanPages:
         if not is_saved:
             text = say("Somebody else has changed this plan. Export yours, then reload the page.")
             return jsonify(faults=[text]), 409
-        return jsonify(revision=revision + 1, url=url_for("plan", venue_id=venue_id), warnings=await _warnings(plan))
+        url = url_for("plan", venue_id=venue_id)
+        not_reached = await self._not_reached(venue_id)
+        return jsonify(revision=revision + 1, url=url, warnings=await _warnings(plan), not_reached=not_reached)
+
+    async def _not_reached(self, venue_id: int) -> list[dict[str, str]]:
+        """The performances that keep their places when this plan is saved, each with the page that takes it over."""
+        office = self._office()
+        event_ids = await upcoming_in(office.programme.postgres, venue_id)
+        performances = await office.sale.performances.find_many(event_ids)
+        links = []
+        for event_id in event_ids:
+            found = performances[event_id]
+            title = " · ".join(filter(None, (found.name, when(found.starts_at))))
+            links.append({"title": title, "url": url_for("places", event_id=event_id)})
+        return links
 
 
 async def _editor(**shown: int | None) -> str:

@@ -48,6 +48,7 @@ EDITS = {
         {f"reduced-{code}": ("1.00", "2.00") for code in ("gold", "tin", "floor")}
         | {"per_order_max": ("2", "3"), "reduction": TEXTS[:1], "desk_only": ("yes",)},
     ),
+    "save_capacities": ("/performances/{event}/places", {"capacity-{area}": ("7", "8")}),
     "save_shop": (
         "/shop",
         dict.fromkeys(("terms", "privacy", "imprint"), LINES) | {"name": TEXTS, "colour": ("#112233", "#445566")},
@@ -62,8 +63,9 @@ EDITS = {
         {"until": times(11, "10:00", "11:00"), "note": LINES, "on_account": ("yes",)},
     ),
 }
-# These have `shown` too, but no field with a stored value. They have tests below, and in test_undecided_rates.py.
-COMMANDS = {"assign_price", "set_sale", "add_price", "archive"}
+# These have `shown` too, but no field with a stored value. They have tests below, in test_undecided_rates.py
+# and in test_changed_places.py.
+COMMANDS = {"assign_price", "set_sale", "add_price", "archive", "take_over_plan"}
 # Forms that move money and ask first. test_questions.py sends each.
 ASKING = {"refund_order", "change_places", "retry_refund", "hand_back_refund", "pay_reservation", "cancel_performance"}
 OTHERS = {
@@ -102,7 +104,7 @@ async def prepare(organiser, shop):
     draft = {"name": "Gala", "venue": venue_id, "starts_at": "2031-01-15T20:00", "time_zone": "Europe/Paris"}
     await organiser.send("/performances/new", **draft)
     draft_id = organiser.page.url.path.rpartition("/")[2]
-    ids = {"event": shop.event_id, "draft": draft_id, "paid": paid, "reserved": reserved}
+    ids = {"event": shop.event_id, "draft": draft_id, "paid": paid, "reserved": reserved, "area": shop.area}
     selectors = {
         "change_account": f"#role-{account_id}",
         "save_settings": "[name=tax_number]",
@@ -113,8 +115,9 @@ async def prepare(organiser, shop):
 
 async def test_no_field_of_any_form_is_undone_by_a_second_save(organiser, shop):
     ids, selectors = await prepare(organiser, shop)
-    for endpoint, (page, fields) in EDITS.items():
+    for endpoint, (page, edits) in EDITS.items():
         path = page.format(**ids)
+        fields = {name.format(**ids): values for name, values in edits.items()}
         selector = selectors.get(endpoint, f"[name={list(fields)[-1]}]")
         stale = await open_form(organiser, path, selector)
         controls = stale.tag.select("input:not([type=hidden], [type=file], [type=password]), select, textarea")

@@ -11,6 +11,8 @@ import { faultOf, isMarked, mark, readNumber, reveal } from "./marks.js";
 import { strayLabels } from "./numbering.js";
 import { Panel, part } from "./panel.js";
 
+/** @typedef {{title: string, url: string}} Link */
+
 const AREA_PEOPLE = 100;
 /** How far behind the last row a new standing area begins. */
 const AREA_M = 3;
@@ -112,6 +114,15 @@ async function save() {
   desk.isSaved = JSON.stringify(planOf(desk.draft)) === sent;
   panel.show();
   if (desk.isSaved) part("plan-saved").textContent = words["saved"] ?? "";
+  showNotReached(found.not_reached ?? []);
+}
+
+/** @param {Link[]} performances those that keep their places until they take the plan over */
+function showNotReached(performances) {
+  const box = part("plan-not-reached");
+  const items = performances.map(({ title, url }) => html("li", {}, html("a", { href: url }, title)));
+  box.querySelector("ul")?.replaceChildren(...items);
+  box.hidden = items.length === 0;
 }
 
 /**
@@ -120,7 +131,7 @@ async function save() {
  * @param {string | Blob} body
  * @param {Record<string, string>} more headers
  * @param {string[]} [warned] earlier warnings, which stay
- * @returns {Promise<{revision: number, url: string, warnings: string[]} | null>}
+ * @returns {Promise<{revision: number, url: string, warnings: string[], not_reached?: Link[]} | null>}
  */
 async function send(url, body, more, warned = []) {
   const headers = { "content-type": "application/json", "x-form-token": words["token"] ?? "", ...more };
