@@ -40,16 +40,17 @@ CREATE TABLE frontrow.admissions (
 );
 CREATE INDEX admissions_of_event ON frontrow.admissions USING btree (event_id, position);
 
--- Migrations: 0003_houses.sql
+-- Migrations: 0003_houses.sql, 0064_changed_places.sql
 CREATE TABLE frontrow.areas (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
-    event_id bigint NOT NULL,
+    event_id bigint,
     name text NOT NULL,
     tier text NOT NULL,
     x real NOT NULL DEFAULT 0,
     y real NOT NULL DEFAULT 0,
     capacity integer NOT NULL,
     sold integer NOT NULL DEFAULT 0,
+    has_own_capacity boolean NOT NULL DEFAULT false,
     CONSTRAINT areas_pkey PRIMARY KEY (id),
     CONSTRAINT areas_event_id_name_key UNIQUE (event_id, name),
     CONSTRAINT areas_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE,
@@ -184,7 +185,7 @@ CREATE TABLE frontrow.door_keepers (
 );
 
 -- Migrations: 0001_sale.sql, 0003_houses.sql, 0010_trials.sql, 0013_performances.sql, 0015_corrections.sql,
---   0025_planned_seats.sql, 0038_demos.sql
+--   0025_planned_seats.sql, 0038_demos.sql, 0064_changed_places.sql
 CREATE TABLE frontrow.events (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     name text NOT NULL,
@@ -205,6 +206,7 @@ CREATE TABLE frontrow.events (
     seats_planned integer,
     sample text NOT NULL DEFAULT ''::text,
     is_sample boolean GENERATED ALWAYS AS (sample <> ''::text AND revision = 0) STORED,
+    layout integer NOT NULL DEFAULT 0,
     CONSTRAINT events_pkey PRIMARY KEY (id),
     CONSTRAINT events_run_id_key UNIQUE (run_id),
     CONSTRAINT events_run_id_fkey FOREIGN KEY (run_id) REFERENCES frontrow.runs(id) ON DELETE CASCADE,
@@ -752,10 +754,10 @@ CREATE TABLE frontrow.runs (
 );
 CREATE INDEX runs_newest_first ON frontrow.runs USING btree (started_at DESC, id DESC);
 
--- Migrations: 0001_sale.sql, 0003_houses.sql, 0044_kept_back_seats.sql
+-- Migrations: 0001_sale.sql, 0003_houses.sql, 0044_kept_back_seats.sql, 0064_changed_places.sql
 CREATE TABLE frontrow.seats (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
-    event_id bigint NOT NULL,
+    event_id bigint,
     position integer NOT NULL,
     label text NOT NULL,
     booking_id uuid,
