@@ -143,7 +143,7 @@ class SalePages:
         # These are all that `_event_context` reads and that can change.
         of_event = event.name, event.currency, event.places_per_buyer_max, event.tiers, event.reductions, event.areas
         sale = data.performance.sale_state(now), data.performance.is_sale_over(now)
-        facts = of_event, event.reduction_limits, data, sale, is_rehearsal
+        facts = of_event, event.revision, event.reduction_limits, data, sale, is_rehearsal
         key = event.event_id, language, is_demo_sale
         known, context = self._event_contexts.get(key, (None, {}))
         if known != facts:

@@ -83,6 +83,11 @@ class PlaceChanges:
     """Whether the other `Recognition` would pair the seats differently."""
 
     @property
+    def planned_capacities(self) -> dict[int, int]:
+        """The plan's capacity for each area that stays, by the area's id."""
+        return {area.after.id: area.planned for area in self.areas if area.before}
+
+    @property
     def changes_layout(self) -> bool:
         """Whether anything changes besides capacities."""
         if self.removed_seats or self.removed_areas or self.moves_stage:
@@ -129,15 +134,14 @@ def compare(
             tier = row_tiers.get(_row_and_tier(place), codes[place.tier])
             seats.append(SeatChange(0, None, replace(place, tier=tier), is_blocked))
     kept = {seat.seat_id for seat in seats}
+    removed_seats = {seat: place for seat, place in zip(event.seat_ids, event.places, strict=True) if seat not in kept}
     areas = _area_changes(event.areas, plan.areas, own_capacities, codes)
     kept_areas = {area.after.id for area in areas}
     used = {each.after.tier for each in seats} | {each.after.tier for each in areas}
     stage = (plan.stage.x, plan.stage.y)
     return PlaceChanges(
         seats=seats,
-        removed_seats={
-            seat: place for seat, place in zip(event.seat_ids, event.places, strict=True) if seat not in kept
-        },
+        removed_seats=removed_seats,
         areas=areas,
         removed_areas=[area for area in event.areas if area.id not in kept_areas],
         new_tiers=[tier for tier in plan.tiers if tier.code in used and tier.code not in event.prices],

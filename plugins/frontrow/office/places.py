@@ -20,7 +20,7 @@ from plugins.frontrow.office.prices import TIERS_MAX, InvalidPrices, Tier
 from plugins.frontrow.office.programme import PerformanceEdit, Programme
 from plugins.frontrow.sale.live_seats import LiveSeatsCache
 from plugins.frontrow.sale.venue_plan import VenuePlan
-from plugins.frontrow.sale.venues import SeatMap, Venues
+from plugins.frontrow.sale.venues import Venues
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.seats.holds import TAKEN, SeatHolds
 from plugins.frontrow.trail import log_action
@@ -102,7 +102,7 @@ async def compare_with_plan(
 ) -> Comparison | None:
     """None for a performance without a seat plan."""
     # A seat map from the host's memory could be a second old.
-    event: SeatMap = await Venues(postgres).require(event_id)
+    event = await Venues(postgres).require(event_id)
     row = await postgres.fetch_one(_PLAN, [event.venue_id])
     if event.venue_id is None or row is None:
         return None
@@ -137,7 +137,7 @@ class PlacesEdit:
             PlacesTaken: an area has sold and held more places than it would have.
         """
         comparison = await compare_with_plan(self.postgres, self._event_id)
-        planned = {area.after.id: area.planned for area in comparison.changes.areas} if comparison else {}
+        planned = comparison.changes.planned_capacities if comparison else {}
         areas = await self._lock_areas()
         if shortages := await self._shortages(areas, capacities):
             raise PlacesTaken(shortages)
@@ -167,12 +167,10 @@ class PlacesEdit:
         for tier in new_tiers:
             await self.postgres.execute(_ADD_TIER, [self._event_id, tier.code, tier.name, tier.price, tier.tax_rate])
         told = await write_changes(self.postgres, self.performance, changes)
-        detail = {
-            "added": sum(seat.before is None for seat in changes.seats),
-            "renamed": sum(seat.is_renamed for seat in changes.seats),
-            "removed": len(changes.removed_seats),
-            "capacities": {area.after.name: area.after.capacity for area in changes.areas},
-        }
+        added = sum(seat.before is None for seat in changes.seats)
+        renamed = sum(seat.is_renamed for seat in changes.seats)
+        areas = {area.after.name: area.after.capacity for area in changes.areas}
+        detail = {"added": added, "renamed": renamed, "removed": len(changes.removed_seats), "capacities": areas}
         await self._log(actor, detail)
         return told
 

@@ -33,7 +33,7 @@ from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.search_results import SearchResults
 from plugins.frontrow.sale.venue_plan import SectionPlan, VenuePlan
-from plugins.frontrow.sale.venues import VenueExists, Venues
+from plugins.frontrow.sale.venues import SeatMap, VenueExists, Venues
 from plugins.frontrow.sale.watcher_places import WatcherPlaces
 
 VENUES: Final = "/api/frontrow/venues"
@@ -249,6 +249,7 @@ class EventRoutes:
         live = await self._find(request)
         document = {
             "event_id": live.event.event_id,
+            "layout": live.event.layout,
             "seats": live.availability.letters(),
             "areas": areas_of(live),
         }
@@ -299,13 +300,18 @@ class EventRoutes:
         if self._shares:
             self._shares.ask(request.scope, event)
         asked = {"event": event.event_id, "key": key, **wanted.model_dump(exclude={"ticket"})}
+        if event.layout:
+            # A search's result has positions.
+            asked["layout"] = event.layout
         if (
             key
             and (before := await self._searches.found(asked)) is not None
-            and (response := await self._try(request, live, before, wanted, key)) is not None
+            and (response := await self._try(request, live, event, before, wanted, key)) is not None
         ):
             return response
         for _ in range(TRIES_MAX):
+            if live.event.layout != event.layout:
+                break
             found = best_available(
                 live.availability,
                 wanted.tier,
@@ -319,16 +325,15 @@ class EventRoutes:
                 raise HttpProblem(409, text, type="none-together", title="Not available", lacks=lacks)
             if key:
                 await self._searches.save(asked, found)
-            response = await self._try(request, live, found, wanted, key)
+            response = await self._try(request, live, event, found, wanted, key)
             if response is not None:
                 return response
         raise HttpProblem(409, "others are faster; try again", type="busy", title="Busy", headers={"Retry-After": "1"})
 
     async def _try(
-        self, request: Request, live: LiveSeats, found: Found, wanted: BestRequest, key: str
+        self, request: Request, live: LiveSeats, event: SeatMap, found: Found, wanted: BestRequest, key: str
     ) -> Response | None:
         """Hold the seats found. If another buyer was faster, update the map and return None."""
-        event = live.event
         seats = tuple(sorted(event.seat_ids[position] for position in found.positions))
         search = repr((wanted.tier, wanted.count, wanted.accessible, wanted.apart))
         selection = SeatSelection(event.event_id, wanted.buyer, seats, key=key, search=search, ticket=wanted.ticket)
@@ -338,7 +343,8 @@ class EventRoutes:
             if problem.type not in ("held", "sold", "blocked"):
                 raise
             # Whichever of them it was, this block is not to be had now.
-            if all(live.availability.states[position] == 0 for position in found.positions):
+            states = live.availability.states
+            if live.event.layout == event.layout and all(states[position] == 0 for position in found.positions):
                 live.update(seats, HELD)
             return None
         if self._shares:

@@ -109,6 +109,13 @@ class SeatingPages:
         comparison = await compare_with_plan(self._ctx.postgres, event_id, recognition)
         tiers = await self._office().prices.tiers(event_id)
         categories = {tier.code: f"{tier.name}, {money(tier.price, performance.currency)}" for tier in tiers}
+        planned: dict[int, int] = {}
+        differences: list[Difference] = []
+        plan_fields: Fields = {}
+        if comparison:
+            planned = comparison.changes.planned_capacities
+            differences = _differences(comparison.changes, categories)
+            plan_fields = _plan_fields(comparison)
         return await render_template(
             "places.html",
             performance=performance,
@@ -116,9 +123,9 @@ class SeatingPages:
             capacity_fields=_capacity_fields(areas),
             capacity_max=CAPACITY_MAX,
             comparison=comparison,
-            planned={area.after.id: area.planned for area in comparison.changes.areas} if comparison else {},
-            differences=_differences(comparison.changes, categories) if comparison else [],
-            plan_fields=_plan_fields(comparison) if comparison else {},
+            planned=planned,
+            differences=differences,
+            plan_fields=plan_fields,
             listed=_listed,
             **{"form": Form({}), "takeover": Form({})} | shown,
         )

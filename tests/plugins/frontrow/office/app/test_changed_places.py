@@ -40,7 +40,7 @@ async def nursery():
 @pytest.fixture
 async def other_shop(shop, postgres_url, redis_url, tmp_path, monkeypatch):
     """The same sale at a second host, which keeps its seat map until something makes it ask."""
-    monkeypatch.setattr("plugins.frontrow.sale.venues.Venues.run", lambda venues: trio.sleep_forever())
+    monkeypatch.setattr("plugins.frontrow.sale.venues.CORRECTIONS_S", 1e6)
     async with (
         open_front_row(postgres_url, redis_url, tmp_path) as front_row,
         httpx.AsyncClient(transport=httpx.ASGITransport(app=front_row.router), base_url="http://test") as client,
@@ -217,6 +217,20 @@ async def test_a_removed_place_stays_in_its_refunded_order_and_no_host_sells_it(
         order = (await other_shop.client.post(ORDERS, json=late)).json()
         assert (await other_shop.pay(order)).status_code == 409
     assert await holds_all(shop)
+
+
+async def test_a_repeated_search_does_not_use_the_positions_of_seats_that_are_gone(organiser, shop):
+    async def search():
+        body = {"tier": "tin", "count": 2, "buyer": "ann"}
+        url = f"/api/frontrow/events/{shop.event_id}/best-available"
+        return await shop.client.post(url, json=body, headers={"idempotency-key": "once"})
+
+    first = await search()
+    await shop.client.delete(f"/api/frontrow/holds/{first.json()['token']}")
+    plan = plan_copy()
+    del rows_of(plan)[0]
+    await take_over(organiser, shop, plan)
+    assert (await search()).json()["seats"] == first.json()["seats"]
 
 
 async def test_new_seats_join_the_category_of_their_row_and_old_seats_keep_theirs(organiser, shop):
