@@ -5,6 +5,7 @@ import { Problem, requestJson } from "/assets/fetch.js";
 import { isStorageBlocked, local } from "/assets/storage.js";
 import { Stream } from "/assets/stream.js";
 import { retryImport, wanted } from "/assets/wanted.js";
+import { ChangedPlaces } from "./changed-places.js";
 import { money, setDecimals } from "./money.js";
 import { Plan } from "./plan.js";
 import { SeatMap } from "./seat-map.js";
@@ -139,11 +140,14 @@ async function start() {
 
   function follow() {
     let namedAt = -Infinity;
+    const places = new ChangedPlaces(data, () => seats.chosen.size > 0 || saleRoot.dataset.step !== "choosing");
     new Stream(`/api/frontrow/events/${eventId}/changes`, {
       staleAfter_ms: SILENCE_MS,
       onEvent: ({ type, data: text }) => {
         if (type === "bye") return;
         const said = JSON.parse(text);
+        places.hear(type, said);
+        if (!places.fitsLiveMap) return;
         const lost = type === "state" ? seats.take(said.seats, said.areas) : seats.change(said.seats, said.areas);
         panel?.lose(lost);
         stand();
