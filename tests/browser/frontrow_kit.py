@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 import segno
 from anyio.from_thread import start_blocking_portal
-from PIL import Image
+from PIL import Image, ImageOps
 from playwright.sync_api import Browser, Locator, Page, expect
 
 from tests.browser.conftest import ARGUMENTS, find_chromium
@@ -29,21 +29,23 @@ def press(page: Page, name: str) -> None:
     page.get_by_role("button", name=name).click()
 
 
-def film(code: str, file: Path) -> None:
+def film(code: str, file: Path, *, is_inverted: bool = False) -> None:
     """What the camera sees: Chromium plays a file of JPEG pictures again and again."""
     drawn = io.BytesIO()
     segno.make(code, error="m").save(drawn, kind="png", scale=8)
     picture = Image.new("RGB", FRAME, "white")
     with Image.open(drawn) as image:
         picture.paste(image, ((FRAME[0] - image.width) // 2, (FRAME[1] - image.height) // 2))
+    if is_inverted:
+        picture = ImageOps.invert(picture)
     with file.open("wb") as frames:
         for _ in range(5):
             picture.save(frames, "jpeg", quality=90)
 
 
-def with_camera(browser: Browser, code: str, tmp_path: Path) -> Browser:
+def with_camera(browser: Browser, code: str, tmp_path: Path, *, is_inverted: bool = False) -> Browser:
     """Another Chromium, with a ticket in front of its camera."""
-    film(code, tmp_path / "camera.mjpeg")
+    film(code, tmp_path / "camera.mjpeg", is_inverted=is_inverted)
     camera = [
         "--use-fake-ui-for-media-stream",
         "--use-fake-device-for-media-stream",

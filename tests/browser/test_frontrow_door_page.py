@@ -10,7 +10,8 @@ from random import Random
 import httpx
 import pytest
 import segno
-from PIL import Image, ImageChops, ImageFilter
+import zxingcpp
+from PIL import Image, ImageChops, ImageFilter, ImageOps
 from playwright.sync_api import Browser, BrowserContext, Page, Route, expect
 
 from plugins.frontrow.door.pictures import code_in
@@ -49,7 +50,7 @@ globalThis.BarcodeDetector = class {
   static getSupportedFormats = async () => ["qr_code"];
   async detect(video) {
     const canvas = document.createElement("canvas");
-    [canvas.width, canvas.height] = [video.videoWidth, video.videoHeight];
+    [canvas.width, canvas.height] = [video.videoWidth ?? video.width, video.videoHeight ?? video.height];
     canvas.getContext("2d").drawImage(video, 0, 0);
     const code = await readPicture(canvas.toDataURL("image/jpeg"));
     return code ? [{ rawValue: code }] : [];
@@ -245,17 +246,23 @@ def test_group_gets_in_by_its_name_in_parts_and_without_a_network(open_page: Ope
 
 READ = """async (picture) => {
   const { readTicket } = await import("/frontrow/door/qr-decode.js");
-  return readTicket([...atob(picture)].map((each) => each.charCodeAt(0)), 640);
+  return readTicket(Uint8Array.from(atob(picture), (each) => each.charCodeAt(0)), 640);
 }"""
 
 
-def photograph(code: str, random: Random) -> Image.Image:
+def read_in(page: Page, picture: Image.Image) -> dict[str, object]:
+    return page.evaluate(READ, base64.b64encode(picture.tobytes()).decode())
+
+
+def photograph(code: str, random: Random, *, is_inverted: bool) -> Image.Image:
     """A ticket held by hand: turned, tilted, blurred, half in shadow, noisy, and with a stain on its data."""
     size, dark = runs(code)
     ticket = Image.new("L", (size, size), 230)
     for x, y, length in dark:
         ticket.paste(40, (x, y, x + length, y + 1))
     ticket.paste(230, (20, 20, 24, 23))
+    if is_inverted:
+        ticket = ImageOps.invert(ticket)
     side = size * random.randint(5, 8)
     picture = Image.new("L", FRAME, 150)
     picture.paste(
@@ -272,19 +279,78 @@ def photograph(code: str, random: Random) -> Image.Image:
     return Image.blend(ImageChops.multiply(picture.filter(ImageFilter.GaussianBlur(1.2)), shadow), noise, 0.08)
 
 
-def test_page_reads_tickets_that_are_held_badly(open_page: Open) -> None:
+@pytest.mark.parametrize("is_inverted", [False, True])
+def test_page_reads_tickets_that_are_held_badly(open_page: Open, is_inverted: bool) -> None:
     page, random = open_page("/frontrow/door").page, Random(1)
     for _ in range(12):
         code = base64.urlsafe_b64encode(random.randbytes(36)).decode()
-        assert page.evaluate(READ, base64.b64encode(photograph(code, random).tobytes()).decode()) == code
-    assert page.evaluate(READ, base64.b64encode(random.randbytes(FRAME[0] * FRAME[1])).decode()) == ""
+        assert read_in(page, photograph(code, random, is_inverted=is_inverted))["code"] == code
+    noise = Image.frombytes("L", FRAME, random.randbytes(FRAME[0] * FRAME[1]))
+    assert read_in(page, noise) == {"code": "", "seesCode": False}
+
+
+def drawn(code: segno.QRCode) -> Image.Image:
+    picture = Image.new("L", FRAME, 255)
+    code.save(file := BytesIO(), kind="png", scale=7)
+    picture.paste(Image.open(file), (100, 20))
+    return picture
 
 
 def test_page_reads_a_code_as_pretix_prints_it(open_page: Open) -> None:
-    code, picture = "k7" * 16, Image.new("L", FRAME, 255)
-    segno.make(code, error="H").save(file := BytesIO(), kind="png", scale=7)
-    picture.paste(Image.open(file), (150, 90))
-    assert open_page("/frontrow/door").page.evaluate(READ, base64.b64encode(picture.tobytes()).decode()) == code
+    code = "k7" * 16
+    assert read_in(open_page("/frontrow/door").page, drawn(segno.make(code, error="H")))["code"] == code
+
+
+def test_page_sees_the_codes_that_it_cannot_read_and_never_reads_a_part_of_one(open_page: Open) -> None:
+    page = open_page("/frontrow/door").page
+    of_other_sizes = [segno.make_qr(text) for text in ("123456789012", "k7" * 16, "a long signature " * 9)]
+    in_two_segments = segno.make_qr(["https://tickets.example.org/check/", "1234567890" * 2], version=4, error="M")
+    for code in (*of_other_sizes, in_two_segments):
+        for picture in (drawn(code), ImageOps.invert(drawn(code))):
+            assert read_in(page, picture) == {"code": "", "seesCode": True}
+
+
+def read_dark_code(url: str) -> str:
+    """A browser's reader that knows no inverted codes."""
+    picture = Image.open(BytesIO(base64.b64decode(url.partition(",")[2])))
+    found = zxingcpp.read_barcode(picture, try_invert=False)
+    return found.text if found else ""
+
+
+def door_of(chromium: Browser, url: str, event: int, script: str = "") -> Page:
+    """The door's start page on a phone whose pictures never reach the host."""
+    context = chromium.new_context(base_url=url, viewport={"width": 360, "height": 740}, service_workers="block")
+    context.set_default_timeout(TIMEOUT_MS)
+    sign_in(context, url)
+    page = context.new_page()
+    page.route("**/api/codes", lambda route: route.abort())
+    page.expose_function("readPicture", read_dark_code)
+    page.add_init_script(script)
+    page.goto("/frontrow/door")
+    page.get_by_label("Performance").select_option(str(event))
+    return page
+
+
+@pytest.mark.parametrize("reader", [READS_ITSELF, ""], ids=["by the browser", "by the page"])
+def test_camera_reads_an_inverted_ticket(browser: Browser, host_url: str, tmp_path: Path, reader: str) -> None:
+    event, tickets = buy(host_url, 1)
+    with with_camera(browser, tickets[0]["code"], tmp_path, is_inverted=True) as chromium:
+        page = door_of(chromium, host_url, event, reader)
+        page.get_by_role("button", name="Start scanning").click()
+        expect(page.locator("#verdict")).to_contain_text("Let in")
+
+
+def test_door_says_when_it_needs_the_network_or_the_name(browser: Browser, host_url: str, tmp_path: Path) -> None:
+    event, _ = buy(host_url, 1)
+    with with_camera(browser, "an old code of another size", tmp_path) as chromium:
+        page = door_of(chromium, host_url, event)
+        verdict = page.locator("#verdict")
+        page.get_by_role("button", name="Start scanning").click()
+        expect(verdict).to_contain_text("Hold it flat and still, or search")
+        page.route("**/frontrow/door/api/**", lambda route: route.abort())
+        page.reload()
+        expect(verdict).to_contain_text("needs a network for this code. Search for the guest’s name")
+        let_in(page, "Zoë", "Let in")
 
 
 def test_phone_without_space_for_the_page_says_that_it_must_stay_open(open_page: Open, host_url: str) -> None:

@@ -77,6 +77,16 @@ class Door {
     });
   }
 
+  /** Replaces the last verdict, which the usher would take for that of the code before the camera. */
+  tellUnread() {
+    if (this.#waitingCodes.size > 0) return;
+    const advice = this.link.state === "offline"
+      ? say("This phone needs a network for this code. Search for the guest’s name below.")
+      : say("Hold it flat and still, or search for the guest’s name below.");
+    verdict.dataset.verdict = "unread";
+    verdict.replaceChildren(html("span", {}, say("Code not read")), html("small", {}, advice));
+  }
+
   /** Stops scanning and returns to the start page. */
   async close() {
     if (this.#isClosing) return;
@@ -210,7 +220,7 @@ async function open(event) {
   });
   void door.link.run();
   try {
-    await readCodes(one("#camera", HTMLVideoElement), (code) => door.check(code));
+    await readCodes(one("#camera", HTMLVideoElement), (code) => door.check(code), () => door.tellUnread());
   } catch (error) {
     one("#camera", HTMLVideoElement).hidden = true;
     if (verdict.children.length === 0) verdict.replaceChildren(say("There is no camera. Look for the name below."));

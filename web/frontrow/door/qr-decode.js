@@ -1,11 +1,14 @@
 // Reads a ticket's QR code without a network, for browsers that have no BarcodeDetector.
 // It knows only the kind that `tickets/qr.py` prints: version 4, level M, bytes (ISO/IEC 18004). pretix's has level H.
 
-import { grids, SIZE } from "./qr-locate.js";
+import { SIZE, sightings } from "./qr-locate.js";
 
 /** Levels M and H: the blocks, and the check codewords in each. */
 const LEVELS = [{ blocks: [0, 1], checks: 18 }, { blocks: [0, 1, 2, 3], checks: 16 }];
 const BYTE_MODE = 4;
+const NO_MORE_SEGMENTS = 0;
+const ASCII_MAX = 127;
+const WHITE = 255;
 /** @type {((x: number, y: number) => number)[]} a module is inverted where its mask gives 0 */
 const MASKS = [
   (x, y) => (x + y) % 2,
@@ -27,26 +30,67 @@ const over = (a = 0, b = 1) => times(a, power(-(LOG[b] ?? 0)));
 const evaluate = (/** @type {number[]} */ polynomial, /** @type {number} */ x) => polynomial.reduceRight((sum, each) => times(sum, x) ^ each, 0);
 
 /**
- * @param {ArrayLike<number>} grey one value per pixel
+ * @typedef {object} Reading
+ * @property {string} code "" if none was read
+ * @property {boolean} seesCode whether the picture shows a QR code, even one that this reader cannot read
+ */
+
+/**
+ * Reads a dark code on a light ground, or a light one on a dark ground, as a phone in dark mode may show it.
+ * @param {Uint8Array} grey one value per pixel
  * @param {number} width
- * @returns {string} the code, or "" if the picture shows none
+ * @returns {Reading}
  */
 export function readTicket(grey, width) {
-  for (const grid of grids(grey, width)) {
-    // Only the right mask passes the error check, so the format bits need not be read.
-    for (const mask of MASKS) {
-      const all = codewords((x, y) => grid(x, y) !== (mask(x, y) === 0));
-      for (const { blocks, checks } of LEVELS) {
-        /** @type {number[]} */
-        const data = [];
-        const isWhole = blocks.every((block) => data.length < data.push(...corrected(all.filter((_, nth) => nth % blocks.length === block), checks)));
-        if (!isWhole || (data[0] ?? 0) >> 4 !== BYTE_MODE) continue;
-        const [length, ...bytes] = data.map((byte, nth) => ((byte & 15) << 4) | ((data[nth + 1] ?? 0) >> 4));
-        return String.fromCharCode(...bytes.slice(0, length));
-      }
+  const plain = readDarkCode(grey, width);
+  if (plain.seesCode) return plain;
+  const inverted = grey.map((value) => WHITE - value);
+  return readDarkCode(inverted, width);
+}
+
+/**
+ * @param {Uint8Array} grey
+ * @param {number} width
+ * @returns {Reading}
+ */
+function readDarkCode(grey, width) {
+  let seesCode = false;
+  for (const { isClear, grids } of sightings(grey, width)) {
+    seesCode ||= isClear;
+    for (const grid of grids) {
+      const code = decoded(grid);
+      if (code !== "") return { code, seesCode: true };
+    }
+  }
+  return { code: "", seesCode };
+}
+
+/** @param {(x: number, y: number) => boolean} grid */
+function decoded(grid) {
+  // Only the right mask passes the error check, so the format bits need not be read.
+  for (const mask of MASKS) {
+    const all = codewords((x, y) => grid(x, y) !== (mask(x, y) === 0));
+    for (const { blocks, checks } of LEVELS) {
+      /** @type {number[]} */
+      const data = [];
+      const isWhole = blocks.every((block) => data.length < data.push(...corrected(all.filter((_, nth) => nth % blocks.length === block), checks)));
+      if (isWhole) return textOf(data);
     }
   }
   return "";
+}
+
+/**
+ * The text of one segment of bytes. Any other content gives "", because a part of a text would be another code.
+ * @param {number[]} data
+ */
+function textOf(data) {
+  if ((data[0] ?? 0) >> 4 !== BYTE_MODE) return "";
+  const [length = 0, ...bytes] = data.map((byte, nth) => ((byte & 15) << 4) | ((data[nth + 1] ?? 0) >> 4));
+  const nextMode = (bytes[length] ?? 0) >> 4;
+  const text = bytes.slice(0, length);
+  // Encoders differ in how they write other letters than ASCII.
+  return nextMode === NO_MORE_SEGMENTS && text.every((byte) => byte <= ASCII_MAX) ? String.fromCharCode(...text) : "";
 }
 
 /**

@@ -5,18 +5,25 @@ export const SIZE = 33;
 const [FINDER, ALIGNMENT, SPAN] = [3, 26, 26];
 const CANDIDATES_MAX = 5;
 const ALIGNMENTS_MAX = 4;
+const HITS_MIN = 4;
 
 /** @typedef {{x: number, y: number}} Point */
-/** @typedef {Point & {hits: number}} Finder */
+/** @typedef {Point & {hits: number, module: number}} Finder */
 /** @typedef {(x: number, y: number) => boolean} IsDark */
 
 /**
- * Every plausible way to lay a grid over the picture. Each one says whether the module in a column and row is dark.
+ * @typedef {object} Sighting three finder patterns in the corners of a square
+ * @property {boolean} isClear whether they are too distinct to be chance, so that they belong to a code of some size
+ * @property {IsDark[]} grids the plausible ways to lay a ticket's grid over them. Each says whether the module in a column and row is dark.
+ */
+
+/**
+ * Everything in the picture that may be a dark code on a light ground.
  * @param {ArrayLike<number>} grey
  * @param {number} width
- * @returns {Generator<IsDark>}
+ * @returns {Generator<Sighting>}
  */
-export function* grids(grey, width) {
+export function* sightings(grey, width) {
   const height = grey.length / width;
   const isDark = threshold(grey, width, height);
   const found = finders(isDark, width, height);
@@ -26,10 +33,18 @@ export function* grids(grey, width) {
         const [u, v] = [minus(right, corner), minus(below, corner)];
         const [across, down] = [Math.hypot(u.x, u.y), Math.hypot(v.x, v.y)];
         const isSquare = cross(u, v) > 0.85 * across * down && Math.max(across, down) < 1.5 * Math.min(across, down);
-        if (isSquare) yield* aligned(isDark, corner, u, v);
+        if (isSquare) yield { isClear: [corner, right, below].every(isDistinct), grids: aligned(isDark, corner, u, v) };
       }
     }
   }
+}
+
+/**
+ * A finder's centre is three modules high, and each line of pixels through it is a hit. Print and noise give few hits.
+ * @param {Finder} finder
+ */
+function isDistinct({ hits, module }) {
+  return hits >= Math.max(module, HITS_MIN);
 }
 
 /**
@@ -91,7 +106,7 @@ function finders(isDark, width, height) {
       const y = crossings((at) => isDark(x, at), row - reach, row + reach).find(({ centre }) => Math.abs(centre - row) < 2 * module)?.centre;
       if (y === undefined) continue;
       const same = found.find((each) => Math.hypot(each.x - x, each.y - y) < 2 * module);
-      if (same === undefined) found.push({ x, y, hits: 1 });
+      if (same === undefined) found.push({ x, y, hits: 1, module });
       else {
         same.hits += 1;
         same.x += (x - same.x) / same.hits;

@@ -4,7 +4,7 @@ import io
 
 import pytest
 import segno
-from PIL import Image
+from PIL import Image, ImageOps
 
 from plugins.frontrow.door import pictures
 from plugins.frontrow.door.pictures import InvalidPicture, code_in
@@ -26,6 +26,12 @@ def photo(code: str | None, turned: float = 0, kind: str = "jpeg") -> bytes:
 @pytest.mark.parametrize("turned", [0, 90, 20])
 def test_code_is_read_however_the_phone_is_held(turned: float) -> None:
     assert code_in(photo("FR1ABCDEF", turned)) == "FR1ABCDEF"
+
+
+def test_light_code_on_a_dark_ground_is_read() -> None:
+    file = io.BytesIO()
+    ImageOps.invert(Image.open(io.BytesIO(photo("FR1ABCDEF", 20)))).save(file, "jpeg")
+    assert code_in(file.getvalue()) == "FR1ABCDEF"
 
 
 def test_picture_without_a_code_has_none() -> None:
