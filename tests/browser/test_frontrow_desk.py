@@ -62,16 +62,33 @@ def test_desk_shows_the_amount_that_it_takes(open_desk) -> None:
     expect(page.get_by_text("Sold. Take 48.75 EUR.")).to_be_visible()
 
 
-def test_desk_sells_nothing_while_it_shows_no_amount(open_desk) -> None:
+def test_desk_refuses_a_sale_at_another_amount_than_it_shows(open_desk) -> None:
     page = open_desk()
-    page.route("**/sell", lambda route: route.abort(), times=1)
+    outdated = {"total": 4000, "text": "40.00 EUR", "note": ""}
+    page.route("**/sell", lambda route: route.fulfill(json=outdated), times=1)
     tick(page, "A 1")
-    expect(page.locator("#sell-note")).to_contain_text("cannot be worked out")
+    expect(page.locator("#sell-total")).to_have_text("40.00 EUR")
     press(page, "Sell")
     expect(page.get_by_role("alert")).to_contain_text("Check the new sum")
     expect(page.locator("#sell-total")).to_have_text("50.00 EUR")
     press(page, "Sell")
     expect(page.get_by_text("Sold. Take 50.00 EUR.")).to_be_visible()
+
+
+def test_sell_counts_before_the_amount_has_come(open_desk) -> None:
+    page = open_desk()
+    page.route("**/sell", lambda route: None if "quote=1" in route.request.post_data else route.continue_())
+    tick(page, "A 1")
+    expect(page.locator("#sell-total")).to_have_text("…")
+    page.evaluate("document.querySelector('#sell-now').click()")
+    expect(page.get_by_text("Sold. Take 50.00 EUR.")).to_be_visible()
+
+
+def test_desk_says_when_it_gets_no_amount(open_desk) -> None:
+    page = open_desk()
+    page.route("**/sell", lambda route: route.abort(), times=1)
+    tick(page, "A 1")
+    expect(page.locator("#sell-note")).to_contain_text("cannot be worked out")
 
 
 def test_rehearsal_tick_stays_in_its_tab(open_desk) -> None:

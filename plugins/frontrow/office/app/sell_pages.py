@@ -15,7 +15,7 @@ from plugins.frontrow.core.tokens import GROUP_MAX
 from plugins.frontrow.office.app.desk_refusals import refusal_of, seat_names
 from plugins.frontrow.office.app.forms import Form, id_of
 from plugins.frontrow.office.app.guard import Guard, account
-from plugins.frontrow.office.app.inputs import FLAG, NUMBER, NUMBERS, SIGNED_NUMBER, Takes, one_of, texts
+from plugins.frontrow.office.app.inputs import FLAG, NUMBER, NUMBERS, Takes, one_of, texts
 from plugins.frontrow.office.app.reservation_pages import read_reservation
 from plugins.frontrow.office.app.texts import money, say
 from plugins.frontrow.office.desk import DeskSale, SaleUndecided
@@ -33,7 +33,7 @@ _BAND_COLOURS: Final = 6
 _SALE: Final = {
     "seat": NUMBERS,
     "seen_price": NUMBER,
-    "seen_total": SIGNED_NUMBER,
+    "seen_total": NUMBER,
     "quote": FLAG,
     "rehearsal": FLAG,
     "keep": one_of("back", "release"),
@@ -242,7 +242,7 @@ def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
         name=form.person("name"),
         email=form.email("email"),
         language=form.choice("language", LANGUAGES),
-        seen_total=int(form.values["seen_total"]) if form.values.get("seen_total") else None,
+        seen_total=id_of(form.values["seen_total"]) if form.values.get("seen_total") else None,
         seen_price=id_of(form.values["seen_price"]) if form.values.get("seen_price") else None,
         is_rehearsal=read_flag(form.values, "rehearsal"),
     )
