@@ -160,14 +160,16 @@ class WaitingRooms:
         seed = secrets.token_bytes(SEED_BYTES)
         values = {"event": event_id, "seed": seed, "opens_at": opens_at, "at_once": at_once, "per_s": per_s}
         await self._postgres.execute(_NEW, values)
+        self._known.pop(event_id, None)
         room = await self.room(event_id)
         assert room is not None, "it was made just now"
         return room
 
     async def remove(self, event_id: int) -> bool:
         """Take the room away, with the tickets of those who wait: the sale is open to all. Whether there was one."""
+        dropped = await self._postgres.execute(_DROP, [event_id])
         self._known.pop(event_id, None)
-        return await self._postgres.execute(_DROP, [event_id]) > 0
+        return dropped > 0
 
     async def check_turn(self, event_id: int, buyer: str, ticket_id: str) -> None:
         """Let a buyer pass whose turn it is, and everybody where there is no room.

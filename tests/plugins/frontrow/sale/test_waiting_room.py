@@ -107,6 +107,13 @@ async def test_opening_time_is_corrected_until_the_room_is_open(shop):
     assert (late.status_code, late.json()["type"]) == (409, "room-open")
 
 
+async def test_new_room_stops_buyers_at_once_on_its_own_host(shop, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.sale.waiting_room.KNOWN_S", 3600)
+    assert (await try_to_hold(shop, 0, "ann")).status_code == 201
+    await make(shop)
+    assert (await try_to_hold(shop, 1, "bob")).status_code == 403
+
+
 async def test_removed_room_lets_everybody_in(shop):
     await make(shop)
     assert (await try_to_hold(shop, 0, "ann")).status_code == 403
