@@ -223,6 +223,10 @@ async def _lab(ctx: PluginContext, given: Namespace) -> int:
         document = {key: value for key, value in document.items() if key not in ("frames", "state", "checks")}
     shown = document["scenario"] if getattr(given, "wait", False) else document
     print_result(shown, summary=_SUMMARIES.get(given.order, ""))
+    if given.order == "steps" and len(document) == given.limit:
+        sys.stderr.write(
+            f"the list stops at {given.limit} steps; --from {given.first + given.limit} shows any others\n"
+        )
     return 0
 
 

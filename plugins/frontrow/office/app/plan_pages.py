@@ -39,8 +39,8 @@ class PlanPages:
         guard.add_action("/plans/read", self.read_plan_file)
 
     async def plans(self) -> ResponseReturnValue:
-        venues, _ = await self._office().sale.venues.venues(with_drafts=True, after=0, limit=PLANS_MAX)
-        return await render_template("plans.html", plans=venues)
+        venues, has_more = await self._office().sale.venues.venues(with_drafts=True, after=0, limit=PLANS_MAX)
+        return await render_template("plans.html", plans=venues, has_more=has_more)
 
     @Takes(query={"from": NUMBER})
     async def new_plan(self) -> ResponseReturnValue:
