@@ -25,6 +25,8 @@ export class StampedeForm {
       const wish = this.read();
       if (wish !== null) onChange(wish);
     });
+    // After Back, the browser restores the fields without an event of theirs.
+    addEventListener("pageshow", () => this.#choosePreset());
     form.addEventListener("submit", (event) => {
       event.preventDefault();
       const struck = event.submitter?.getAttribute("value") ?? "";
