@@ -14,11 +14,15 @@ from tests.waiting import eventually
 
 _OWN_KEYS = {
     *("id", "ids", "event_id", "venue_id", "series_id", "url", "picture_url", "code", "revision", "created_at"),
-    *("seed", "seed_sha256", "entrants_sha256", "admitted"),
+    *("seed", "seed_sha256", "entrants_sha256", "admitted", "layout"),
 }
 _ACCIDENTS = re.compile(
-    r"[0-9a-f]{8}-[0-9a-f-]{27}|\b[0-9A-F]{4}-[0-9A-F]{4}\b|Invoice [\d-]+|Date: .*|History and numbers.*"
+    r"[0-9a-f]{8}-[0-9a-f-]{27}|\b[0-9A-F]{4}-[0-9A-F]{4}\b|Invoice [\d-]+"
+    r"|Admitted [^,]*, [\d:]+|Date: .*|History and numbers.*"
 )
+_NOTES = "[name=until], [name=note], [name=address], [name=email], [name=language] [selected]"
+_TICKETS = "main header, .tickets, .basket:first-of-type"
+_SOLD_PLACES = "[aria-label='Sold places']"
 _ROW = re.compile("<tr>.*?</tr>", re.DOTALL)
 
 
@@ -27,10 +31,13 @@ async def look(office, show):
     answers = await _of_sale(office, show)
     answers |= await _of_pages(office, show)
     answers |= await of_office(office, show)
+    answers |= await _for_invoices(office, show)
     if show.typed["has orders"]:
         answers |= await _of_order(office, "order", show.order_id)
+        if _has_changed_seats(show):
+            answers["page of the order"] = await _read(office.buyer, f"/frontrow/orders/{show.order_id}", _TICKETS)
         answers |= await _of_order(office, "reservation", show.reservation_id)
-    return answers | await _quotes(office, show)
+    return answers | await _quotes(office, show) | await _quotes_at_desk(office, show)
 
 
 async def buy(office, show):
@@ -45,7 +52,7 @@ async def buy(office, show):
     hall = await shows.read_hall(office, show)
     answers = await _quotes(office, show)
     seat_id = hall.seats["B2"]
-    fields = {"seat": seat_id, "method": "terminal", "name": "Otto"}
+    fields = {"seat": [hall.seats["A1"], seat_id], "method": "terminal", "name": "Otto"}
     if show.typed["has reduction"]:
         fields[f"reduction-{seat_id}"] = show.typed["reduction"]
     order_id = await shows.sell(office, show, fields)
@@ -81,14 +88,24 @@ async def _of_pages(office, show):
         programme = await office.buyer.get(f"/frontrow/programme?series={await shows.series_id(office, event_id)}")
         answers[f"programme of the {series} series"] = _words(programme.text, "body")
     soup = soup_of(programme.text)
-    for address in [each["src"] for each in soup.select("header img")] + _links(soup, "link[href*='/shop']"):
-        answers["look of the shop"] = [*answers.get("look of the shop", ()), await _digest(office, address)]
-    answers["legal texts"] = [await _read(office.buyer, each) for each in _links(soup, "footer a")]
+    files = [each.get("src") or each["href"] for each in soup.select("header img, link[href*='/shop/colours']")]
+    answers["look of the shop"] = [await _digest(office, each) for each in files]
+    legal_links = soup.select("footer a[href^='/frontrow/']")
+    answers["legal texts"] = [await _read(office.buyer, each["href"]) for each in legal_links]
     return answers
 
 
-def _links(soup, selector):
-    return [each["href"] for each in soup.select(selector) if each["href"].startswith("/frontrow/")]
+async def _for_invoices(office, show):
+    """What only the next invoice would show. `buy` compares that invoice."""
+    return {
+        "tax rate": await _values(office, f"{show.path}/prices", "[name=tax-front]"),
+        "seller": await _values(office, "/settings", "[name=address], [name=tax_number]"),
+    }
+
+
+async def _values(office, path, selector):
+    page = await office.http.get(OFFICE + path)
+    return [each.get("value") or each.get_text() for each in soup_of(page.text).select(selector)]
 
 
 async def _digest(office, address):
@@ -96,12 +113,18 @@ async def _digest(office, address):
 
 
 async def of_office(office, show):
+    parts = {"sell": "main", "guests": "main", "money": _SOLD_PLACES if _has_changed_seats(show) else "main"}
     answers = {}
-    for tab in ("sell", "guests", "money"):
-        answers[tab] = await _read(office.http, f"{OFFICE}{show.path}/{tab}")
+    for tab, selector in parts.items():
+        answers[tab] = await _read(office.http, f"{OFFICE}{show.path}/{tab}", selector)
     vouchers = await office.http.get(f"{OFFICE}/vouchers")
     rows = _ROW.findall(vouchers.text)
     return answers | {code: [_words(row, "td") for row in rows if code in row] for code in show.vouchers}
+
+
+def _has_changed_seats(show):
+    """Such an order has a refund that its twin lacks. Its tickets and their prices must still be the same."""
+    return show.typed["seats of the order"] != shows.FIRST["seats of the order"]
 
 
 async def _of_order(office, name, order_id):
@@ -109,12 +132,10 @@ async def _of_order(office, name, order_id):
     lines = [
         line for line in calendar.text.splitlines() if line.startswith(("SUMMARY", "DTSTART", "DTEND", "LOCATION"))
     ]
-    at_desk = await office.http.get(f"{OFFICE}/orders/{order_id}")
-    values = soup_of(at_desk.text).select("[name=until], [name=note], [name=address]")
     return {
         f"page of the {name}": await _read(office.buyer, f"/frontrow/orders/{order_id}"),
         f"calendar of the {name}": lines,
-        f"notes of the {name}": [each.get("value") or each.get_text() for each in values],
+        f"notes of the {name}": await _values(office, f"/orders/{order_id}", _NOTES),
     }
 
 
@@ -152,6 +173,18 @@ async def _quotes(office, show):
     return answers
 
 
+async def _quotes_at_desk(office, show):
+    """The desk also answers while nothing is sold online."""
+    hall = await shows.read_hall(office, show)
+    await office.see(f"{show.path}/sell")
+    reduction = show.typed["reduction"] if show.typed["has reduction"] else ""
+    answers = {}
+    for code in ("", *show.vouchers):
+        fields = {"quote": "1", "seat": [hall.seats["A1"], hall.seats["B1"]], "for_all": reduction, "voucher": code}
+        answers[f"desk with {code}"] = await office.ask_here("[name=method]", fields)
+    return answers
+
+
 def _plain(value, names):
     """A document without ids. Categories appear by their names, because the office makes up their codes."""
     if isinstance(value, list):
@@ -162,8 +195,8 @@ def _plain(value, names):
     return plain | ({"tier": names[value["tier"]]} if "tier" in value else {})
 
 
-async def _read(browser, address):
-    return _words((await browser.get(address)).text, "main")
+async def _read(browser, address, selector="main"):
+    return _words((await browser.get(address)).text, selector)
 
 
 def _words(html, selector):

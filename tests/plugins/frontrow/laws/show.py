@@ -43,6 +43,7 @@ FIRST = {
     "seats in row A": 4,
     "label of row A": "A",
     "label of row C": "C",
+    "has gallery": False,
     "has reduction": True,
     "reduction": "Child",
     "reduced front": "10.00",
@@ -61,6 +62,7 @@ FIRST = {
     "is checked in": False,
     "reservation's until": "2030-06-01T10:00",
     "reservation's note": "",
+    "fate of the reservation": None,
     "organiser's name": "The Players",
     "organiser's address": "2 Stage Door",
     "organiser's email": "box@example.org",
@@ -168,6 +170,7 @@ def plan_of(show):
     typed = show.typed
     prices = {"front": typed["price of front"], "back": typed["price of back"], "box": "40", "side": "15"}
     prices |= {"balcony": "25"} if typed["has balcony"] else {}
+    prices |= {"gallery": "9"} if typed["has gallery"] else {}
     names = {code: code.title() for code in prices} | {"front": typed["name of front"]}
     tiers = [{"code": code, "name": names[code], "price": int(Decimal(price) * 100)} for code, price in prices.items()]
 
@@ -180,6 +183,7 @@ def plan_of(show):
         row("B", typed["category of row B"], 2),
         row(typed["label of row C"], "box", 3),
         row("D", "side", 4),
+        *([row("E", "gallery", 5)] if typed["has gallery"] else []),
     ]
     floor = {"name": "Floor", "tier": typed["category of the floor"], "capacity": typed["places on the floor"], "y": 7}
     return {
@@ -311,3 +315,14 @@ async def _take_orders(office, show):
         await office.fill_here(".check-in button", {})
     reservation = part(typed, "reservation's ") | {"seat": hall.seats["C4"], "method": "reserved", "name": "Choir"}
     show.reservation_id = await sell(office, show, reservation)
+    if typed["fate of the reservation"]:
+        await settle_reservation(office, show)
+
+
+async def settle_reservation(office, show):
+    fields = {
+        "invoiced": {"bill_to": "6 Church Lane", "terms": "By transfer"},
+        "on account": {"on_account": "yes"},
+        "paid": {"method": "terminal"},
+    }[show.typed["fate of the reservation"]]
+    await office.fill(f"/orders/{show.reservation_id}", f"[name={next(iter(fields))}]", fields)

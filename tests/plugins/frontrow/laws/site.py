@@ -68,7 +68,8 @@ class Organiser(Visitor):
             self, soup.find(id=control["form"]) if control.has_attr("form") else control.find_parent("form")
         )
         action = control.get("formaction") or form.tag.get("action") or self.page.url.path
-        data = {name: value for name, value in (form.values | fields).items() if value is not None}
+        pressed = {control["name"]: control["value"]} if control.has_attr("formaction") else {}
+        data = {name: value for name, value in (form.values | pressed | fields).items() if value is not None}
         self.page = await self.http.post(action, data=data, files=files)
         assert self.page.status_code < 500, self.text
         faults = self.soup.select(".notice-fault, .field-error") if self.page.is_error else []
@@ -78,6 +79,24 @@ class Organiser(Visitor):
             # The office asks before money moves.
             await self.fill_here("main form[method=post] button", {})
         self._typed_fields.setdefault(httpx.URL(action).path.removeprefix(OFFICE), set()).update(fields, files or ())
+
+    async def ask_here(self, selector, fields):
+        """Send a form as the page's script does, and stay on the page. Returns the answer's document."""
+        page = self.page
+        if self.soup.select_one(selector) is None:
+            return None
+        await self.fill_here(selector, fields)
+        answer, self.page = self.page, page
+        return answer.json()
+
+    async def save_plan(self, venue_id, plan):
+        """Save a seat plan as its editor does."""
+        await self.see(f"/plans/{venue_id}")
+        editor = self.soup.select_one("[data-revision]")
+        headers = {"x-form-token": editor["data-token"]}
+        address = f"{OFFICE}/plans/{venue_id}?revision={editor['data-revision']}"
+        answer = await self.http.post(address, json=plan, headers=headers)
+        assert answer.is_success, answer.text
 
     async def order(self, method, path, document=None):
         """Call the API as an administrator."""

@@ -39,6 +39,11 @@ class Step:
         if self.fact == "repeat":
             # The test goes on with the repeat. The vouchers of one performance stay behind.
             after = typed | {"starts_at": self.value, "state": "draft", "has own vouchers": False}
+        if after["desk_only"]:
+            # The tick takes the place of a limit per online order, whose field the page then hides.
+            after["per_order_max"] = ""
+        if after == typed:
+            return None
         if after["starts_at"] == _PAST and after["has orders"]:
             # The desk would refuse the twin's reservation.
             return None
@@ -132,6 +137,20 @@ async def _category(fact, place, rows, office, show, before):
     await office.fill(f"{show.path}/prices", "[name=rows]", {"place": place, "rows": rows, "tier": code})
 
 
+async def _capacity(office, show, before):
+    name = f"capacity-{(await shows.read_hall(office, show)).area}"
+    await office.fill(f"{show.path}/places", f"[name={name}]", {name: show.typed["places on the floor"]})
+
+
+async def _plan(office, show, before):
+    await office.save_plan(show.venue_id, shows.plan_of(show))
+    is_gallery_new = show.typed["has gallery"] and not before["has gallery"]
+    fields = {"price-gallery": "9", "tax-gallery": "7"} if is_gallery_new else {}
+    await office.fill(f"{show.path}/places", "[name=by]", fields | {"by": "name"})
+    if before["has gallery"] and not show.typed["has gallery"]:
+        await office.fill(f"{show.path}/prices", "[name=remove][value=gallery]", {"remove": "gallery"})
+
+
 async def _has_reduction(office, show, before):
     name = show.typed["reduction"]
     fields = shows.reduction_fields(show.typed) if show.typed["has reduction"] else {"remove": name}
@@ -140,6 +159,11 @@ async def _has_reduction(office, show, before):
 
 async def _reduction(fact, name, office, show, before):
     await office.fill(f"{show.path}/prices", "[name=was]", {name: show.typed[fact], "was": before["reduction"]})
+
+
+async def _desk_only(office, show, before):
+    fields = {name: show.typed[name] for name in ("desk_only", "per_order_max")}
+    await office.fill(f"{show.path}/prices", "[name=was]", fields | {"was": before["reduction"]})
 
 
 async def _keep_back(office, show, before):
@@ -177,6 +201,10 @@ async def _reservation(name, office, show, before):
     await office.fill(f"/orders/{show.reservation_id}", "[name=until]", fields)
 
 
+async def _fate(office, show, before):
+    await shows.settle_reservation(office, show)
+
+
 async def _setting(fact, page, selector, office, show, before):
     await office.fill(page, selector, {fact.partition("'s ")[2]: show.typed[fact]})
 
@@ -194,6 +222,10 @@ def _has(name):
 
 def _has_first_seats(typed):
     return typed["has orders"] and typed["seats of the order"] == FIRST["seats of the order"]
+
+
+def _has_open_reservation(typed):
+    return typed["has orders"] and not typed["fate of the reservation"]
 
 
 def _can_repeat(typed):
@@ -266,12 +298,19 @@ THEMES = {
         ),
         "is B4 kept back": Fact(_keep_back, (False,)),
     },
+    "places": {
+        "places on the floor": Fact(_capacity, (30, 1)),
+        "seats in row A": Fact(_plan, (6, 2)),
+        "label of row A": Fact(_plan, ("AA",)),
+        "label of row C": Fact(_plan, ("Loge",)),
+        "has gallery": Fact(_plan, (True,)),
+    },
     "reductions": {
-        "has reduction": Fact(_has_reduction, (False,)),
         **_reduced("reduction", "reduction", "Student"),
         **_reduced("reduced front", "reduced-front", "7.00", ""),
         **_reduced("per_order_max", "per_order_max", "1"),
-        **_reduced("desk_only", "desk_only", "yes"),
+        "desk_only": Fact(_desk_only, ("yes",), _has("has reduction")),
+        "has reduction": Fact(_has_reduction, (False,)),
     },
     "orders": {
         **_buyer("name", "Nora Helmer"),
@@ -285,6 +324,9 @@ THEMES = {
         ),
         "reservation's until": Fact(partial(_reservation, "until"), ("2030-07-01T12:00",), _has("has orders")),
         "reservation's note": Fact(partial(_reservation, "note"), ("Pays on Monday.",), _has("has orders")),
+        "fate of the reservation": Fact(
+            _fate, ("invoiced", "on account", "paid"), _has_open_reservation, is_reversible=False
+        ),
     },
     "theatre": {
         **_settings(
