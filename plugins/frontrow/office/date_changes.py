@@ -48,7 +48,8 @@ SELECT event.id, event.name, starts_at, coalesce(time_zone, 'UTC')
 """
 _HOLDERS: Final = "SELECT coalesce(nullif(nth, 0), place_id), holder FROM frontrow.valid_tickets WHERE booking_id = %s"
 _LINK: Final = """
-INSERT INTO frontrow.exchanges (order_id, source_id, first_id, tickets, carried, at_provider, has_voucher, voucher_amount)
+INSERT INTO frontrow.exchanges
+       (order_id, source_id, first_id, tickets, carried, at_provider, has_voucher, voucher_amount)
 VALUES (%s, %s, %s, %s, %s, %s, %s, %s)
 """
 # Release 0.1.4 frees the voucher of an order that has ended, although the new tickets still have the discount.

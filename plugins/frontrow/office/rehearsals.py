@@ -128,7 +128,7 @@ class Rehearsals:
         return await self._list(_NEEDS_CORRECTION)
 
     async def remove(self, actor: str) -> int:
-        """Delete all rehearsals, put their places back on sale and free their doors' lists. Returns the number of orders."""
+        """Delete all rehearsals, and free their places and their doors' lists. Returns the number of orders."""
         removed = 0
         for first_id in _purchases(await self.removable()):
             removed += await _with_retries(partial(self._remove_purchase, first_id, actor))

@@ -21,7 +21,8 @@ _RANDOM_CHARS: Final = 10
 # A last day that is the day of the voucher's performance is not stored, so that it moves with the performance.
 _CREATE: Final = """
 WITH performance AS (
-    SELECT (SELECT (starts_at AT TIME ZONE time_zone)::date FROM frontrow.performances WHERE event_id = %(event_id)s) AS day
+    SELECT (SELECT (starts_at AT TIME ZONE time_zone)::date
+              FROM frontrow.performances WHERE event_id = %(event_id)s) AS day
 )
 INSERT INTO frontrow.vouchers (code, percent, amount, currency, uses_max, event_id, series_id, note,
                                last_day, is_until_performance)

@@ -23,7 +23,8 @@ REFUSALS: Final = {
 }
 
 LAST_DAY: Final = """
-CASE WHEN is_until_performance THEN (performance.starts_at AT TIME ZONE performance.time_zone)::date ELSE last_day END"""
+CASE WHEN is_until_performance THEN (performance.starts_at AT TIME ZONE performance.time_zone)::date
+     ELSE last_day END"""
 """SQL for the last day of a voucher, in a query that has its `performance`. NULL means no limit."""
 
 _FIND: Final = f"""
@@ -62,7 +63,7 @@ Insert = Callable[[Any, int], Awaitable[Order | None]]
 
 @dataclass(frozen=True, slots=True)
 class Redeemed:
-    """An order's part of the voucher of its purchase. It outlasts the voucher's last day, and its being switched off."""
+    """An order's part of the voucher of its purchase. It stays when the voucher expires or is switched off."""
 
     part: Discount
     applies: bool

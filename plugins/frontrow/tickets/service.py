@@ -87,7 +87,9 @@ def open_tickets(
         )
         if buyer[1] and details.get("is_under_way") and "confirmed@" not in order.steps:
             paying = news_while_paying(kind, {**details, "after": performance.as_told()}, order, buyer[2])
-            return paying and message(kind, booked, buyer, settings.mail_from, url, b"", b"", news=paying)
+            if paying is None:
+                return None
+            return message(kind, booked, buyer, settings.mail_from, url, b"", b"", news=paying)
         if is_outdated or not buyer[1] or (kind in ("tickets", "moved") and not booked.tickets):
             return None
         if kind == "reserved" or not (told := after_exchange(kind, details, order, refunds)):

@@ -119,7 +119,8 @@ VALUES ('Ada', 'create', 9, '{"starts_at": "2031-01-20T20:00:00+00:00"}'), ('Ada
 INSERT INTO frontrow.vouchers (code, percent, event_id, last_day)
 VALUES ('DAY', 10, 8, '2031-01-16'), ('EVE', 10, 8, '2031-01-15'), ('LATER', 10, 9, '2031-01-20');
 INSERT INTO frontrow.rooms (event_id, seed, opens_at, base, since, per_s)
-VALUES (8, 'a', '2030-12-01 10:00Z', 0, '2030-12-01 10:00Z', 1), (9, 'b', '2030-12-01 09:00Z', 0, '2030-12-01 09:00Z', 1)
+VALUES (8, 'a', '2030-12-01 10:00Z', 0, '2030-12-01 10:00Z', 1),
+       (9, 'b', '2030-12-01 09:00Z', 0, '2030-12-01 09:00Z', 1)
 """
 
 
