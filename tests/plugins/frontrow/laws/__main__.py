@@ -43,6 +43,7 @@ def main() -> None:
                 tally.counts["sequences that broke a law" if trial.broken else "sequences that kept the laws"] += 1
                 if trial.broken:
                     print(f"Seed {seed}: {trial.sequence}\n{trial.broken}\n", flush=True)
+            print(f"Checked the seeds up to {seeds[-1]}.", file=sys.stderr)
     print(json.dumps(tally.counts, indent=2, sort_keys=True))
     sys.exit(1 if tally.counts["sequences that broke a law"] else 0)
 

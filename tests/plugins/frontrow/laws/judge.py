@@ -39,6 +39,8 @@ class Trial:
             yield
         except BrokenLawError as error:
             self.broken = error
+        except RefusedError as error:
+            self.broken = BrokenLawError("path", [f"the office refuses what this state should allow: {error}"])
 
 
 async def judge(sequences, around, tally):
@@ -115,10 +117,7 @@ async def _check_hosts(show, office, other_host, tally):
 
 async def _check_path(trial, office, twin_office, tally):
     show = trial.show
-    try:
-        trial.twin = await build(twin_office, show.tag, show.typed)
-    except RefusedError as error:
-        raise BrokenLawError("path", [f"the edits have led to a state that the office refuses: {error}"]) from None
+    trial.twin = await build(twin_office, show.tag, show.typed)
     await _compare_soon(tally, "path", lambda: look(twin_office, trial.twin), lambda: look(office, show))
 
 

@@ -51,10 +51,9 @@ async def buy(office, show):
         await office.order("PUT", f"/events/{show.event_id}/sale", {"state": "open"})
     hall = await shows.read_hall(office, show)
     answers = await _quotes(office, show)
-    seat_id = hall.seats["B2"]
-    fields = {"seat": [hall.seats["A1"], seat_id], "method": "terminal", "name": "Otto"}
+    fields = {"seat": [hall.seats["A1"], hall.seats["B2"]], "method": "terminal", "name": "Otto"}
     if show.typed["has reduction"]:
-        fields[f"reduction-{seat_id}"] = show.typed["reduction"]
+        fields["for_all"] = show.typed["reduction"]
     order_id = await shows.sell(office, show, fields)
     answers |= await _of_order(office, "new order", order_id)
     answers["invoice"] = await eventually(lambda: _invoice(office, order_id))
@@ -119,7 +118,11 @@ async def of_office(office, show):
         answers[tab] = await _read(office.http, f"{OFFICE}{show.path}/{tab}", selector)
     vouchers = await office.http.get(f"{OFFICE}/vouchers")
     rows = _ROW.findall(vouchers.text)
-    return answers | {code: [_words(row, "td") for row in rows if code in row] for code in show.vouchers}
+    answers |= {code: " ".join(_words(row, "td") for row in rows if code in row) for code in show.vouchers}
+    if late := answers.get(f"{show.tag}LATE"):
+        # A performance may move to this voucher's own last day. Typed for the twin, that day means "the performance's".
+        answers[f"{show.tag}LATE"] = late.replace(" Day of the performance", "")
+    return answers
 
 
 def _has_changed_seats(show):
