@@ -39,6 +39,7 @@ class Line:
     def __init__(self, host: RunningHost, capsys: pytest.CaptureFixture[str]) -> None:
         self._host = host
         self._capsys = capsys
+        self.last_remarks = ""
 
     async def run(self, *words: Any, url: str = "") -> tuple[int, str]:
         """`quartet raft lab WORDS`: exit code, and what it printed."""
@@ -48,6 +49,7 @@ class Line:
         given = parser.parse_args(["--url", url or self._host.url, *map(str, words)])
         code = await LAB.run(None, given)  # type: ignore[arg-type]
         captured = self._capsys.readouterr()
+        self.last_remarks = captured.err
         return code, captured.out if code == 0 else captured.err
 
     async def done(self, *words: Any) -> Any:
@@ -168,6 +170,7 @@ async def test_recordings_are_made_told_and_branched(line: Line) -> None:
     assert made["id"] in [one["id"] for one in await line.done("recordings")]
     steps = await line.done("steps", made["id"], "--from", 3, "--limit", 2)
     assert [step["step"] for step in steps] == [4, 5]
+    assert "--from 5 shows any others" in line.last_remarks
     kill = '{"after_ms": 10, "action": "kill", "node": "leader"}'
     branches = [await line.done("branch", made["id"], made["steps"], "--do", kill) for _ in range(2)]
     assert branches[0] == branches[1]
