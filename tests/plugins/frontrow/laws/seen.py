@@ -54,6 +54,7 @@ async def buy(office, show):
     fields = {"seat": [hall.seats["A1"], hall.seats["B2"]], "method": "terminal", "name": "Otto"}
     if show.typed["has reduction"]:
         fields["for_all"] = show.typed["reduction"]
+        fields[f"reduction-{hall.seats['A1']}"] = show.typed["reduced front"] and show.typed["reduction"]
     order_id = await shows.sell(office, show, fields)
     answers |= await _of_order(office, "new order", order_id)
     answers["invoice"] = await eventually(lambda: _invoice(office, order_id))

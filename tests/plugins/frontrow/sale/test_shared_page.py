@@ -116,8 +116,8 @@ async def test_rendered_page_of_a_draft_stays_the_administrators(shop, see):
 
 async def test_crowd_shares_one_read_of_the_draft_state_and_one_of_the_seats(shop, monkeypatch):
     sale, postgres = shop.front_row.sale, shop.front_row.ctx.postgres
-    asked, fetch_value = [], postgres.fetch_value
-    monkeypatch.setattr(postgres, "fetch_value", lambda sql, *more: asked.append(sql) or fetch_value(sql, *more))
+    asked, fetch_one = [], postgres.fetch_one
+    monkeypatch.setattr(postgres, "fetch_one", lambda sql, *more: asked.append(sql) or fetch_one(sql, *more))
     monkeypatch.setattr(drafts, "KNOWN_S", 600)
     sale.drafts.forget(shop.event_id)
     async with trio.open_nursery() as nursery:

@@ -9,7 +9,7 @@ from tests.plugins.frontrow.office.app.reductions_kit import reduce
 COLUMNS = {
     "events": (
         "name venue_id currency stage_x stage_y places_per_buyer_max sale_starts_at seats_planned is_public",
-        "id run_id trial_id created_at state sale_ends_at revision places_per_buyer_before sample is_sample",
+        "id run_id trial_id created_at state sale_ends_at revision layout places_per_buyer_before sample is_sample",
     ),
     "performances": (
         "series_id time_zone place address text picture_id tax_name",
@@ -17,7 +17,7 @@ COLUMNS = {
     ),
     "tiers": ("code name price tax_rate has_tax_rate", "event_id"),
     "reductions": ("tier name price per_order_max", "event_id"),
-    "areas": ("name tier x y capacity", "id event_id sold"),
+    "areas": ("name tier x y capacity has_own_capacity", "id event_id sold"),
     "seats": ("position label is_blocked", "id event_id booking_id is_lent"),
     "rooms": ("opens_with_sale opens_at base since per_s", "event_id seed opened_at entrants_sha256 last_place"),
 }
