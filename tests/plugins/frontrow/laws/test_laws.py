@@ -38,7 +38,8 @@ OTHER_TWINS = {"take_exchange": "difference method", "change_places": "new_seats
 SHRUNK = {
     "a renamed series keeps its vouchers": Sequence({}, [Step("name of the first series", "Autumn season")]),
     "a room follows its sale": Sequence(
-        {"room": WITH_THE_SALE, "sale_starts_at": "2030-11-01T10:00"}, [Step("sale_starts_at", "2030-12-08T10:00")]
+        {"room": WITH_THE_SALE, "sale_starts_at": "2030-11-01T10:00"},
+        [Step("sale_starts_at", "2030-12-08T10:00"), Step("sale_starts_at", "2024-01-01T10:00")],
     ),
     "a performance moves past a voucher's last day": Sequence({}, [Step("starts_at", "2031-04-04T19:00")]),
     "cheaper seats keep a voucher of money": Sequence({}, [Step("seats of the order", ("D1", "D2"))]),
