@@ -25,24 +25,17 @@ from plugins.gateway.core.dialects.relayed import RelayedEvents, stream_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.overridden_requests import overridden_request
-from plugins.gateway.core.reading import (
-    Codec,
-    Malformed,
-    Outgoing,
-    Seed,
-    UpstreamError,
-    Whole,
-    read_whole,
-)
+from plugins.gateway.core.reading import Codec, Malformed, Outgoing, Seed, UpstreamError, read_whole
 from plugins.gateway.core.sse import EventTooLarge
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.usage import CHARACTERS
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.billing import charge_for, cost_so_far, note_unused
 from plugins.gateway.upstream.calls import RELAYED as RELAYED
-from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink, Unused
+from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink
 from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
-from plugins.gateway.upstream.embedding_batches import batches_for, joined_embeddings
+from plugins.gateway.upstream.client_headers import with_client_headers
+from plugins.gateway.upstream.embedding_batches import batches_for, embed_in_batches
 from plugins.gateway.upstream.overriding import overridden_body, overrides_of
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
@@ -72,7 +65,7 @@ class Upstreams:
         """
         attempt = attempt or Attempt(target, trio.current_time(), trio.current_time())
         if batches := batches_for(call, target):
-            return await self._embed(batches, attempt)
+            return await embed_in_batches(call, batches, attempt, self.attempt)
         body = overridden_body(call, target)
         if body is not call.body:
             # A relayed call is not copied, because `_ask` sets its `expects_events`.
@@ -127,7 +120,7 @@ class Upstreams:
         opened: UpstreamResponse | None = None
         began_ns = time.perf_counter_ns()
         try:
-            headers = _headers_of(call, target, outgoing)
+            headers = outgoing.headers
             if target.provider.signer is not None or lease is not None:
                 headers = (*headers, *target.signature(outgoing.path, outgoing.content))
             reply = await self._transport.call(template, outgoing.content, timer, headers)
@@ -165,24 +158,6 @@ class Upstreams:
                 is_retried = before_s in (call.client_timeout_s, timeout_s)
                 raise AttemptFailed(silent if is_retried else replace(silent, verdict="fallback")) from None
             raise AttemptFailed(failure_of(target.provider, error)) from None
-
-    async def _embed(self, batches: list[Call], attempt: Attempt) -> UpstreamResponse:
-        """Ask for one batch after the other. The answer is that of the last, with all embeddings in it."""
-        target = attempt.target
-        wholes: list[Whole] = []
-        for batch in batches:
-            try:
-                opened = await self.attempt(batch, target, attempt)
-            except BaseException:
-                for done, whole in zip(batches, wholes, strict=False):
-                    batch.unused.append(Unused(target, whole.usage, prompt_tokens=done.prompt_tokens))
-                raise
-            assert opened.whole is not None, "embeddings are no stream"
-            wholes.append(opened.whole)
-            attempt.heard_s = trio.current_time()
-            await opened.aclose()
-        opened.whole = joined_embeddings(wholes)
-        return opened
 
 
 def rehearse(call: Call, target: Target) -> None:
@@ -245,13 +220,4 @@ def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], is
         add_cache_markers(outgoing, target.provider.cache_markers)
     if target.provider.vertex is not None:
         return for_vertex(outgoing, call, target, body)
-    return outgoing
-
-
-def _headers_of(call: Call, target: Target, outgoing: Outgoing) -> tuple[tuple[bytes, bytes], ...]:
-    """Headers to add to the target's: the dialect's, plus client headers that are not already set."""
-    if not call.forwarded or target.provider.dialect in ("bedrock", "vertex"):
-        # Unknown betas are errors at both. Bedrock has its own in the body, and `for_vertex` has chosen Vertex AI's.
-        return outgoing.headers
-    taken = {name for name, _ in (*outgoing.headers, *target.provider.headers)}
-    return (*(pair for pair in call.forwarded if pair[0] not in taken), *outgoing.headers)
+    return with_client_headers(outgoing, call, target) if call.forwarded else outgoing

@@ -1,16 +1,21 @@
 """Splits a large embedding request into batches, and joins their results."""
 
 import math
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any
 
+import trio
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.dialects.vertex_embeddings import batch_limit_of
 from plugins.gateway.core.reading import Whole
 from plugins.gateway.core.usage import Usage, estimate_tokens
 from plugins.gateway.providers.targets import Target
-from plugins.gateway.upstream.calls import Call
+from plugins.gateway.upstream.calls import Attempt, Call, Unused
+from plugins.gateway.upstream.response import UpstreamResponse
+
+_Ask = Callable[[Call, Target, Attempt], Awaitable[UpstreamResponse]]
 
 
 def batches_for(call: Call, target: Target) -> list[Call]:
@@ -50,6 +55,25 @@ def _split(texts: list[Any], texts_max: int, bytes_max: float) -> list[list[Any]
         parts[-1].append(text)
         room -= size
     return parts
+
+
+async def embed_in_batches(call: Call, batches: list[Call], attempt: Attempt, ask: _Ask) -> UpstreamResponse:
+    """Ask for one batch after the other. The answer is that of the last, with all embeddings in it."""
+    target = attempt.target
+    wholes: list[Whole] = []
+    for batch in batches:
+        try:
+            opened = await ask(batch, target, attempt)
+        except BaseException:
+            for done, whole in zip(batches, wholes, strict=False):
+                call.unused.append(Unused(target, whole.usage, prompt_tokens=done.prompt_tokens))
+            raise
+        assert opened.whole is not None, "embeddings are no stream"
+        wholes.append(opened.whole)
+        attempt.heard_s = trio.current_time()
+        await opened.aclose()
+    opened.whole = joined_embeddings(wholes)
+    return opened
 
 
 def joined_embeddings(wholes: list[Whole]) -> Whole:
