@@ -14,6 +14,7 @@ from plugins.gateway.admin.change_warnings import sentences_of
 from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.model_rules import Accepted
+from plugins.gateway.core.providers import descriptions
 from plugins.gateway.core.reading import Outgoing
 from plugins.gateway.core.translation.claude_rules import continues_without_thoughts
 from plugins.gateway.core.translation.conversation import Call as ToolCall
@@ -37,6 +38,7 @@ from plugins.gateway.telemetry.counters import Telemetry, in_ms
 ADMIN_OPERATIONS: Final = operations_of(AdminRoutes)
 REQUEST_LOG_OPERATIONS: Final = operations_of(RequestLogRoutes)
 FINISH_REASONS: Final = frozenset({"stop", "length", "tool_calls", "content_filter", "function_call"})
+FORWARDED: Final = {name: each.messages_codec for name, each in descriptions().items() if each.messages_codec}
 PATH: Final = "/v1/realtime"
 KEPT_DAYS: Final = 30
 """The default of `stored_responses.kept`."""

@@ -11,7 +11,8 @@ from plugins.gateway.config.aws import AwsSettings, Signer, secret_of
 from plugins.gateway.config.google import GoogleSettings
 from plugins.gateway.config.part import Part
 from plugins.gateway.config.secret_values import BaseUrl, Header, UrlSecret
-from plugins.gateway.core.catalog import KNOWN, Known
+from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.descriptions import Description
 from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.core.needs import Need
 from plugins.gateway.core.overrides import Overrides, common_name
@@ -93,7 +94,7 @@ class ProviderSettings(Part):
     def first_key(self) -> Secret | None:
         return self.api_key or next(iter(self.api_keys), None)
 
-    def known_by(self, name: str) -> Known | None:
+    def known_by(self, name: str) -> Description | None:
         """The catalog's entry for the provider that has this name.
 
         Configurations had providers named `vertex` before the catalog did. One with an address stays the operator's

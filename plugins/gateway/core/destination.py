@@ -6,9 +6,9 @@ from functools import cached_property
 from typing import Any, Final
 
 from plugins.gateway.core.accepted import accepted_by
+from plugins.gateway.core.families.claude import Claude, claude_of
 from plugins.gateway.core.member_forms import NESTED_NAMES
 from plugins.gateway.core.tables import Path, merged, without_member
-from plugins.gateway.core.translation.claude_models import Claude, claude_of
 from plugins.gateway.core.translation.claude_rules import with_model_fields
 from plugins.gateway.core.translation.converse_requests import is_claude
 from plugins.gateway.core.usage import nested

@@ -1,22 +1,58 @@
-"""The rules that say what one model accepts. `accepted` has the table of them, and `fitting` applies them."""
+"""The rules that say what one model accepts. `accepted` finds a model's rules, and `fitting` applies them."""
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, replace
 from functools import cached_property
 from typing import Any, Final, Literal
 
+from plugins.gateway.core.descriptions import ChatVariant
 from plugins.gateway.core.needs import Need
+from plugins.gateway.core.providers import described
 from plugins.gateway.core.translation.namespaces import all_tools
 
 OpenAiApi = Literal["chat", "responses"]
 BOTH: Final[tuple[OpenAiApi, ...]] = ("chat", "responses")
-ChatVariant = Literal["groq", "mistral", "together", "deepseek"]
-"""Providers whose Chat Completions differ from OpenAI's in the structure of messages and tools."""
 Trait = Literal[
-    "claude", "thinks_beyond_limit", "costly_pictures", "hears_answers", "uncounted_searches", "no_chat_tools"
+    # It checks the signatures of earlier thoughts, and writes to its prompt cache only on request.
+    "claude",
+    # The limit on tokens does not cover reasoning.
+    "thinks_beyond_limit",
+    # It counts a picture 33 times as high as others do.
+    "costly_pictures",
+    # Its input includes the sound of its earlier answers, which a request names only by id.
+    "hears_answers",
+    # Its usage lacks the searches that it charges for.
+    "uncounted_searches",
+    # While it reasons, it takes tools only in Responses.
+    "no_chat_tools",
+    # It may ignore `stream`, and answer with JSON or text.
+    "never_streams",
 ]
-"""A fact about a model that its bill or its history depends on. The rows of `accepted` explain each."""
+"""A fact about a model that its bill, its history or its route depends on."""
+
+# Groups of names that the descriptions share.
+PENALTIES: Final = ("presence_penalty", "frequency_penalty")
+SAMPLING: Final = ("temperature", "top_p", *PENALTIES)
+THREE_EFFORTS: Final = ("low", "medium", "high")
+OLD_MAX_TOKENS: Final = {"max_completion_tokens": "max_tokens"}
+NEWER_HINTS: Final = (
+    *("stream_options", "store", "safety_identifier", "verbosity", "web_search_options"),
+    *("prompt_cache_retention", "prompt_cache_options"),
+)
+"""Hints of OpenAI's that the variants of its API lack."""
+NEWER_FEATURES: Final = ("audio", "modalities", "moderation")
+"""Features of OpenAI's that the variants of its API lack."""
+CACHE_MARKERS: Final = ("cache_control", "prompt_cache_breakpoint")
+REASONING: Final = ("reasoning_content", "reasoning")
+OF_OTHERS: Final = ("extra_content", "reasoning_details", "executed_tools", "provider_specific_fields")
+OF_ANSWERS: Final = (
+    *("refusal", "annotations", "audio", "index", "parsed", "parsed_arguments"),
+    *(*OF_OTHERS, *CACHE_MARKERS),
+)
+"""Members that clients send back with the conversation, from an answer of any provider."""
+
+_ADDING_UP: Final = ("dropped", "dropped_thinking", "dropped_of_messages", "refused", "hosted_tools")
 _MARKS_OF_STRUCTURE: Final = (b'"type"', b'"tool_calls"', b'"developer"', b'"name"', b'"stop"', b"null")
 """A conversation of plain texts has none of these."""
 _CAMEL_CASE: Final = {
@@ -69,9 +105,25 @@ class Accepted:
     """Members for the requests that the gateway writes itself."""
     reasoning_member: str = ""
     """The name under which it takes earlier reasoning back, if it takes only one of the two usual names."""
-    variant: ChatVariant | None = None
+    variant: str | None = None
+    """The provider whose `chat_variant` it speaks. `accepted_by` sets this."""
     hosted_tools: tuple[str, ...] = ()
     """Types of tools that the provider runs itself. A Responses request with one of them is not translated."""
+
+    def plus(self, other: "Accepted") -> "Accepted":
+        """These rules with the other's. Lists of names and `lacks` add up, and any other given value replaces ours."""
+        changes: dict[str, Any] = {"lacks": self.lacks | other.lacks}
+        for name in _ADDING_UP:
+            changes[name] = getattr(self, name) + getattr(other, name)
+        defaults = Accepted()
+        for each in fields(self):
+            if getattr(other, each.name) != getattr(defaults, each.name):
+                changes.setdefault(each.name, getattr(other, each.name))
+        return replace(self, **changes)
+
+    @cached_property
+    def chat_variant(self) -> ChatVariant | None:
+        return described(self.variant or "").chat_variant
 
     def has_hosted_tool(self, body: Mapping[str, Any]) -> bool:
         """Whether a Responses request has one of the `hosted_tools`."""
@@ -91,8 +143,7 @@ class Accepted:
             *self.dropped_values,
             *(("reasoning_effort", "reasoning") if self.efforts is not None else ()),
             *(("reasoning_content", "reasoning") if self.reasoning_member else ()),
-            # The order of roles matters there.
-            *(("assistant",) if self.variant == "mistral" else ()),
+            *(self.chat_variant.marks if self.chat_variant else ()),
         )
         quoted = tuple(b'"%b"' % name.encode() for each in dict.fromkeys(given) for name in spellings_of(each))
         return (*_MARKS_OF_STRUCTURE, *quoted) if self.variant else quoted

@@ -8,13 +8,11 @@ import re
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple, TypeGuard
 
-from plugins.gateway.core.usage_fields import ANTHROPIC, CONVERSE, GEMINI, OPENAI, unknown_counts
+from plugins.gateway.core.usage_fields import ANTHROPIC, CONVERSE, GEMINI, openai_members, unknown_counts
 
 BYTES_PER_TOKEN: Final = 4
 """The usual rule of thumb for English text."""
 NANO: Final = 1_000_000_000
-TICKS_PER_NANO_USD: Final = 10
-"""xAI counts 10¹⁰ ticks per dollar."""
 _PLAIN: Final = frozenset({"prompt_tokens", "completion_tokens", "total_tokens"})
 _OF_INPUT: Final = re.compile(r"(input|prompt|cache|connector|citation).*tokens$")
 """Finds the names of counts that belong to the input."""
@@ -166,24 +164,22 @@ def usage_of_openai(document: Any) -> Usage | None:
     details = _first_table(document, "prompt_tokens_details", "input_tokens_details", "input_token_details")
     spent = _first_table(document, "completion_tokens_details", "output_tokens_details", "output_token_details")
     given, made = _count(given), _count(document.get("completion_tokens", document.get("output_tokens")))
-    # Together has these two beside the totals. DeepSeek and Mistral have their own names for the cached tokens.
+    members = openai_members()
+    # Some servers have these two beside the totals.
     thoughts = _count(spent.get("reasoning_tokens") or document.get("reasoning_tokens"))
-    cached = (
-        details.get("cached_tokens")
-        or document.get("cached_tokens")
-        or document.get("prompt_cache_hit_tokens")
-        or document.get("num_cached_tokens")
-    )
+    cached = details.get("cached_tokens") or _first_given(document, members.cached)
     if thoughts and (thoughts > made or document.get("total_tokens") == given + made + thoughts):
-        # xAI counts reasoning outside `completion_tokens`.
+        # Some servers count reasoning outside `completion_tokens`.
         made += thoughts
     written = _count(details.get("cache_write_tokens"))
     kinds = _media_kinds(details, spent, _first_table(details, "cached_tokens_details"))
-    if (seconds := document.get("seconds") or document.get("prompt_audio_seconds")) and _is_amount(seconds):
+    if (seconds := _first_given(document, members.seconds)) and is_amount(seconds):
         kinds += ((MILLISECONDS, _count(seconds * 1000)),)
-    cost, tier, unknown = _cost_of(document), tier_of(document.get("service_tier")), unknown_counts(document, OPENAI)
+    cost = _cost_of(document)
+    tier = tier_of(document.get("service_tier"))
+    unknown = unknown_counts(document, members.known)
     usage = Usage(given, made, _count(cached), False, written, thoughts, cost, kinds, tier, unknown=unknown)
-    # Mistral counts sound in seconds, and adds its tokens to the total.
+    # A server that counts sound in seconds adds its tokens to the total.
     return usage if seconds else _up_to_total(usage, document)
 
 
@@ -345,19 +341,15 @@ class Price:
 
 
 def _cost_of(usage: dict[str, Any]) -> int | None:
-    """The cost that xAI reports in ticks, or OpenRouter and Perplexity in dollars."""
-    if _is_amount(ticks := usage.get("cost_in_usd_ticks")):
-        return round(ticks / TICKS_PER_NANO_USD)
-    if "cost" not in usage or not _is_amount(usd := nested(usage, "cost", "total_cost") or usage["cost"]):
-        return None
-    if usage.get("is_byok"):
-        # With the operator's own key behind OpenRouter, `cost` is only the fee.
-        upstream = (usage.get("cost_details") or {}).get("upstream_inference_cost")
-        return round((usd + upstream) * NANO) if _is_amount(upstream) else None
-    return round(usd * NANO)
+    """The cost that the provider reports, in nano-dollars."""
+    for name, read in openai_members().costs.items():
+        if name in usage and (cost := read(usage)) is not None:
+            return cost
+    return None
 
 
-def _is_amount(value: Any) -> TypeGuard[float]:
+def is_amount(value: Any) -> TypeGuard[float]:
+    """Whether a value is a finite number that is not negative."""
     return isinstance(value, int | float) and 0 <= value < math.inf
 
 
@@ -379,6 +371,13 @@ def _tables(value: Any) -> list[dict[str, Any]]:
     return [each for each in value if isinstance(each, dict)] if isinstance(value, list) else []
 
 
+def _first_given(document: dict[str, Any], names: tuple[str, ...]) -> Any:
+    for name in names:
+        if found := document.get(name):
+            return found
+    return None
+
+
 def _first_table(document: dict[str, Any], *names: str) -> dict[str, Any]:
     for name in names:
         if (found := document.get(name)) and isinstance(found, dict):
@@ -393,4 +392,4 @@ def _kinds(**counts: Any) -> tuple[tuple[str, int], ...]:
 def _count(value: Any) -> int:
     if type(value) is int:
         return value if value > 0 else 0
-    return int(value) if value and _is_amount(value) else 0
+    return int(value) if value and is_amount(value) else 0

@@ -3,16 +3,19 @@
 Each set has the members that `usage` reads, then those that cost nothing more: totals, their parts, and timings.
 """
 
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import cache
 from typing import Any, Final
+
+from plugins.gateway.core.providers import descriptions
 
 OPENAI: Final = frozenset(
     {"prompt_tokens", "completion_tokens", "input_tokens", "output_tokens", "reasoning_tokens", "cache_write_tokens"}
     | {"prompt_tokens_details", "completion_tokens_details", "input_tokens_details", "output_tokens_details"}
     | {"input_token_details", "output_token_details", "cached_tokens_details", "cache_write_tokens_details"}
-    | {"cached_tokens", "prompt_cache_hit_tokens", "num_cached_tokens", "audio_tokens", "image_tokens", "video_tokens"}
-    | {"seconds", "prompt_audio_seconds", "cost_in_usd_ticks"}
+    | {"cached_tokens", "audio_tokens", "image_tokens", "video_tokens", "seconds"}
     | {"total_tokens", "text_tokens", "accepted_prediction_tokens", "rejected_prediction_tokens", "ttl_30m_tokens"}
-    | {"prompt_cache_miss_tokens", "request_count", "queue_time", "prompt_time", "completion_time", "total_time"}
 )
 ANTHROPIC: Final = frozenset(
     {"input_tokens", "output_tokens", "cache_read_input_tokens", "cache_creation_input_tokens", "iterations"}
@@ -31,6 +34,30 @@ CONVERSE: Final = frozenset(
 )
 _NO_COUNTS: Final = ("cost", "_ms", "_time", "_duration", "latency", "_per_sec", "_per_second")
 """The endings of members that hold money or a speed."""
+
+
+@dataclass(frozen=True, slots=True)
+class OpenAiMembers:
+    """The members of OpenAI's `usage` with those that any provider adds. `UsageForm` explains the fields."""
+
+    known: frozenset[str]
+    cached: tuple[str, ...]
+    seconds: tuple[str, ...]
+    costs: Mapping[str, Callable[[dict[str, Any]], int | None]]
+    chunk_members: tuple[str, ...]
+
+
+@cache
+def openai_members() -> OpenAiMembers:
+    forms = [each.usage for each in descriptions().values() if each.usage is not None]
+    added = [name for form in forms for name in (*form.cached, *form.seconds, *form.free, *form.costs)]
+    return OpenAiMembers(
+        known=OPENAI.union(added),
+        cached=("cached_tokens", *(name for form in forms for name in form.cached)),
+        seconds=("seconds", *(name for form in forms for name in form.seconds)),
+        costs={name: read for form in forms for name, read in form.costs.items()},
+        chunk_members=tuple(form.chunk_member for form in forms if form.chunk_member),
+    )
 
 
 def unknown_counts(usage: dict[str, Any], known: frozenset[str]) -> tuple[str, ...]:

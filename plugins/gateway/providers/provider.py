@@ -14,9 +14,11 @@ from plugins.gateway.config.aws import Signer
 from plugins.gateway.config.settings import ProviderSettings, access_to_bedrock
 from plugins.gateway.config.vertex import VertexAccess, access_to_vertex
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.descriptions import Description
 from plugins.gateway.core.dialects.anthropic import VERSION
 from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.core.errors import Failure, failure_of_status
+from plugins.gateway.core.providers import described
 from plugins.gateway.core.redaction import redacted, secrets_in_url
 from plugins.gateway.providers.credentials import BaseLease
 from plugins.gateway.providers.google_lease import GoogleLease
@@ -70,8 +72,11 @@ class Provider:
         default_factory=lambda: TTLCache(_REFUSED_BETAS_MAX, _REFUSED_BETA_S), compare=False, repr=False
     )
     """The betas of Claude that Vertex AI has recently refused."""
+    described: Description = field(init=False, compare=False, repr=False)
+    """The description of `known_as`."""
 
     def __post_init__(self) -> None:
+        self.described = described(self.known_as)
         self.accounts = self.accounts or (Account(self.name, self.key),)
 
     @property

@@ -26,7 +26,6 @@ from plugins.gateway.core.accepted import BOTH, Accepted, Trait, accepted_by, is
 from plugins.gateway.core.breaker import Breaker
 from plugins.gateway.core.callers import Caller
 from plugins.gateway.core.catalog import KNOWN
-from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.dialects.relayed import PATHS as MEDIA_PATHS
 from plugins.gateway.core.dialects.rerank import PATH as RERANK
 from plugins.gateway.core.dialects.table import Dialect, codec_of, dialect_of
@@ -117,7 +116,7 @@ class Target:
         dialect = self.provider.dialect if endpoint == "embeddings" else self.dialect
         if self.provider.responses == "chat":
             return codec_of(dialect, endpoint, ("chat",))
-        own = FORWARDED.get(self.provider.known_as) if body and endpoint == "messages" else None
+        own = self.provider.described.messages_codec if body and endpoint == "messages" else None
         lacks = self.accepted.lacks if own and self.accepted else None
         if own and self.provider.dialect == "openai" and not (body and lacks and lacks & needs_of(body)):
             return own

@@ -13,7 +13,6 @@ import trio
 
 from host.api import clock_of
 from plugins.gateway.core.counting import COUNTED
-from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.estimate import output_limit
 from plugins.gateway.core.generated import generated_bytes
 from plugins.gateway.core.reading import Malformed, UpstreamError
@@ -214,7 +213,7 @@ def _estimate(call: Call, cut: Unused) -> Usage:
     target, reported = cut.target, cut.reported
     # Messages streams report one token at their start, and the rest at their end.
     is_messages = target.dialect in ("anthropic", "bedrock") or (
-        call.endpoint == "messages" and target.provider.known_as in FORWARDED
+        call.endpoint == "messages" and target.provider.described.messages_codec is not None
     )
     if reported is not None and reported.output_tokens and not is_messages:
         return reported

@@ -18,10 +18,10 @@ from plugins.gateway.core.estimate import (
     output_limit,
     weigh_request,
 )
+from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.media_tokens import AUDIO_TOKENS_PER_S
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.prompt_blocks import ASKS_TO_CACHE, NAMES_AN_HOUR, cache_markers
-from plugins.gateway.core.translation.claude_models import claude_of
 from plugins.gateway.core.translation.claude_rules import asked_in, settled, with_model_fields
 from plugins.gateway.core.translation.conversation import Reasoning
 from plugins.gateway.core.usage import (

@@ -3,8 +3,8 @@
 from typing import Any, Final
 
 from plugins.gateway.core.dialects.foreign_history import blocks_of
+from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.tables import with_member, without_member
-from plugins.gateway.core.translation.claude_models import claude_of
 from plugins.gateway.core.translation.claude_rules import SAMPLING, asked_in, continues_without_thoughts, settled
 from plugins.gateway.core.translation.conversation import Result, Thought, Turn
 from plugins.gateway.core.usage import nested

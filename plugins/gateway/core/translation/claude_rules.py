@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from plugins.gateway.core.translation.claude_models import MAX_TOKENS, Claude, claude_of
+from plugins.gateway.core.families.claude import MAX_TOKENS, Claude, claude_of
 from plugins.gateway.core.translation.conversation import Conversation, Reasoning, Result, Thought, Turn
 from plugins.gateway.core.translation.efforts import EFFORTS, adaptive, budget_of, effort_of, is_thinking
 from plugins.gateway.core.usage import nested

@@ -3,7 +3,7 @@
 import re
 from typing import Any, Final
 
-from plugins.gateway.core.translation.claude_models import claude_of
+from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.translation.conversation import Reasoning
 
 EFFORTS: Final = ("none", "minimal", "low", "medium", "high", "xhigh", "max")

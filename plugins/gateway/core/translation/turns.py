@@ -5,15 +5,14 @@ from bisect import insort
 from collections import Counter
 from typing import Final, cast
 
+from plugins.gateway.core.families import gemini
 from plugins.gateway.core.translation.conversation import Call, Part, Result, Text, Thought, Turn
 from plugins.gateway.core.usage import nested
 
 BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9])(?!\d)")
 """These models refuse their own thoughts once the instructions or the tools have changed."""
-STRICT_GEMINI: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|flash(-lite)?-latest)"
-"""The models with the rules of Google's page "What's new in Gemini 3.6 Flash", and the aliases that lead to them."""
 _WITHOUT_OWN_PARTS: Final = ("gemini-1", "gemini-2.0", "gemma")
-_WITHOUT_PREFILL: Final = re.compile(rf"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)|{STRICT_GEMINI}")
+_WITHOUT_PREFILL: Final = re.compile(rf"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)|{gemini.STRICT}")
 
 
 def paired(turns: list[Turn]) -> list[Turn]:

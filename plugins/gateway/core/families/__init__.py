@@ -1,0 +1,14 @@
+"""One module per family of models, each with a `FAMILY`. Translation imports a family's further facts by their names.
+
+A family's patterns also match its later versions, which get the rules of the newest known one.
+"""
+
+from functools import cache
+
+from plugins.gateway.core.descriptions import Family, records_in
+
+
+@cache
+def families() -> tuple[Family, ...]:
+    """All families. No model belongs to two, so their order means nothing."""
+    return tuple(records_in(__name__, "FAMILY").values())

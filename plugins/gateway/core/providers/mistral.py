@@ -1,0 +1,121 @@
+"""Mistral. It refuses every member that it does not know (422), and a temperature above 1.5."""
+
+import re
+from hashlib import sha256
+from typing import Any, Final
+
+from plugins.gateway.core.chat_fitting import calls_in, functions_in, lacking
+from plugins.gateway.core.descriptions import (
+    ChatVariant,
+    Description,
+    Rule,
+    UsageForm,
+    Wording,
+)
+from plugins.gateway.core.dialects.foreign_history import blocks_of
+from plugins.gateway.core.model_rules import (
+    NEWER_FEATURES,
+    NEWER_HINTS,
+    OF_ANSWERS,
+    OLD_MAX_TOKENS,
+    REASONING,
+    Accepted,
+)
+from plugins.gateway.core.translation.conversation import media_at, url_of
+
+ID_LENGTH: Final = 9
+_ID: Final = re.compile(rf"[a-zA-Z0-9]{{{ID_LENGTH}}}")
+"""It refuses every other id of a tool call."""
+_AFTER_RESULTS: Final = {"role": "assistant", "content": "OK"}
+"""It refuses a user's message directly after a tool's. Agents send that order all the time."""
+_CHAT_TYPE: Final = "mistralai.client.models.ChatCompletionRequest"
+_REASONING_GUIDE: Final = "docs.mistral.ai/capabilities/reasoning"
+
+
+def _fit_chat(body: dict[str, Any], left_out: list[str]) -> None:
+    for function in functions_in(body):
+        function.setdefault("parameters", {"type": "object", "properties": {}})
+    schema = (body.get("response_format") or {}).get("json_schema") or {}
+    if schema.get("strict") is None:
+        schema.pop("strict", None)
+    kept: list[dict[str, Any]] = []
+    for message in body["messages"]:
+        _fit_message(message, left_out)
+        before = kept[-1].get("role") if kept else None
+        if message.get("role") == "system" and before not in (None, "system"):
+            # It refuses instructions after an answer and as the last message. Claude Code sends both.
+            message["role"] = "user"
+        if message.get("role") == "user" and before == "tool":
+            kept.append(_AFTER_RESULTS)
+        if message.get("role") != "assistant" or message.get("content") or calls_in(message):
+            kept.append(message)
+    body["messages"] = kept
+
+
+def _fit_message(message: dict[str, Any], left_out: list[str]) -> None:
+    if message.get("role") == "function":
+        raise lacking("a message of the role 'function'", "unsupported_content", "messages")
+    if message.get("role") != "tool" and message.pop("name", None):
+        left_out.append("messages.name")
+    for holder, member in ((message, "tool_call_id"), *((call, "id") for call in calls_in(message))):
+        if member in holder and not _ID.fullmatch(holder[member]):
+            holder[member] = sha256(holder[member].encode()).hexdigest()[:ID_LENGTH]
+    for part in blocks_of(message):
+        if isinstance(part.get("input_audio"), dict):
+            part["input_audio"] = part["input_audio"]["data"]
+        file = part.pop("file", None)
+        if file and file.get("file_id"):
+            part["file_id"] = file["file_id"]
+        elif file:
+            part |= {"type": "document_url", "document_url": url_of(media_at("file", file["file_data"]))}
+
+
+DESCRIPTION: Final = Description(
+    dialect="openai",
+    base_url="https://api.mistral.ai/v1",
+    key_variable="MISTRAL_API_KEY",
+    prefixes=("mistral-", "codestral-", "ministral-"),
+    position=70,
+    source=_CHAT_TYPE,
+    accepted=Accepted(
+        renamed=OLD_MAX_TOKENS | {"seed": "random_seed", "dimensions": "output_dimension"},
+        dropped=(*NEWER_HINTS, "user"),
+        refused=(*NEWER_FEATURES, "logit_bias", "functions", "function_call"),
+        dropped_values={"service_tier": ("default", "flex", "scale", "ultrafast")},
+        dropped_of_messages=(*OF_ANSWERS, *REASONING, "function_call"),
+        thinks=True,
+        apis=("chat",),
+        limited={"temperature": 1.5},
+    ),
+    rules=(
+        Rule(
+            models=r"mistral-(small|medium)(?!-2[345])",
+            accepted=Accepted(efforts=("none", "high")),
+            source=_REASONING_GUIDE,
+        ),
+        Rule(
+            models=r"(open-|labs-)?(mistral|ministral|magistral|codestral|devstral|pixtral)",
+            accepted=Accepted(efforts=()),
+            source=_REASONING_GUIDE,
+        ),
+    ),
+    has_own_engine=True,
+    chat_variant=ChatVariant(
+        fit=_fit_chat,
+        # The order of roles matters.
+        marks=("assistant",),
+        source=f"{_CHAT_TYPE}, and its 400 for ids and for the order of roles",
+    ),
+    further_members=(),
+    wordings=(
+        Wording(meaning="not_found", words=r"invalid[_ ]model", source="Its 400"),
+        Wording(meaning="unsupported", words=r"extra_forbidden", source="Its 422"),
+    ),
+    usage=UsageForm(
+        cached=("num_cached_tokens",),
+        free=("request_count",),
+        seconds=("prompt_audio_seconds",),
+        source="mistralai.client.models.UsageInfo, and recorded answers",
+    ),
+    otel_name="mistral_ai",
+)

@@ -1,0 +1,31 @@
+"""Ollama, on the operator's own machine."""
+
+from typing import Final
+
+from plugins.gateway.core.descriptions import Description, InLiteLlm, Wording
+from plugins.gateway.core.model_rules import OLD_MAX_TOKENS, Accepted
+
+DESCRIPTION: Final = Description(
+    dialect="openai",
+    base_url="http://127.0.0.1:11434/v1",
+    key_variable="",
+    position=140,
+    source="Ollama 0.24, which ignores `max_completion_tokens`",
+    default_tag=":latest",
+    accepted=Accepted(renamed=OLD_MAX_TOKENS),
+    has_own_engine=True,
+    further_members=("reasoning",),
+    wordings=(
+        Wording(
+            meaning="context_length", words=r"exceeds the context length", source="Its 400 for a long text to embed"
+        ),
+        Wording(meaning="unsupported", words=r"missing data required for image", source="Its 500"),
+    ),
+    litellm=InLiteLlm(
+        names=("ollama_chat",),
+        needs_key=False,
+        needs_v1=True,
+        # LiteLLM uses Ollama's own API. Its OpenAI API, which the gateway uses, ignores other parameters.
+        parameters=("seed", "stop", "frequency_penalty", "presence_penalty", "response_format", "dimensions"),
+    ),
+)

@@ -1,0 +1,130 @@
+"""OpenAI. Azure shares the rules that have public names here."""
+
+from typing import Final
+
+from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, TraitRule, Wording
+from plugins.gateway.core.families import gpt
+from plugins.gateway.core.model_rules import OF_OTHERS, REASONING, SAMPLING, THREE_EFFORTS, Accepted
+
+_OF_MESSAGES: Final = (*REASONING, *OF_OTHERS, "index")
+_CHAT_TYPE: Final = "openai.types.chat.CompletionCreateParams"
+_LIMITS: Final = "OpenAI's list of models"
+
+
+def _only_in_responses(efforts: tuple[str, ...] | None) -> Accepted:
+    return Accepted(
+        renamed=gpt.MAX_TOKENS_RENAMED,
+        dropped=SAMPLING,
+        dropped_of_messages=_OF_MESSAGES,
+        efforts=efforts,
+        thinks=True,
+        apis=("responses",),
+    )
+
+
+def _before_reasoning(output_max: int | None) -> Accepted:
+    return Accepted(
+        dropped=("reasoning", "verbosity"), dropped_of_messages=_OF_MESSAGES, efforts=(), output_max=output_max
+    )
+
+
+ONLY_IN_RESPONSES: Final = (
+    Rule(
+        models=r"o\d.*-(pro|deep-research)|gpt-5(\.[12])?-(pro|codex)",
+        accepted=_only_in_responses(efforts=(*THREE_EFFORTS, "xhigh")),
+        source="openai.types.ResponsesModel",
+    ),
+    Rule(
+        models=r"gpt-[\d.]+-(pro|codex)|codex-|computer-use",
+        accepted=_only_in_responses(efforts=None),
+        source="openai.types.ResponsesModel",
+    ),
+)
+OTHER_MODELS: Final = (
+    Rule(
+        models=rf"{gpt.REASONERS}|gpt-(?![34])\d",
+        accepted=Accepted(dropped_of_messages=_OF_MESSAGES),
+        source=_CHAT_TYPE,
+    ),
+    Rule(models=r"(chat)?gpt-[34]", accepted=_before_reasoning(output_max=None), source=_CHAT_TYPE),
+    Rule(models=r"text-embedding-", accepted=Accepted(batch_max=2048), source='OpenAI, "Create embeddings"'),
+)
+TRAITS: Final = (
+    TraitRule(
+        models=r"gpt-([6-9]|1\d)",
+        trait="no_chat_tools",
+        source='Its 400 "Function tools with reasoning_effort are not supported"',
+    ),
+)
+
+DESCRIPTION: Final = Description(
+    dialect="openai",
+    base_url="https://api.openai.com/v1",
+    key_variable="OPENAI_API_KEY",
+    prefixes=(
+        *("gpt-", "o1", "o3", "o4", "chatgpt-"),
+        *("text-embedding-", "whisper-", "tts-", "dall-e-", "omni-moderation"),
+    ),
+    position=10,
+    source="The types of the package openai",
+    rules=(
+        *ONLY_IN_RESPONSES,
+        # They can continue their reasoning only in Responses.
+        Rule(
+            models=gpt.REASONERS,
+            accepted=Accepted(dropped_of_messages=_OF_MESSAGES, apis=("responses", "chat")),
+            source='OpenAI, "Reasoning models"',
+        ),
+        Rule(
+            models=r"gpt-(3\.5-turbo|4-turbo|4o-2024-05)", accepted=_before_reasoning(output_max=4096), source=_LIMITS
+        ),
+        Rule(models=r"(chat)?gpt-4o", accepted=_before_reasoning(output_max=16_384), source=_LIMITS),
+        Rule(models=r"gpt-4\.1", accepted=_before_reasoning(output_max=32_768), source=_LIMITS),
+        *OTHER_MODELS,
+    ),
+    traits=TRAITS,
+    further_members=(),
+    # People give the name `openai` to their own servers.
+    serves_unknown_models=True,
+    stores_responses=True,
+    compacts_responses=True,
+    wordings=(
+        Wording(
+            meaning="too_large",
+            words=r"request too large for .{0,200}per (min|day)",
+            source="Its 429 for a request above the account's whole limit",
+        ),
+        Wording(
+            meaning="quota",
+            words=r"insufficient[ _]quota|credit_balance_exhausted|billing_hard_limit",
+            source="Its error codes",
+        ),
+        Wording(meaning="auth", words=r"incorrect api key|invalid[ _]api[ _]key", source="Its 401"),
+        Wording(meaning="refused", words=r"content_policy_violation", source="Its 400"),
+        Wording(
+            meaning="context_length",
+            words=r"context_length_exceeded|string_above_max_length|maximum context length",
+            source="Its 400",
+        ),
+        Wording(
+            meaning="not_found",
+            words=r"model_not_found|model\b.{0,120}\b(does not exist|not found|has been (deprecated|retired|removed))",
+            source="Its recorded 400 and 404, and the like at other servers",
+        ),
+        Wording(
+            meaning="unsupported",
+            words=r"unsupported[_ ](parameter|value|content)|unknown_parameter|unrecognized request argument",
+            source="Its 400",
+        ),
+        Wording(
+            meaning="unsupported",
+            words=r"does not support|\b(not supported|unsupported|deprecated|not enabled) (for|with|by|on|in) ",
+            source="Its recorded 400, and the like at other servers",
+        ),
+        Wording(meaning="invalid", words=r"'messages': empty array", source="Its 400"),
+    ),
+    litellm=InLiteLlm(
+        names=("text-completion-openai", "custom_openai", "openai_like", "litellm_proxy"),
+        without_address=("litellm_proxy", "openai_like"),
+    ),
+)

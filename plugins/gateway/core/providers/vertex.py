@@ -1,0 +1,20 @@
+"""Google's Vertex AI, which serves Gemini and Claude in their makers' formats."""
+
+from typing import Final
+
+from plugins.gateway.core.descriptions import Description, InLiteLlm, Wording
+
+DESCRIPTION: Final = Description(
+    dialect="vertex",
+    base_url="https://aiplatform.googleapis.com",
+    key_variable="GOOGLE_VERTEX_API_KEY",
+    position=50,
+    source="The packages google-genai and anthropic",
+    key_header=b"x-goog-api-key",
+    wordings=(
+        Wording(meaning="refused", words=r"storage\.objects\.get", source="Its 403 for a bucket that it may not read"),
+    ),
+    otel_name="gcp.vertex_ai",
+    price_list_name="google",
+    litellm=InLiteLlm(names=("vertex_ai", "vertex_ai_beta")),
+)
