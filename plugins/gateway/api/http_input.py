@@ -6,8 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.list_headers import BETA_LISTS
+from plugins.gateway.core.list_headers import items_of as items_of
 
-_LISTS: Final = frozenset({b"anthropic-beta", b"openai-beta", b"cache-control", b"content-encoding"})
+_LISTS: Final = frozenset({*BETA_LISTS, b"cache-control", b"content-encoding"})
 """Headers whose lines form one comma-separated list (RFC 9110 §5.3)."""
 _GZIP_OR_ZLIB: Final = 32 + zlib.MAX_WBITS
 
@@ -19,11 +21,6 @@ def headers_by_name(lines: Sequence[tuple[bytes, bytes]]) -> dict[bytes, bytes]:
         for name in _LISTS.intersection(headers):
             headers[name] = b",".join(value for other, value in lines if other == name)
     return headers
-
-
-def items_of(value: bytes) -> list[bytes]:
-    """The items of a comma-separated list, without optional whitespace and empty items."""
-    return [item for part in value.split(b",") if (item := part.strip())]
 
 
 def media_type(headers: Mapping[bytes, bytes]) -> bytes:

@@ -13,6 +13,7 @@ from wsproto.utilities import LocalProtocolError
 from host.api import first_error
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock, failure_of_connection
+from plugins.gateway.core.list_headers import merged
 from plugins.gateway.providers.targets import Route, Target
 
 MESSAGE_BYTES_MAX: Final = 16 * 2**20
@@ -104,7 +105,7 @@ class SessionOpener:
                     base.netloc.rpartition("@")[2],
                     resource,
                     subprotocols=protocols,
-                    extra_headers=own + forwarded,
+                    extra_headers=list(merged(own + forwarded).items()),
                     message_queue_size=MESSAGES_WAITING_MAX,
                     max_message_size=MESSAGE_BYTES_MAX,
                 )

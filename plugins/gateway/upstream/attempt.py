@@ -220,4 +220,4 @@ def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], is
         add_cache_markers(outgoing, target.provider.cache_markers)
     if target.provider.vertex is not None:
         return for_vertex(outgoing, call, target, body)
-    return with_client_headers(outgoing, call, target) if call.forwarded else outgoing
+    return with_client_headers(outgoing, call, target) if call.forwarded or target.provider.headers else outgoing

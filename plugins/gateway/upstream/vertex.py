@@ -8,7 +8,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from typing import Any, Final
 
-from plugins.gateway.core.dialects.vertex_claude import BETA_HEADER, Betas, betas_refused_in, claude_at_vertex
+from plugins.gateway.core.dialects.vertex_claude import Betas, betas_refused_in, claude_at_vertex
+from plugins.gateway.core.dialects.vertex_embeddings import BATCH_METHOD, with_options_for_each_text
 from plugins.gateway.core.dialects.vertex_gemini import gemini_at_vertex
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Outgoing, reading_client_input
@@ -17,6 +18,7 @@ from plugins.gateway.providers.google_lease import GoogleLease
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import AttemptFailed, Call
+from plugins.gateway.upstream.client_headers import asked_betas, configured_betas, naming_headers_left_out
 from plugins.gateway.upstream.response import UpstreamResponse
 
 _BETA_NAME: Final = re.compile(r"[A-Za-z0-9._-]{1,100}")
@@ -28,9 +30,13 @@ def for_vertex(outgoing: Outgoing, call: Call, target: Target, body: dict[str, A
     """`body` is what `outgoing` was written from. Raises `ApiError` 400."""
     check_served(target.published[1])
     place = _place_of(target.provider)
+    if call.forwarded:
+        outgoing = naming_headers_left_out(outgoing, call, takes_betas=target.dialect == "anthropic")
     with reading_client_input():
         if target.dialect == "anthropic":
             return claude_at_vertex(outgoing, _betas_of(call, target), target.model, place)
+        if outgoing.path.endswith(BATCH_METHOD):
+            outgoing = with_options_for_each_text(outgoing)
         made = gemini_at_vertex(outgoing, body, target.model, place)
     configured = dict(target.provider.headers)
     if any(name in configured for name, _ in made.headers):
@@ -44,7 +50,7 @@ async def ask_vertex(ask: _Ask, call: Call, target: Target) -> UpstreamResponse:
     try:
         return await _ask_with_valid_token(ask, target.provider)
     except AttemptFailed as failed:
-        refused = set(betas_refused_in(failed.failure.error.message)) & set(_asked_betas(call))
+        refused = set(betas_refused_in(failed.failure.error.message)) & set(_betas_of_client(call, target))
         if failed.status != 400 or not refused:
             raise
     for beta in refused:
@@ -81,20 +87,22 @@ def _place_of(provider: Provider) -> Place:
     return place
 
 
-def _asked_betas(call: Call) -> list[str]:
-    header = dict(call.forwarded).get(BETA_HEADER, b"")
-    return [beta for beta in header.decode("latin-1").split(",") if beta]
+def _betas_of_client(call: Call, target: Target) -> list[str]:
+    """The betas that only the client asks for. The gateway never leaves out a configured one."""
+    configured = configured_betas(target.provider)
+    return [beta for beta in asked_betas(call) if beta not in configured]
 
 
 def _betas_of(call: Call, target: Target) -> Betas:
-    if BETA_HEADER in dict(target.provider.headers):
+    if not call.forwarded:
         return Betas()
-    asked = _asked_betas(call)
+    asked = _betas_of_client(call, target)
     if not all(map(_BETA_NAME.fullmatch, asked)):
         message = "The header anthropic-beta must be a list of names, separated by commas."
         raise ApiError(400, "invalid_value", message, param="anthropic-beta")
     refused = tuple(beta for beta in asked if _beta_key(call, target, beta) in target.provider.refused_betas)
-    return Betas(tuple(beta for beta in asked if beta not in refused), refused)
+    accepted = [beta for beta in asked if beta not in refused]
+    return Betas((*configured_betas(target.provider), *accepted), refused)
 
 
 def _beta_key(call: Call, target: Target, beta: str) -> str:

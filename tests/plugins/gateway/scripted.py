@@ -118,6 +118,19 @@ async def open_scripted(
         nursery.cancel_scope.cancel()
 
 
+def key_files(folder: Path, *keys: str) -> list[dict[str, str]]:
+    """References to these keys, for a provider's `api_keys`."""
+    for key in keys:
+        (folder / key).write_text(key)
+    return [{"file": str(folder / key)} for key in keys]
+
+
+def bedrock(folder: Path, keys: int = 1) -> dict[str, Any]:
+    """The settings of a scripted provider that has Bedrock's API."""
+    references = key_files(folder, *(f"bedrock-key-{number}" for number in range(keys)))
+    return {"kind": "bedrock", "aws": {"region": "us-east-1"}, "api_keys": references}
+
+
 async def _read_request(stream: trio.SocketStream) -> Asked | None:
     data = b""
     while more := await stream.receive_some():

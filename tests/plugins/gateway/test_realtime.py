@@ -63,6 +63,17 @@ async def test_openais_client_talks_to_the_provider_and_its_key_is_billed(tmp_pa
         assert logged["output_tokens"] == 10
 
 
+async def test_a_configured_beta_and_the_clients_arrive_in_one_header(tmp_path: Path) -> None:
+    simulated = SimulatedRealtime()
+    async with provider(simulated) as url:
+        config = section(tmp_path, url)
+        config["providers"]["p0"]["headers"] = {"OpenAI-Beta": "realtime=v1", "OpenAI-Safety-Identifier": "team"}
+        asked = [(b"openai-beta", b"other=v2"), (b"openai-safety-identifier", b"user")]
+        async with open_house(tmp_path, **config) as house, open_websocket_url(address(house), extra_headers=asked):
+            _, headers = simulated.requests[0]
+    assert (headers[b"openai-beta"], headers[b"openai-safety-identifier"]) == (b"realtime=v1,other=v2", b"team")
+
+
 async def test_a_provider_that_refuses_the_session_is_followed_by_the_next(tmp_path: Path) -> None:
     away, there = SimulatedRealtime(refuses=503), SimulatedRealtime()
     async with provider(away) as first, provider(there) as second:

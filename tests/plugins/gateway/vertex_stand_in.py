@@ -139,7 +139,7 @@ class Vertex:
             raise google_error(401, "UNAUTHENTICATED", "The request has no valid credentials.")
         if found["publisher"] == "anthropic":
             return _of_claude(asked, found["model"], found["method"])
-        if found["method"] in ("predict", "embedContent"):
+        if found["method"] in ("predict", "embedContent", "batchEmbedContents"):
             return _embeddings(asked.body, found["method"])
         return _of_gemini(canonical(asked.body), found["model"], found["method"])
 
@@ -233,6 +233,12 @@ def _embeddings(body: dict[str, Any], method: str) -> dict[str, Any]:
     if method == "embedContent":
         length = len(body["content"]["parts"][0]["text"])
         return {"embedding": {"values": [length]}, "usageMetadata": {"promptTokenCount": length}}
+    if method == "batchEmbedContents":
+        if body.keys() != {"requests"} or len(body["requests"]) > 100:
+            raise google_error(400, "INVALID_ARGUMENT", "A batch has 100 requests at most, and nothing else.")
+        answers = [_embeddings(each, "embedContent") for each in body["requests"]]
+        usage = {"promptTokenCount": sum(each["usageMetadata"]["promptTokenCount"] for each in answers)}
+        return {"embeddings": [each["embedding"] for each in answers], "usageMetadata": usage}
     lengths = [len(each["content"]) for each in body["instances"]]
     if len(lengths) > 250 or sum(lengths) > 20_000:
         raise google_error(400, "INVALID_ARGUMENT", "A request takes 250 texts and 20,000 tokens at most.")

@@ -25,7 +25,7 @@ _CHANGING_TURNS: Final = ("advanced-tool-use", "tool-search", "inline-tools", "m
 
 @dataclass(frozen=True, slots=True)
 class Betas:
-    """A client's betas: those that Vertex AI gets, and those that it has refused before."""
+    """The betas that Vertex AI gets, and those of the client that it has refused before."""
 
     sent: tuple[str, ...] = ()
     refused: tuple[str, ...] = ()

@@ -1,9 +1,13 @@
-"""Translates embedding requests for Vertex AI: `embedContent` for Gemini's models, and `predict` for the older ones."""
+"""Translates embedding requests for Vertex AI.
 
+As in Google's SDK, Gemini's models get `embedContent` or `batchEmbedContents`, and the older ones get `predict`.
+"""
+
+from dataclasses import replace
 from typing import Any, Final
 from urllib.parse import quote
 
-from pydantic_core import to_json
+from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.embeddings import TRANSLATED, BatchLimit, encode_embeddings, texts_to_embed
 from plugins.gateway.core.errors import ApiError
@@ -19,9 +23,11 @@ from plugins.gateway.core.reading import (
 )
 from plugins.gateway.core.usage import Usage, nested, usage_of_gemini
 
+BATCH_METHOD: Final = "batchEmbedContents"
 # Google, "Get text embeddings". The second limit is 20,000 tokens, and a token has at least one byte.
-_GEMINI_LIMIT: Final = BatchLimit(texts_max=1)
 _PREDICT_LIMIT: Final = BatchLimit(texts_max=250, bytes_max=20_000)
+# Google's SDK names no limit for this call. These are the Gemini API's limit on texts, and `predict`'s on tokens.
+_GEMINI_LIMIT: Final = BatchLimit(texts_max=100, bytes_max=20_000)
 
 
 def batch_limit_of(model: str) -> BatchLimit:
@@ -37,15 +43,17 @@ class EmbeddingsOverVertexCodec(WholeCodec):
             raise ApiError(400, "unsupported_endpoint", message, param="model")
         texts = texts_to_embed(body, "Vertex AI")
         request: dict[str, Any]
-        if _is_gemini(model):
-            [text] = texts
-            method = "embedContent"
-            options = "embedContentConfig"
-            request = {"content": {"role": "user", "parts": [{"text": text}]}}
-        else:
+        options = "embedContentConfig"
+        if not _is_gemini(model):
             method = "predict"
             options = "parameters"
             request = {"instances": [{"content": text} for text in texts]}
+        elif len(texts) == 1:
+            method = "embedContent"
+            request = _content(texts[0])
+        else:
+            method = BATCH_METHOD
+            request = {"requests": [_content(text) for text in texts]}
         if body.get("dimensions"):
             request[options] = {"outputDimensionality": body["dimensions"]}
         left_out = members_besides(body, TRANSLATED)
@@ -57,6 +65,9 @@ class EmbeddingsOverVertexCodec(WholeCodec):
         if document.get("embedding"):
             embeddings = [document["embedding"]]
             usage = usage_of_gemini(document.get("usageMetadata"))
+        elif document.get("embeddings"):
+            embeddings = document["embeddings"]
+            usage = usage_of_gemini(document.get("usageMetadata")) or _usage_of_predictions(embeddings)
         else:
             embeddings = [each["embeddings"] for each in document.get("predictions") or ()]
             usage = _usage_of_predictions(embeddings)
@@ -66,6 +77,18 @@ class EmbeddingsOverVertexCodec(WholeCodec):
         encode_embeddings(data, seed.encoding)
         told = dict.fromkeys(("prompt_tokens", "total_tokens"), usage.input_tokens if usage else 0)
         return Whole(to_json({"object": "list", "data": data, "model": seed.model, "usage": told}), usage)
+
+
+def with_options_for_each_text(outgoing: Outgoing) -> Outgoing:
+    """A batch has no options of its own. They stand beside `requests` until here, where overrides find them."""
+    options = from_json(outgoing.content)
+    texts = options.pop("requests")
+    requests = [each | options for each in texts]
+    return replace(outgoing, content=to_json({"requests": requests}))
+
+
+def _content(text: str) -> dict[str, Any]:
+    return {"content": {"role": "user", "parts": [{"text": text}]}}
 
 
 def _is_gemini(model: str) -> bool:

@@ -166,7 +166,8 @@ async def test_a_budget_pays_the_regional_price_and_refuses_a_model_without_one(
 
 async def test_embeddings_go_in_batches_that_the_model_takes(house, vertex):
     for model, lengths, requests in (
-        ("gemini-embedding-001", [1, 2, 3], 3),
+        ("gemini-embedding-001", [1, 2, 3], 1),
+        ("gemini-embedding-001", [1] * 200 + [2], 3),
         ("text-embedding-005", [1] * 250 + [2], 2),
         ("text-embedding-005", [20_000, 9000, 9001, 9002], 3),
     ):

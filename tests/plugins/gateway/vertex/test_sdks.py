@@ -75,6 +75,10 @@ async def test_gemini_is_asked_as_by_googles_sdk(tmp_path, vertex, location):
             await ask(house, "embeddings", f"vertex/{model}", input="hello", dimensions=8)
             written = theirs(models.embed_content, model=model, contents="hello", config={"output_dimensionality": 8})
             assert_same(provider, vertex.asked[-1], written)
+            await ask(house, "embeddings", f"vertex/{model}", input=["a", "b"], dimensions=8)
+            texts = [genai.types.UserContent(text) for text in "ab"]
+            written = theirs(models.embed_content, model=model, contents=texts, config={"output_dimensionality": 8})
+            assert_same(provider, vertex.asked[-1], written)
 
 
 @pytest.mark.parametrize("location", LOCATIONS)
