@@ -116,6 +116,8 @@ class RetryState:
         self._round = 1
         self._failure: Failure | None = None
         self._usefulness = -1
+        self._has_progressed = False
+        self._to_resume: int | None = None
 
     @property
     def eligible(self) -> Sequence[int]:
@@ -138,6 +140,26 @@ class RetryState:
             self._failure, self._usefulness = failure, usefulness
         if (failure.verdict != "retry" or failure.error.should_retry is False) and target in self._eligible:
             self._eligible.remove(target)
+
+    def progressed(self, target: int, failure: Failure, now_ms: int, rounds_max: int) -> None:
+        """The attempt that has just failed finished a part of the work first, so the limits start again.
+
+        Giving up or changing the target would throw that work away. So `target` is asked next if its wait is short,
+        and any wait before the deadline is better than giving up. `rounds_max` is the configured limit.
+        """
+        if self._failure is None or self._failure.verdict != "final":
+            # Earlier failures are overcome.
+            self._failure = failure
+            self._usefulness = _usefulness(failure, is_first=True)
+        if rounds_max == 1 or self._attempts_max == 1 or target not in self._eligible:
+            return
+        self.rounds_max = rounds_max
+        self._round = 1
+        self.attempts = len(self._open)
+        self._asked.discard(target)
+        self._has_progressed = True
+        self._to_resume = target
+        self.hold(target, now_ms + round((failure.error.retry_after_s or 0) * 1000))
 
     def hold(self, target: int, until_ms: int) -> None:
         """Do not ask `target` again before then."""
@@ -164,11 +186,23 @@ class RetryState:
             return GiveUp(failure)
         if self.attempts >= self._attempts_max or now_ms >= self.deadline_ms:
             return self.give_up(now_ms)
+        if (resumed := self._resume(now_ms, random_unit)) is not None:
+            return resumed
         while self._untried:
             target = self._untried.pop(0)
             if target in self._eligible and self._wait_ms(target, now_ms) == 0:
                 return self._try(target, 0, now_ms)
         return self._next_round(now_ms, random_unit)
+
+    def _resume(self, now_ms: int, random_unit: float) -> Try | GiveUp | None:
+        target, self._to_resume = self._to_resume, None
+        if target is None or target in self._open or target not in self._eligible:
+            return None
+        wait_ms = self._wait_ms(target, now_ms)
+        delay_ms = max(wait_ms, self._backoff.delay_ms(1, random_unit))
+        if wait_ms > self.patience_ms or now_ms + delay_ms >= self.deadline_ms:
+            return None
+        return self._try(target, delay_ms, now_ms)
 
     def _wait_ms(self, target: int, now_ms: int) -> int:
         return max(self._shared_wait_ms(target, now_ms), self._held_until_ms.get(target, now_ms) - now_ms)
@@ -179,7 +213,8 @@ class RetryState:
             return self.give_up(now_ms)
         shortest = min(waits)[0]
         delay_ms = max(shortest, self._backoff.delay_ms(self._round, random_unit))
-        if shortest > self.patience_ms or now_ms + delay_ms >= self.deadline_ms:
+        is_too_long = shortest > self.patience_ms and not self._has_progressed
+        if is_too_long or now_ms + delay_ms >= self.deadline_ms:
             return self.give_up(now_ms)
         self._round += 1
         ready = [target for wait, target in waits if wait <= delay_ms]

@@ -43,10 +43,9 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
     Raises:
         ApiError: 429 or 503, see `Budgets.reserve`.
     """
-    if call.reserve is None or (call.reservation is not None and not call.unused):
+    if call.reserve is None or (call.reservation is not None and not _is_used_up(call)):
         return
-    if call.reservation is not None:
-        settle(telemetry, call)
+    kept_nano_usd = 0 if call.reservation is None else _settle_all_but_batches(telemetry, call)
     likely = LikelyCost(call)
     if call.is_shadow:
         call.reservation = await call.reserve(cost_max(call), 0, is_optional=True, likely=likely)
@@ -55,12 +54,32 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
         wait_s = call.deadline_s - trio.current_time()
         call.reservation = await call.reserve(cost_max(call), 1, wait_s=wait_s, likely=likely)
     else:
-        began_s, rough, closer = trio.current_time(), cost_max(call, is_rough=True), partial(cost_max, call)
+        began_s = trio.current_time()
+        rough = cost_max(call, is_rough=True) + kept_nano_usd
+        closer = partial(_closer_bound, call, kept_nano_usd)
         call.reservation = await call.reserve(rough, 1, wait_s=call.wait_s, likely=likely, closer=closer)
         # The wait does not shorten the provider's time.
         call.deadline_s += trio.current_time() - began_s
     call.at = time.time()
     likely.began_s = trio.current_time()
+
+
+def _is_used_up(call: Call) -> bool:
+    """Whether earlier attempts have spent the reservation. It still covers the finished batches of one target."""
+    return len(call.unused) > 1 or any(not unused.batches for unused in call.unused)
+
+
+def _settle_all_but_batches(telemetry: Telemetry, call: Call) -> int:
+    """Finished batches stay, because they may still become part of the answer. Returns their cost."""
+    kept = [unused for unused in call.unused if unused.batches]
+    call.unused[:] = [unused for unused in call.unused if not unused.batches]
+    settle(telemetry, call)
+    call.unused += kept
+    return sum(_charge_of_unused(call, unused)[1] for unused in kept)
+
+
+def _closer_bound(call: Call, kept_nano_usd: int) -> int:
+    return cost_max(call) + kept_nano_usd
 
 
 def note_answer(call: Call, opened: UpstreamResponse) -> None:

@@ -45,6 +45,8 @@ class Unused:
     seconds: float = 0.0
     prompt_tokens: int = 0
     """The estimate of what this attempt sent, which may be one batch of the call. 0 stands for the whole prompt."""
+    batches: tuple[Whole, ...] = ()
+    """The answers to the first batches of a split call. The next attempt at this target goes on from them."""
 
 
 @dataclass(slots=True)
@@ -121,6 +123,8 @@ class Attempt:
     account: int = 0
     is_beaten: bool = False
     is_stopped: bool = False
+    has_progressed: bool = False
+    """It has finished batches that no later attempt must repeat."""
 
 
 @dataclass(slots=True)

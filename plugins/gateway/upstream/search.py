@@ -126,6 +126,8 @@ class Search:
             except AttemptFailed as failed:
                 self._retries.failed(index, failed.failure)
                 self._retries.hold(index, now_ms() + own_wait_ms(failed.failure))
+                if lane.attempt.has_progressed:
+                    self._retries.progressed(index, failed.failure, now_ms(), means.settings.retries.rounds)
             finally:
                 lane.attempt, lane.is_overdue = None, False
             others = [other for other in self._lanes if other is not lane]
