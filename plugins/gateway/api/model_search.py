@@ -37,7 +37,7 @@ class ModelSearch:
         return name if self._moved is None else self._moved.get((tenant, name), name)
 
     async def move(self, tenant: str, name: str, error: ApiError) -> bool:
-        """Move a name that failed at the provider which it suggests, as Groq's `openai/gpt-oss-120b` does at OpenAI.
+        """Move a name that failed at the provider which it suggests, as an open model `openai/…` does at OpenAI.
 
         Returns whether it has moved. It moves for one key only, because a request can provoke such an error.
         """

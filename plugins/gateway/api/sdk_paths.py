@@ -1,4 +1,4 @@
-"""Serves `/v1` also at the paths that Groq's and Azure's SDKs use, and without a prefix, as LiteLLM does.
+"""Serves `/v1` also at the paths that some providers' SDKs use, and without a prefix, as LiteLLM does.
 
 | path | served as |
 | --- | --- |
@@ -32,14 +32,14 @@ _OPERATIONS: Final = (
     Operation(
         "POST",
         f"{BASE}{V1}/chat/completions",
-        "Groq's path; all of /v1 is also here",
+        "The path of SDKs that put /openai first; all of /v1 is also here",
         responses=_ANSWERS,
         example=CHAT_EXAMPLE,
     ),
     Operation(
         "POST",
         f"{DEPLOYMENTS}{{deployment}}/chat/completions",
-        "Azure's path; the deployment names the model, also for the other endpoints",
+        "The path of SDKs that name the model as a deployment; also for the other endpoints",
         responses=_ANSWERS,
         example=CHAT_EXAMPLE,
     ),

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from host.api import HostError
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.config.settings import TracesSettings
+from plugins.gateway.core.providers import descriptions
 
 if TYPE_CHECKING:
     from opentelemetry.sdk.trace import TracerProvider
@@ -27,14 +28,7 @@ _OPERATIONS: Final[Mapping[str, str]] = {
     "embeddings": "embeddings",
 }
 """Operation names from the semantic conventions. Operations they do not cover keep their own names."""
-_PROVIDERS: Final[Mapping[str, str]] = {
-    "azure": "azure.ai.openai",
-    "bedrock": "aws.bedrock",
-    "gemini": "gcp.gemini",
-    "mistral": "mistral_ai",
-    "vertex": "gcp.vertex_ai",
-    "xai": "x_ai",
-}
+_PROVIDERS: Final = {name: each.otel_name for name, each in descriptions().items() if each.otel_name}
 """Providers, or else their dialects, that the conventions know under another name."""
 
 

@@ -1,13 +1,11 @@
 """The settings of providers and of model groups."""
 
-from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Annotated, Final, Literal, Self
 
 from pydantic import BeforeValidator, Field, JsonValue, model_validator
 
 from host.api import Duration, Secret
-from plugins.gateway.config.aws import AwsSettings, Signer, secret_of
+from plugins.gateway.config.aws import AwsSettings
 from plugins.gateway.config.google import GoogleSettings
 from plugins.gateway.config.part import Part
 from plugins.gateway.config.secret_values import BaseUrl, Header, UrlSecret
@@ -97,15 +95,15 @@ class ProviderSettings(Part):
     def known_by(self, name: str) -> Description | None:
         """The catalog's entry for the provider that has this name.
 
-        Configurations had providers named `vertex` before the catalog did. One with an address stays the operator's
-        own, unless another setting says that it is Vertex AI.
+        One with a `shared_name` and an address is the operator's own, unless another setting says otherwise.
         """
-        if name != "vertex":
-            return KNOWN.get(name)
+        known = KNOWN.get(name)
+        if known is None or not known.shared_name:
+            return known
         declared = self.kind or self.like
         if declared:
-            return KNOWN[name] if declared == "vertex" else None
-        return KNOWN[name] if self.google.is_given or not self.base_url else None
+            return known if declared == name else None
+        return known if self.google.is_given or not self.base_url else None
 
     def dialect_as(self, name: str) -> Kind:
         """The dialect of the provider that has this name."""
@@ -158,40 +156,3 @@ class GroupSettings(Part):
 
 
 Group = Annotated[GroupSettings, BeforeValidator(_to_group)]
-
-
-def known_environment(environment: Mapping[str, str]) -> Mapping[str, Secret | None]:
-    """The known providers that the environment alone configures, as a mapping from name to key.
-
-    Bedrock may have credentials instead of a key, and needs a region.
-    """
-    found = {
-        name: secret_of(environment, known.key_variable) or secret_of(environment, known.other_variable)
-        for name, known in KNOWN.items()
-        if known.key_variable
-    }
-    can_ask_bedrock = access_to_bedrock(ProviderSettings(), environment).is_complete
-    return {name: key for name, key in found.items() if (can_ask_bedrock if name == "bedrock" else key is not None)}
-
-
-@dataclass(frozen=True, slots=True)
-class BedrockAccess:
-    """Where Bedrock is asked, and by what right: with a key, or else signed."""
-
-    base_url: str
-    key: Secret | None
-    signer: Signer | None
-
-    @property
-    def is_complete(self) -> bool:
-        return bool(self.base_url) and (self.key is not None or self.signer is not None)
-
-
-def access_to_bedrock(given: ProviderSettings, environment: Mapping[str, str]) -> BedrockAccess:
-    """A Bedrock provider's access settings, with missing values taken from the environment."""
-    known = KNOWN["bedrock"]
-    aws = given.aws.completed(environment)
-    has_own_credentials = given.aws.access_key_id is not None
-    key = given.first_key or (None if has_own_credentials else secret_of(environment, known.key_variable))
-    base_url = given.base_url.reveal() or (known.base_url.format(region=aws.region) if aws.region else "")
-    return BedrockAccess(base_url, key, None if key else aws.signer())

@@ -7,6 +7,8 @@ from typing import Annotated, Any, Final, Literal, Self
 from pydantic import Field, field_validator, model_validator
 
 from host.api import Duration, Retention, Secret, Size
+from plugins.gateway.config.connectors import connector_of
+from plugins.gateway.config.connectors import known_environment as known_environment
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.part import Part as Part
 from plugins.gateway.config.prices import PriceSettings as PriceSettings
@@ -15,10 +17,7 @@ from plugins.gateway.config.providers import Group as Group
 from plugins.gateway.config.providers import GroupSettings as GroupSettings
 from plugins.gateway.config.providers import ModelName as ModelName
 from plugins.gateway.config.providers import ProviderSettings as ProviderSettings
-from plugins.gateway.config.providers import access_to_bedrock as access_to_bedrock
-from plugins.gateway.config.providers import known_environment as known_environment
 from plugins.gateway.config.secret_values import Header, Url, UrlSecret
-from plugins.gateway.config.vertex import access_to_vertex
 from plugins.gateway.core.truth_values import refuse_truth_value
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")]
@@ -347,7 +346,7 @@ class Settings(Part):
 
     providers: dict[Name, ProviderSettings] = Field(
         default={},
-        description="Providers by name. Known providers (openai, anthropic, gemini, groq, mistral, …) need only their "
+        description="Providers by name. Known providers (openai, anthropic, gemini, …) need only their "
         "key. See /-/manual/gateway/providers.",
     )
     providers_from_environment: bool = Field(
@@ -452,17 +451,5 @@ class Settings(Part):
     def _providers_are_complete(self) -> Self:
         environment = os.environ if self.providers_from_environment else {}
         for name, provider in self.providers.items():
-            if provider.dialect_as(name) == "bedrock":
-                access = access_to_bedrock(provider, environment)
-                if provider.enabled and not (access.base_url if provider.credentials else access.is_complete):
-                    raise ValueError(
-                        f"providers.{name} needs aws.region and, as api_key or as aws.access_key_id and "
-                        "aws.secret_access_key, its credentials; missing values are read from AWS_REGION, "
-                        "AWS_BEARER_TOKEN_BEDROCK, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
-                    )
-            elif provider.dialect_as(name) == "vertex":
-                if provider.enabled:
-                    access_to_vertex(name, provider, environment)
-            elif provider.known_by(name) is None and not provider.base_url:
-                raise ValueError(f"providers.{name} needs a base_url, because it is not a known provider")
+            connector_of(provider.dialect_as(name)).check(name, provider, environment)
         return self

@@ -61,7 +61,7 @@ class ToolCalls:
         return delta | {"index": call.index}, arguments
 
     def _continued(self, index: int | None, call_id: str, name: str, arguments: str) -> _Call | None:
-        """The call that a delta continues. Ollama and Gemini send whole calls under one index, even without ids."""
+        """The call that a delta continues. Some servers send whole calls under one index, even without ids."""
         call, with_id = self._known.get(index), self._known.get(call_id)
         if call is None:
             return None if name else with_id

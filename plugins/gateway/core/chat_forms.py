@@ -69,7 +69,7 @@ def frames_of_whole(body: bytes) -> tuple[list[bytes], bytes]:
 
 
 def flatten_content(message: dict[str, Any]) -> bool:
-    """Turn a list of parts, as Mistral's reasoning has them, into the texts that clients read. Whether it was one.
+    """Turn a list of parts, as some servers have for reasoning, into the texts that clients read. Whether it was one.
 
     Raises:
         UpstreamError: a part has no text form.
@@ -152,7 +152,7 @@ def _remove_empty_calls(message: dict[str, Any]) -> bool:
 
 
 def _regulate_call(call: dict[str, Any], spare_id: str) -> bool:
-    """Mistral may omit a call's id and type, and give its arguments as an object."""
+    """A server may omit a call's id and type, and give its arguments as an object."""
     function, is_changed = call.get("function"), False
     if call.get("id") in NO_IDS:
         call["id"], is_changed = spare_id, True
@@ -201,7 +201,7 @@ def _merge_item(items: list[Any], item: Any, name: str) -> None:
 
 
 def _continues(last: Any, item: Any) -> bool:
-    """Whether a piece of reasoning continues the last one. OpenRouter may give all blocks the index 0."""
+    """Whether a piece of reasoning continues the last one. A server may give all blocks the index 0."""
     if nested(last, "type") not in _IN_PIECES or last["type"] != nested(item, "type") or last.get("signature"):
         return False
     return all(item.get(name) is None or last.get(name) in (None, item[name]) for name in ("index", "id"))

@@ -23,6 +23,7 @@ from plugins.gateway.core.finish_reasons import CACHED_REASONS, broken_off, fini
 from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, has_content, parse_object, raise_if_error
 from plugins.gateway.core.sse import DONE, frame
 from plugins.gateway.core.usage import served_as, usage_of_openai
+from plugins.gateway.core.usage_fields import openai_members
 
 _TEXTS: Final = ("content", "reasoning_content", "reasoning", "refusal")
 _ENVELOPE: Final = frozenset({"id", "object", "created", "model", "choices", "usage", "obfuscation"})
@@ -45,11 +46,13 @@ class _Choice:
 class ChatReader(ShapeReader):
     """Reads chunks in OpenAI's format, more or less."""
 
-    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_notes", "_seed")
+    __slots__ = ("_broken_by", "_choices", "_created", "_id", "_model", "_notes", "_own_members", "_seed")
 
     def __init__(self, seed: Seed) -> None:
         super().__init__(DONE)
         self._seed = seed
+        # The members in which some providers have the usage and errors.
+        self._own_members = openai_members().chunk_members
         self._id = ""
         self._created = 0
         self._model = ""
@@ -94,14 +97,16 @@ class ChatReader(ShapeReader):
         Raises `Malformed` or `UpstreamError`.
         """
         self._shape.forget()
-        of_groq = chunk.get("x_groq") or _NOTHING
-        usage = chunk.get("usage") or of_groq.get("usage")
+        own = _NOTHING
+        for name in self._own_members:
+            own = chunk.get(name) or own
+        usage = chunk.get("usage") or own.get("usage")
         if reported := served_as(usage_of_openai(usage), chunk):
             # Some repeat it on every chunk: the newest counts.
             self.usage = reported
         raise_if_error(chunk)
         choices = chunk.get("choices")
-        self._broken_by = self._broken_by or _error_in(of_groq, choices)
+        self._broken_by = self._broken_by or _error_in(own, choices)
         if self._broken_by:
             # Before the first token, another target can still take over.
             if not self.has_started or not any(any((each.get("delta") or {}).values()) for each in choices or ()):
@@ -112,7 +117,7 @@ class ChatReader(ShapeReader):
         if not choices:
             self._notes |= {name: value for name, value in chunk.items() if value and name not in _ENVELOPE}
         if not chunk.get("id") and not choices and usage is None:
-            # Azure's first chunk: about the prompt, with an empty id that is not the answer's.
+            # A first chunk about the prompt, with an empty id that is not the answer's.
             return False, False
         is_changed = self._unify(chunk)
         if reported:
@@ -121,7 +126,7 @@ class ChatReader(ShapeReader):
             chunk["usage"] = None
             is_changed = True
         if not choices:
-            # The chunk of the usage, or Azure's filter results: clients that read choices[0] must not see it.
+            # The chunk of the usage, or of a filter's results: clients that read choices[0] must not see it.
             return is_changed, False
         if not isinstance(choices, list):
             raise Malformed("choices is not a list")
@@ -282,9 +287,9 @@ def only_text_in(choices: list[dict[str, Any]]) -> tuple[str, str] | None:
     return None
 
 
-def _error_in(of_groq: dict[str, Any], choices: Any) -> UpstreamError | None:
+def _error_in(own: dict[str, Any], choices: Any) -> UpstreamError | None:
     """The error with which a chunk breaks the answer off, if any."""
-    if reason := of_groq.get("error"):
+    if reason := own.get("error"):
         return broken_off(reason)
     for choice in choices if isinstance(choices, list) else ():
         if not isinstance(choice, dict):

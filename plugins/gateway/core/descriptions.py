@@ -142,6 +142,12 @@ class Description:
     """Gives the URL of a request, or None if the path simply follows the base."""
     base_url_ending: str = ""
     """`url_of` also applies to a provider of another name whose address ends with this."""
+    is_known_by_address: bool = True
+    """A provider of another name at its host has its rules."""
+    shared_name: bool = False
+    """Operators gave this name to their own servers before the gateway knew it."""
+    has_default_credentials: bool = False
+    """A section in the configuration is enough to use it, without a key."""
     realtime_path: str = "/realtime"
     namespaced_models: tuple[str, ...] = ()
     """Models whose own names look like `provider/model`."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
-from plugins.gateway.core.provider_errors import meaning_of
+from plugins.gateway.core.provider_errors import is_transient, lacks_capacity, meaning_of
 
 _TYPES: Final[Mapping[int, str]] = {
     401: "authentication_error",
@@ -31,8 +31,8 @@ _ANTHROPIC_TYPES: Final[Mapping[int, str]] = {
     503: "overloaded_error",
     504: "timeout_error",
 }
-_TRANSIENT: Final = frozenset({408, 409, 498, 499})
-"""Statuses below 500 after which the same request may succeed. Groq has 498 (flex tier full) and 499 (cancelled)."""
+_TRANSIENT: Final = (408, 409)
+"""Statuses below 500 after which the same request may succeed. A provider's description may have more."""
 
 
 class ApiError(Exception):
@@ -139,9 +139,10 @@ def failure_of_status(
 
     The next target is asked unless the error is known to be the caller's at every target.
     """
-    meaning = None if status in _TRANSIENT or status > 502 else meaning_of(status, code, kind, message)
+    may_pass = status in _TRANSIENT or is_transient(status)
+    meaning = None if may_pass or status > 502 else meaning_of(status, code, kind, message)
     # A server error that mentions a missing model may pass, and SDKs do not retry a 404.
-    if status in _TRANSIENT or (status >= 500 and meaning in (None, "not_found")):
+    if may_pass or (status >= 500 and meaning in (None, "not_found")):
         return _transient(status, code, message, retry_after_s)
     if meaning == "auth":
         # The client's key was good; the gateway's was not.
@@ -168,15 +169,16 @@ def failure_of_status(
 
 
 def _transient(status: int, code: str | None, message: str, retry_after_s: float | None) -> Failure:
-    is_overloaded = status in (498, 503, 529)
+    has_no_capacity = lacks_capacity(status, message)
+    is_overloaded = has_no_capacity or status in (503, 529)
     error = ApiError(
         503 if is_overloaded else status if status in (500, 504) else 502,
         code or ("server_is_overloaded" if is_overloaded else "upstream_error"),
         message,
         retry_after_s=retry_after_s,
     )
-    if status == 498 or (status == 503 and "routing requirements" in message):
-        # Only the service tier (Groq) or the providers (OpenRouter) that this request chose have no capacity.
+    if has_no_capacity:
+        # Only the service tier or the providers that this request chose have no capacity.
         return Failure(error, "retry", False, "capacity")
     return Failure(error, "retry", True, "overloaded" if is_overloaded else "server_error")
 

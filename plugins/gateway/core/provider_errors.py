@@ -67,6 +67,20 @@ def meaning_of(status: int, *said: str | None) -> Meaning | None:
     return found or _BY_STATUS.get(status)
 
 
+def is_transient(status: int) -> bool:
+    """Whether a provider has this status of its own for a request that may succeed later."""
+    return any(status in each.transient_statuses for each in descriptions().values())
+
+
+def lacks_capacity(status: int, message: str) -> bool:
+    """Whether an error says that only what this request chose, such as a service tier, has no capacity."""
+    for each in descriptions().values():
+        has_words = bool(each.capacity_words) and each.capacity_words in message
+        if status in each.capacity_statuses or (status == 503 and has_words):
+            return True
+    return False
+
+
 def without_list(content: bytes) -> bytes:
     """The body of an error. Google's streaming methods put it into a list of one."""
     bare = content.strip()

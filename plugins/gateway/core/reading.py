@@ -281,7 +281,7 @@ def raise_if_error(document: dict[str, Any]) -> None:
     if not isinstance(error, dict):
         raise UpstreamError(str(error)[:2000])
     code = error.get("code")
-    # Groq has the status in a member of its own.
+    # Some servers have the status in a member of its own.
     given = error.get("status_code", code)
     status = given if isinstance(given, int) and 400 <= given < 600 else 502
     text = code if isinstance(code, str) else None

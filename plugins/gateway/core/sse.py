@@ -15,7 +15,7 @@ _CR: Final = ord("\r")
 _LF: Final = ord("\n")
 _BOM: Final = b"\xef\xbb\xbf"
 _BARE_ERROR: Final = re.compile(rb'\s*\{\s*"error"\s*:')
-"""LM Studio and Gemini send an error as plain JSON where an event is due."""
+"""Some servers send an error as plain JSON where an event is due."""
 
 
 class EventTooLarge(Exception):
@@ -102,7 +102,7 @@ def _parse(block: bytes) -> Event | None:
         elif field == b"event":
             name = value.decode("utf-8", "replace")
         elif field == b"error":
-            # Older versions of llama.cpp send this, and then [DONE].
+            # Some older servers send this, and then [DONE].
             return "error", value
     return (name, b"\n".join(data)) if data else None
 

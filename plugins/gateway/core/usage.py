@@ -30,13 +30,13 @@ _MEDIA: Final = {f"{medium}_tokens": medium for medium in ("audio", "image", "vi
 _IN_TOTALS: Final = ("message", "fallback_message")
 _BESIDE_TOTALS: Final = ("advisor_message", "compaction")
 """The types of Claude's `iterations`."""
-_VERTEX_TIERS: Final = {
+_TRAFFIC_TYPES: Final = {
     "ON_DEMAND": "standard",
     "ON_DEMAND_FLEX": "flex",
     "ON_DEMAND_PRIORITY": "priority",
     "PROVISIONED_THROUGHPUT": "reserved",
 }
-"""By the `trafficType` of an answer."""
+"""The tier for each `trafficType` in Gemini's format."""
 ADVISOR: Final = "(advisor)"
 """Stands for the model of the request's advisor, until the answer names it."""
 
@@ -127,7 +127,7 @@ def tier_of(service_tier: Any, speed: Any = None) -> Tier:
 
 
 def served_as(usage: Usage | None, answer: dict[str, Any]) -> Usage | None:
-    """`usage` with the tier that OpenAI and Bedrock name beside it, in the answer or in one of its events."""
+    """`usage` with the tier that OpenAI's API and Converse name beside it, in the answer or in one of its events."""
     named = answer.get("service_tier") or answer.get("serviceTier")
     if usage is None or not named:
         return usage
@@ -264,14 +264,14 @@ def usage_of_gemini(document: Any) -> Usage | None:
         _count(document.get("cachedContentTokenCount")),
         reasoning_tokens=thoughts,
         kinds=_media_kinds(*[_by_modality(each) if each else {} for each in details]),
-        tier=tier_of(document.get("serviceTier") or _VERTEX_TIERS.get(str(document.get("trafficType")))),
+        tier=tier_of(document.get("serviceTier") or _TRAFFIC_TYPES.get(str(document.get("trafficType")))),
         unknown=unknown_counts(document, GEMINI),
     )
     return _with_hidden_output(usage, document.get("totalTokenCount"))
 
 
 def usage_of_converse(document: Any) -> Usage | None:
-    """Parse `usage` from Bedrock's Converse. Cache reads and writes count as input."""
+    """Parse `usage` from Converse. Cache reads and writes count as input."""
     if not isinstance(document, dict) or "inputTokens" not in document:
         return None
     read = _count(document.get("cacheReadInputTokens") or document.get("cacheReadInputTokenCount"))

@@ -23,7 +23,7 @@ SECRETS_KEPT: Final = 64
 class BaseLease(ABC):
     """One provider's credentials, with the `headers` that belong to them.
 
-    `region` is set for Bedrock. `secrets` has recent ones too, for redaction.
+    `region` is set if they sign requests. `secrets` has recent ones too, for redaction.
     """
 
     def __init__(self, region: str = "") -> None:

@@ -5,10 +5,11 @@ from typing import Final
 
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.providers import descriptions
 from plugins.gateway.providers.provider import Provider
 
-_OWN_NAMESPACE: Final = ("groq/compound", "groq/compound-mini", "openrouter/auto")
-"""Models whose own names look like `provider/model`."""
+_OWN_NAMESPACE: Final = frozenset(model for known in KNOWN.values() for model in known.namespaced_models)
+_DEFAULT_TAGS: Final = tuple(known.default_tag for known in KNOWN.values() if known.default_tag)
 
 
 class Names:
@@ -49,8 +50,9 @@ class Names:
 
     def _lists(self, provider: Provider, model: str) -> bool:
         listed = provider.models or self.found.get(provider.name, ())
-        # Ollama lists a model with its default tag, and serves it without.
-        return model in listed or model in provider.deployments or f"{model}:latest" in listed
+        if model in listed or model in provider.deployments:
+            return True
+        return any(f"{model}{tag}" in listed for tag in _DEFAULT_TAGS)
 
 
 def canonical(name: str) -> str:
@@ -64,8 +66,9 @@ def published_as(provider: Provider, model: str) -> tuple[str, str]:
     if declared is None:
         return provider.known_as, model
     head, _, rest = canonical(declared).partition("/")
-    # At Groq or OpenRouter, "openai/" belongs to the model's name.
-    if rest and head in (*KNOWN, "azure") and provider.known_as in ("", "azure", head):
+    # At a provider of open models, "openai/" belongs to the model's name. One without an address has no such names.
+    is_prefix = provider.known_as not in KNOWN or provider.known_as == head
+    if rest and head in descriptions() and is_prefix:
         return provider.known_as or head, rest
     maker = next((name for name, known in KNOWN.items() if declared.startswith(known.prefixes)), "")
     return provider.known_as or maker, declared

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 MODELS_KEPT_MAX: Final = 4096
 """Clients choose the names that are looked up."""
-_NAMES: Final = {"gemini": "google", "vertex": "google", "bedrock": "aws", "xai": "x-ai"}
+_NAMES: Final = {name: known.price_list_name for name, known in KNOWN.items() if known.price_list_name}
 """Where the package has another name for a provider."""
 SIMULATED_MODELS: Final = ("echo", "story", "embed", "rank")
 """No list has the simulated models, so a demo never waits for the package."""

@@ -3,6 +3,7 @@
 from base64 import b64encode
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from decimal import Decimal
 from hashlib import sha256
 from typing import Final, Literal, NamedTuple
 
@@ -11,8 +12,9 @@ from cachetools import TTLCache
 
 from host.api import Secret
 from plugins.gateway.config.aws import Signer
-from plugins.gateway.config.settings import ProviderSettings, access_to_bedrock
-from plugins.gateway.config.vertex import VertexAccess, access_to_vertex
+from plugins.gateway.config.connectors import connector_of
+from plugins.gateway.config.settings import ProviderSettings
+from plugins.gateway.config.vertex import VertexAccess
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.descriptions import Description
 from plugins.gateway.core.dialects.anthropic import VERSION
@@ -25,14 +27,6 @@ from plugins.gateway.providers.google_lease import GoogleLease
 from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
-_STATEFUL: Final = ("openai", "azure", "xai")
-_KEY_HEADERS: Final = {
-    "azure": b"api-key",
-    "anthropic": b"x-api-key",
-    "gemini": b"x-goog-api-key",
-    "vertex": b"x-goog-api-key",
-}
-"""The other dialects take their key as a bearer token."""
 _REFUSED_BETAS_MAX: Final = 1024
 _REFUSED_BETA_S: Final = 3600.0
 
@@ -74,9 +68,12 @@ class Provider:
     """The betas of Claude that Vertex AI has recently refused."""
     described: Description = field(init=False, compare=False, repr=False)
     """The description of `known_as`."""
+    entrance: Description = field(init=False, compare=False, repr=False)
+    """The description that says how a request reaches it: that of its address, of `known_as` or of its dialect."""
 
     def __post_init__(self) -> None:
         self.described = described(self.known_as)
+        self.entrance = _entrance_of(self)
         self.accounts = self.accounts or (Account(self.name, self.key),)
 
     @property
@@ -102,12 +99,19 @@ class Provider:
             return "stateful" if self.responses == "stateful" else "stateless"
         if self.is_simulated:
             return "stateless"
-        return "stateful" if self.known_as in _STATEFUL else "stateless" if self.known_as else "unknown"
+        if not self.known_as:
+            return "unknown"
+        return "stateful" if self.described.stores_responses else "stateless"
 
     @property
     def may_store(self) -> bool:
         """Whether the provider may store responses, whatever the configuration says about using that."""
-        return not self.is_simulated and (self.known_as in (*_STATEFUL, "") or self.responses == "stateful")
+        is_possible = self.described.stores_responses or not self.known_as or self.responses == "stateful"
+        return is_possible and not self.is_simulated
+
+    def price_factor(self, model: str) -> Decimal:
+        """What a token of this model costs here, relative to the price lists."""
+        return Decimal(1) if self.vertex is None else self.vertex.place.price_factor(model)
 
     def address(self) -> str:
         """The base of its URLs, without a slash at the end."""
@@ -148,7 +152,7 @@ class Provider:
         """The headers that the gateway sends even if `headers` has them too."""
         names = {b"content-type", b"accept-encoding"}
         if self.key is not None:
-            names.add(_KEY_HEADERS.get(self.dialect, b"authorization"))
+            names.add(self.entrance.key_header or b"authorization")
         return names
 
     def auth_headers(self, account: int = 0) -> list[tuple[bytes, bytes]]:
@@ -170,7 +174,7 @@ class Provider:
                 made.append((b"authorization", f"Bearer {supplied.bearer_token}".encode()))
         if key is not None:
             value = key.reveal().encode("latin-1", "replace")
-            header = _KEY_HEADERS.get(self.dialect)
+            header = self.entrance.key_header
             made.append((header, value) if header else (b"authorization", b"Bearer " + value))
         return made
 
@@ -181,38 +185,28 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
     if known is None and name in KNOWN:
         # The operator's own provider only shares the name.
         key = None
-    vertex = None
     dialect = given.dialect_as(name)
-    base_url, key, signer = given.base_url.reveal() or (known.base_url if known else ""), given.first_key or key, None
-    if dialect == "bedrock":
-        access = access_to_bedrock(given, environment)
-        base_url, key, signer = access.base_url, access.key, access.signer
-    elif dialect == "vertex":
-        vertex = access_to_vertex(name, given, environment)
-        base_url = vertex.base_url
-        key = vertex.key
-    elif dialect == "azure":
-        # Microsoft's guides show the address with this ending.
-        base_url = base_url.rstrip("/").removesuffix("/openai/v1")
+    access = connector_of(dialect).access(name, given, key, environment)
+    vertex = access.details if isinstance(access.details, VertexAccess) else None
     supplier = None
     if given.credentials:
-        region = given.aws.completed(environment).region if dialect == "bedrock" else ""
-        key, signer, supplier = None, None, (given.credentials, region)
+        supplier = given.credentials, access.region
+        access = replace(access, key=None, signer=None)
     headers = {name.lower().encode(): value for name, value in given.headers.items()}
-    url = httpx.URL(base_url)
-    if url.username and key is None and supplier is None:
+    url = httpx.URL(access.base_url)
+    if url.username and access.key is None and supplier is None:
         shown = b64encode(f"{url.username}:{url.password}".encode()).decode()
         headers.setdefault(b"authorization", Secret(f"Basic {shown}"))
     return Provider(
         name=name,
         dialect=dialect,
-        base_url=base_url.rstrip("/"),
-        key=key,
+        base_url=access.base_url.rstrip("/"),
+        key=access.key,
         headers=tuple(headers.items()),
         models=given.models,
         prefixes=known.prefixes if known else (),
         api_version=given.api_version,
-        signer=signer,
+        signer=access.signer,
         known_as=given.like or _known_as(name if known else "", dialect, url.host),
         responses=given.responses,
         accounts=_accounts(name, given),
@@ -222,6 +216,13 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
         vertex=vertex,
         lease=GoogleLease(name, vertex) if vertex and vertex.needs_token else None,
     )
+
+
+def _entrance_of(provider: Provider) -> Description:
+    by_ending = [each for each in KNOWN.values() if each.base_url_ending]
+    candidates = [each for each in by_ending if provider.base_url.endswith(each.base_url_ending)]
+    candidates += [provider.described, described(provider.dialect)]
+    return next(each for each in candidates if each.dialect == provider.dialect)
 
 
 def _accounts(name: str, given: ProviderSettings) -> tuple[Account, ...]:
@@ -234,6 +235,5 @@ def _known_as(name: str, dialect: Kind, host: str) -> str:
     """Many speak OpenAI's dialect, each with rules of its own: its name tells which they are, or its address."""
     if dialect != "openai" or name in KNOWN:
         return dialect if dialect != "openai" else name
-    # Vertex AI's address for OpenAI's clients has other models and rules than the kind `vertex`.
-    hosted = {known: each for known, each in KNOWN.items() if each.key_variable and known != "vertex"}
+    hosted = {known: each for known, each in KNOWN.items() if each.key_variable and each.is_known_by_address}
     return next((known for known, each in hosted.items() if host in each.base_url.split("/")), "")

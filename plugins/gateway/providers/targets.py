@@ -15,7 +15,6 @@ from fnmatch import fnmatchcase
 from functools import cached_property, reduce
 from hashlib import sha256
 from typing import Any, Final, NamedTuple
-from urllib.parse import quote
 
 import httpx
 
@@ -26,13 +25,13 @@ from plugins.gateway.core.accepted import BOTH, Accepted, Trait, accepted_by, is
 from plugins.gateway.core.breaker import Breaker
 from plugins.gateway.core.callers import Caller
 from plugins.gateway.core.catalog import KNOWN
-from plugins.gateway.core.dialects.relayed import PATHS as MEDIA_PATHS
-from plugins.gateway.core.dialects.rerank import PATH as RERANK
+from plugins.gateway.core.descriptions import Address
 from plugins.gateway.core.dialects.table import Dialect, codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.histogram import RollingHistogram
 from plugins.gateway.core.needs import Need, needs_of
 from plugins.gateway.core.overrides import Overrides
+from plugins.gateway.core.providers import described, wire_format_of
 from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.rests import Rest
 from plugins.gateway.core.routing import Candidate, PeakEwma, Strategy, order
@@ -49,8 +48,6 @@ _NO_MODEL: Final = re.compile(r"[\x00-\x1f\x7f]|(?:^|[/\\])\.\.?(?:[/\\]|$)")
 """Invalid in model names: control characters, and path traversal that an upstream might follow."""
 SWITCHED_OFF: Final = "is switched off"
 PRICES_NOT_LOADED: Final = "The gateway has not loaded its price lists yet, so it asks no provider."
-AZURE_MEDIA_VERSION: Final = "2025-04-01-preview"
-"""Images and audio came late to Azure's v1 API. This version has gpt-image and gpt-4o-transcribe."""
 
 
 @dataclass(slots=True)
@@ -85,10 +82,13 @@ class Target:
     """The known provider and the model whose prices and rules apply."""
     meaning: str = field(init=False, repr=False)
     """The target's identity in cache keys. Another configuration can give its name to another server or model."""
+    wire_format: str = field(init=False, repr=False)
+    """The API that its dialect stands for: "openai", "anthropic", "gemini" or "converse"."""
 
     def __post_init__(self) -> None:
         self.published = published_as(self.provider, self.model)
         self.meaning = _digest_of(self.name, self.provider.meaning, *self.published)
+        self.wire_format = wire_format_of(self.dialect)
         if self.tariff == Tariff():
             self.tariff = Tariff(self.price)
 
@@ -98,7 +98,7 @@ class Target:
 
     @property
     def dialect(self) -> Dialect:
-        """The dialect of its conversations. At Vertex AI, that depends on the model."""
+        """The dialect of its conversations. At a cloud, that may depend on the model."""
         return dialect_of(self.provider.dialect, self.published[1])
 
     @property
@@ -153,19 +153,11 @@ class Target:
         base = self.provider.address()
         if not base:
             raise ApiError(503, "provider_not_ready", f"{self.provider.name} is not listening yet")
-        if path == RERANK and base.endswith("/compatibility/v1"):
-            # Cohere ranks at its own API only.
-            return f"{base.removesuffix('/compatibility/v1')}/v2{path}"
-        if path == "/messages" and (self.provider.known_as, self.provider.dialect) == ("deepseek", "openai"):
-            return f"{base.removesuffix('/v1').removesuffix('/beta')}/anthropic/v1{path}"
-        if self.provider.dialect == "azure":
-            version = self.provider.api_version
-            if path.startswith("/responses") or (version == "v1" and path not in MEDIA_PATHS):
-                # These find the deployment in the body.
-                return f"{base}/openai/v1{path}"
-            version = AZURE_MEDIA_VERSION if version == "v1" else version
-            return f"{base}/openai/deployments/{quote(self.model, safe='')}{path}?api-version={version}"
-        return f"{base}{path}"
+        url_of = self.provider.entrance.url_of
+        if url_of is None:
+            return f"{base}{path}"
+        address = Address(base_url=base, path=path, model=self.model, api_version=self.provider.api_version)
+        return url_of(address) or f"{base}{path}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -390,10 +382,12 @@ class Targets:
             return "" if model and not _NO_MODEL.search(model) else "the model's name is invalid"
         if provider in self._settings.providers:
             return f"{provider} {SWITCHED_OFF}"
-        if provider == "vertex":
-            return f"vertex needs a section among the providers, or {KNOWN[provider].key_variable}"
-        if provider in KNOWN and KNOWN[provider].key_variable and self._settings.providers_from_environment:
-            return f"{provider} needs {KNOWN[provider].key_variable}{' and a region' if provider == 'bedrock' else ''}"
+        known = described(provider)
+        if known.has_default_credentials:
+            return f"{provider} needs a section among the providers, or {known.key_variable}"
+        if known.key_variable and self._settings.providers_from_environment:
+            region = " and a region" if "{region}" in known.base_url else ""
+            return f"{provider} needs {known.key_variable}{region}"
         return f"{provider} is not among the providers"
 
     def target(self, name: str) -> Target:
@@ -491,8 +485,8 @@ class Targets:
         if seller == provider.known_as and not provider.is_simulated:
             seller = self.price_list.seller(seller, provider.name, provider.base_url, base)
         listed = None if provider.is_simulated else self.price_list.tariff(seller, base)
-        if listed is not None and provider.vertex is not None:
-            listed = replace(listed, factor=provider.vertex.place.price_factor(base))
+        if listed is not None:
+            listed = replace(listed, factor=provider.price_factor(base))
         if given is not None:
             return OwnTariff(given=given, listed=listed, is_claude=is_claude(base))
         if provider.is_simulated:

@@ -22,7 +22,6 @@ MESSAGES_WAITING_MAX: Final = 16
 """Messages of a provider that its client has not taken; then the provider waits."""
 CLOSE_S: Final = 2.0
 FORWARDED: Final = (b"openai-beta", b"openai-safety-identifier")
-_DIALECTS: Final = ("openai", "azure")
 _NOT_SENT: Final = frozenset({b"content-type", b"accept-encoding"})
 
 Connect = Callable[[str, str, int], Awaitable[trio.SocketStream]]
@@ -57,9 +56,9 @@ class SessionOpener:
         Raises:
             ApiError: nobody does; it is the last one's answer.
         """
-        targets = [member.target for member in route.members if member.target.provider.dialect in _DIALECTS]
+        targets = [member.target for member in route.members if member.target.wire_format == "openai"]
         if not targets:
-            message = f"{route.name} has no Realtime API: providers of OpenAI's dialect and Azure may have one"
+            message = f"{route.name} has no Realtime API: only providers that speak OpenAI's API may have one"
             raise ApiError(400, "unsupported_endpoint", message, param="model")
         forwarded = [(name, headers[name]) for name in FORWARDED if name in headers]
         for target in targets:
@@ -91,7 +90,7 @@ class SessionOpener:
         base = urlsplit(provider.address())
         host, is_tls = base.hostname or "", base.scheme == "https"
         port = base.port or (443 if is_tls else 80)
-        path = "/openai/v1/realtime" if provider.dialect == "azure" else "/realtime"
+        path = provider.entrance.realtime_path
         resource = f"{base.path}{path}?{urlencode({'model': target.model, **query})}"
         socket = await self._connect(base.scheme, host, port)
         stream = trio.SSLStream(socket, self._tls(), server_hostname=host) if is_tls else socket

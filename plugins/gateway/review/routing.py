@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from host.api import Remark, Secret, Surroundings, without_effect
+from plugins.gateway.config.connectors import CLOUDS
 from plugins.gateway.config.providers import GroupSettings, OverrideSettings, ProviderSettings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
@@ -57,15 +58,11 @@ def _provider(name: str, given: ProviderSettings, models: KnownModels, around: S
     if provider.is_simulated:
         yield Remark(below, "it has no effect, because a simulated provider has this name — choose another name")
         return
-    if provider.dialect != "azure":
-        yield from without_effect(given, "api_version", 'unless kind is "azure"', below=below)
-    if provider.dialect != "bedrock":
-        yield from without_effect(given.aws, "*", 'unless kind is "bedrock"', below=(*below, "aws"))
-    elif provider.key is not None:
-        signing = "access_key_id secret_access_key session_token"
-        yield from without_effect(given.aws, signing, "beside an API key", below=(*below, "aws"))
-    elif given.aws.access_key_id is None:
-        yield from without_effect(given.aws, "session_token", "without aws.access_key_id", below=(*below, "aws"))
+    for kind, connector in CLOUDS.items():
+        if kind == provider.dialect:
+            yield from connector.review_own(given, below, has_key=provider.key is not None)
+        else:
+            yield from connector.review_foreign(given, below)
     suppliers = around.extensions.get("quartet_gateway_credentials", [])
     if given.credentials and given.credentials not in suppliers:
         text = f'no enabled plugin "{given.credentials}" supplies credentials, so requests to {name} fail'

@@ -17,7 +17,7 @@ def main() -> None:
     """Parse the arguments and serve."""
     parser = argparse.ArgumentParser(prog=f"python -m {__package__}", description=__doc__)
     parser.add_argument("--dialect", choices=get_args(Dialect), default="openai")
-    parser.add_argument("--like", default="", metavar="PROVIDER", help="whose rules hold, for one mistral")
+    parser.add_argument("--like", default="", metavar="PROVIDER", help="the known provider whose rules hold")
     parser.add_argument("--port", type=int, default=0, help="0: any that is free")
     parser.add_argument("--first-token", type=float, default=0.04, metavar="SECONDS")
     parser.add_argument("--token-interval", type=float, default=0.008, metavar="SECONDS")

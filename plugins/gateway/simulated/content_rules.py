@@ -18,17 +18,15 @@ def objections(like: str, model: str, body: dict[str, Any]) -> Iterator[str]:
     """The messages with which the provider of this name would refuse the request."""
     if like in ("openai", "azure") and re.match(r"o\d|gpt-\d", model):
         yield from _of_openai(model, body)
-        yield from _of_openai_items(_objects(body.get("input")))
-    if like == "deepseek":
-        yield from _of_deepseek_items(_objects(body.get("input")))
+        yield from _of_openai_items(objects_in(body.get("input")))
     if like in ("anthropic", "bedrock") and "claude" in model:
         yield from _of_claude(model, body)
     if like == "bedrock":
-        yield from _of_converse_media(model, _parts(_objects(body.get("messages"))))
+        yield from _of_converse_media(model, _parts(objects_in(body.get("messages"))))
 
 
 def _of_openai(model: str, body: dict[str, Any]) -> Iterator[str]:
-    messages = _objects(body.get("messages"))
+    messages = objects_in(body.get("messages"))
     if (body.get("temperature") or 0) < 0:
         yield "The temperature must be at least 0."
     if body.get("web_search_options") is not None and "search" not in model:
@@ -47,12 +45,6 @@ def _of_openai_items(items: list[dict[str, Any]]) -> Iterator[str]:
         is_named_thought = item.get("type") == "reasoning" and item.get("id")
         if is_named_thought and following.get("role") == "assistant" and not following.get("id"):
             yield "A reasoning item with an id needs the item that followed it, with its id."
-
-
-def _of_deepseek_items(items: list[dict[str, Any]]) -> Iterator[str]:
-    for item, following in pairwise(items):
-        if item.get("type") == "function_call" and following.get("role"):
-            yield "A message stands between a tool call and its output."
 
 
 def _of_claude(model: str, body: dict[str, Any]) -> Iterator[str]:
@@ -84,8 +76,9 @@ def _has_s3(blocks: list[dict[str, Any]], kind: str) -> bool:
 
 
 def _parts(holders: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    return [part for holder in holders for part in _objects(holder.get("content") or holder.get("output"))]
+    return [part for holder in holders for part in objects_in(holder.get("content") or holder.get("output"))]
 
 
-def _objects(value: Any) -> list[dict[str, Any]]:
+def objects_in(value: Any) -> list[dict[str, Any]]:
+    """The objects in a value that should be a list of them."""
     return [item for item in value if isinstance(item, dict)] if isinstance(value, list) else []

@@ -9,11 +9,11 @@ _WORD: Final = re.compile(r"\w+")
 
 
 def ranking_whole(body: dict[str, Any]) -> bytes:
-    """The answer of Cohere's API, which leaves the documents out."""
+    """The answer in the form that leaves the documents out."""
     wanted = set(_WORD.findall(body["query"].lower()))
     documents = body["documents"]
     if not all(isinstance(document, str) for document in documents):
-        raise ValueError("Cohere takes texts alone")
+        raise ValueError("the documents must be texts")
     results = [
         {"index": index, "relevance_score": len(wanted & set(_WORD.findall(document.lower()))) / (len(wanted) or 1)}
         for index, document in enumerate(documents)

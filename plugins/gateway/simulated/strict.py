@@ -11,6 +11,7 @@ from urllib.parse import unquote
 
 from plugins.gateway.core.usage import estimate_tokens
 from plugins.gateway.providers.published_prices import published_window
+from plugins.gateway.simulated import deepseek, mistral
 from plugins.gateway.simulated.content_rules import objections
 from plugins.gateway.simulated.gemini_reading import SIGNS_CALLS, canonical
 
@@ -18,14 +19,6 @@ SMALL_BYTES: Final = 16 * 1024
 """A request up to this size fits into every model."""
 BATCH_MAX: Final = 100
 """Texts that Gemini embeds in one request."""
-_MISTRAL: Final = re.compile(
-    "model|messages|temperature|top_p|max_tokens|min_tokens|stream|stop|random_seed|metadata|response_format|tools"
-    "|tool_choice|presence_penalty|frequency_penalty|n|prediction|parallel_tool_calls|prompt_mode|reasoning_effort"
-    "|service_tier|safe_prompt|guardrails|prompt_cache_key|input|output_dtype|output_dimension|encoding_format|prompt|suffix"
-)
-"""All members that Mistral's API has for Chat Completions, Completions and Embeddings."""
-_OF_MESSAGES: Final = frozenset(("role", "content", "tool_calls", "tool_call_id", "name", "prefix"))
-MISTRAL_TEMPERATURE_MAX: Final = 1.5
 _WITHOUT_PREFILL: Final = re.compile(r"gemini-(3\.5-flash-lite|3\.[6-9]|[4-9]|\d\d)")
 _SAMPLING: Final = ("temperature", "top_p", "top_k", "topP", "presence_penalty", "frequency_penalty")
 
@@ -46,14 +39,16 @@ def check(like: str, path: str, body: dict[str, Any], size: int = 0) -> None:
     if size > SMALL_BYTES:
         _check_length(like, str(body.get("model")), estimate_tokens(size))
     if like == "mistral":
-        _check_mistral(body)
+        if document := mistral.refusal(body):
+            raise Refused(422, document)
     elif like == "gemini":
         _check_gemini(path, canonical(body))
     else:
         model = unquote(path.split("/")[2]) if like == "bedrock" else str(body.get("model"))
         for name in _refused(like, model, body):
             raise Refused(400, _error(like, name))
-        for message in objections(like, model, body):
+        own = deepseek.objections(body) if like == "deepseek" else ()
+        for message in (*objections(like, model, body), *own):
             error = {"type": "error", "error": {"type": "invalid_request_error", "message": message}}
             raise Refused(400, {"message": message} if like == "bedrock" else error)
 
@@ -95,18 +90,6 @@ def _error(like: str, name: str) -> dict[str, Any]:
     return {
         "error": {"message": message, "type": "invalid_request_error", "param": name, "code": "unsupported_parameter"}
     }
-
-
-def _check_mistral(body: dict[str, Any]) -> None:
-    unknown: list[list[Any]] = [["body", name] for name in body if _MISTRAL.fullmatch(name) is None]
-    for index, message in enumerate(body.get("messages") or ()):
-        unknown += [["body", "messages", index, name] for name in message if name not in _OF_MESSAGES]
-    if (body.get("temperature") or 0) > MISTRAL_TEMPERATURE_MAX:
-        unknown.append(["body", "temperature"])
-    if unknown:
-        detail = [{"type": "extra_forbidden", "loc": at, "msg": "Extra inputs are not permitted"} for at in unknown]
-        document = {"object": "error", "message": {"detail": detail}, "type": "invalid_request_error"}
-        raise Refused(422, document | {"param": None, "code": None})
 
 
 def _check_gemini(path: str, body: dict[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""OpenAI's dialect, also spoken by Azure, Groq, Mistral, Together, DeepSeek, OpenRouter, vLLM, llama.cpp and Ollama.
+"""OpenAI's dialect, which most other providers speak too.
 
 Requests and whole answers pass as they are, unknown members included; streams are read so that what is cut off never
 looks whole.

@@ -11,6 +11,10 @@ DESCRIPTION: Final = Description(
     position=50,
     source="The packages google-genai and anthropic",
     key_header=b"x-goog-api-key",
+    # Its address for OpenAI's clients has other models and rules than the kind `vertex`.
+    is_known_by_address=False,
+    shared_name=True,
+    has_default_credentials=True,
     wordings=(
         Wording(meaning="refused", words=r"storage\.objects\.get", source="Its 403 for a bucket that it may not read"),
     ),

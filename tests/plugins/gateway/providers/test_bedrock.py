@@ -19,7 +19,8 @@ from botocore.exceptions import ClientError
 from pydantic import ValidationError
 from pydantic_core import to_json
 
-from plugins.gateway.config.settings import ProviderSettings, Settings, access_to_bedrock, known_environment
+from plugins.gateway.config.bedrock import access_to_bedrock
+from plugins.gateway.config.settings import ProviderSettings, Settings, known_environment
 from plugins.gateway.core.eventstream import encode_event
 from plugins.gateway.simulated.faults import Fault, FaultKind
 from tests.plugins.gateway.api.kit import leave_after
