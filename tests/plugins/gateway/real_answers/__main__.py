@@ -12,6 +12,7 @@ import trio
 from tests.not_run import COULD_NOT_RUN
 from tests.plugins.gateway.real_answers import readers, sources
 from tests.plugins.gateway.real_answers.bills import bill
+from tests.plugins.gateway.real_answers.changes import judge_changes
 from tests.plugins.gateway.real_answers.errors import judge_errors
 from tests.plugins.gateway.real_answers.plugin import CHARGES
 from tests.plugins.gateway.real_answers.recordings import Recording
@@ -21,7 +22,7 @@ from tests.plugins.gateway.real_answers.stage import PATHS, open_stage
 from tests.plugins.gateway.real_answers.verdicts import Verdicts
 from tests.plugins.gateway.real_answers.written import judge_written
 
-_PARTS = ("replay", "simulations", "refusals", "readers")
+_PARTS = ("replay", "changes", "simulations", "refusals", "readers")
 
 
 def _judge_readers(recordings: list[Recording], verdicts: Verdicts, folder: Path) -> None:
@@ -74,7 +75,8 @@ def main(*arguments: str) -> int:
         judge_stand_ins(recordings, verdicts)
         trio.run(judge_vertex, recordings, verdicts)
         judge_written(recordings, verdicts)
-    for part, judge in {"replay": judge_replay, "refusals": judge_errors, "readers": _judge_readers}.items():
+    judges = {"replay": judge_replay, "changes": judge_changes, "refusals": judge_errors, "readers": _judge_readers}
+    for part, judge in judges.items():
         if part in options.only:
             with tempfile.TemporaryDirectory() as folder:
                 # Under root, the embedded Postgres runs as another user.

@@ -55,6 +55,8 @@ class Stage(ThreadingHTTPServer):
     http: httpx.Client
     sent: Json | None = None
     asked_api = ""
+    answers: Json | None = None
+    """An answer for each API. The providers then give these instead of the recording."""
 
     def ask(self, api: str, body: Json, key: str = "plain", cache: str = "no-store") -> Exchange:
         self.sent = None
@@ -96,10 +98,18 @@ class _Handler(BaseHTTPRequestHandler):
         stage = self.server
         stage.sent = json.loads(self.rfile.read(int(self.headers["content-length"])))
         stage.asked_api = api_of(self.path)
-        is_recorded = stage.asked_api == stage.recording.api
-        content = stage.recording.content if is_recorded else b"{}"
-        self.send_response_only(stage.recording.status if is_recorded else 400)
-        self.send_header("content-type", stage.recording.content_type)
+        if stage.answers is not None:
+            # The path of InvokeModel names no API.
+            answer = stage.answers[stage.asked_api or "messages"]
+            self._answer(200, "application/json", json.dumps(answer).encode())
+        elif stage.asked_api == stage.recording.api:
+            self._answer(stage.recording.status, stage.recording.content_type, stage.recording.content)
+        else:
+            self._answer(400, stage.recording.content_type, b"{}")
+
+    def _answer(self, status: int, content_type: str, content: bytes) -> None:
+        self.send_response_only(status)
+        self.send_header("content-type", content_type)
         self.send_header("content-length", str(len(content)))
         self.end_headers()
         self.wfile.write(content)
