@@ -362,6 +362,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.simulated.strict:MISTRAL_TEMPERATURE_MAX": "plugins.gateway.simulated.mistral:TEMPERATURE_MAX",
     "plugins.gateway.core.chat_stream:FINISH_REASONS": "quartet.former.gateway",
     "plugins.gateway.core.counting:MEDIA_TOKENS": "plugins.gateway.core.media_tokens:PICTURE_TOKENS_MAX",
+    "plugins.gateway.core.dialects.anthropic:left_out_of": "quartet.former.gateway",
     "plugins.gateway.core.estimate:is_plain_text": "quartet.former.gateway",
     "plugins.gateway.core.fitting:fitted": "quartet.former.gateway",
     "plugins.gateway.core.translation.answer:Collector.is_filtered": "quartet.former.gateway",

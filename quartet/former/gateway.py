@@ -12,6 +12,7 @@ from pydantic_core import to_json
 from host.api import Postgres, operations_of
 from plugins.gateway.admin.change_warnings import sentences_of
 from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.providers import descriptions
@@ -46,6 +47,14 @@ LONG_PROMPT_TOKENS: Final = 32_000
 """No published surcharge begins below this length."""
 
 is_filtered: Final = property(lambda self: self.stop == "filter")
+
+
+def left_out_of(body: dict[str, Any], sent: dict[str, Any]) -> tuple[str, ...]:
+    """The names of what a request has lost on its way to Claude."""
+    left_out = [name for name in body if name not in sent]
+    if sent is not body:
+        for_claude(body, left_out)
+    return tuple(dict.fromkeys(left_out))
 
 
 async def belong_to_others(self: store.ResponseStore, tenant: str, ids: Sequence[str]) -> bool:

@@ -8,20 +8,23 @@ from typing import Any, Final
 
 from plugins.gateway.core.dialects.foreign_history import blocks_of
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.model_rules import CACHE_MARKERS, REASONING, Accepted
+from plugins.gateway.core.model_rules import REASONING, Accepted
 
+_OF_TEXTS: Final = ("type", "text", "refusal")
 _BOOKKEEPING: Final = ("index", "parsed", "parsed_arguments")
 """Members that the SDKs add to an answer. They tell the model nothing."""
 
 
 def fit_chat(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> None:
-    """Adapt a request in place, and add the names of omitted hints to `left_out`. Raises `ApiError` 400."""
+    """Adapt a request in place, and add the names of its changes to `left_out`. Raises `ApiError` 400."""
     variant = accepted.chat_variant
     for message in body["messages"]:
         if accepted.reasoning_member:
             thoughts = [message.pop(name, None) for name in REASONING]
             if (thought := thoughts[0] or thoughts[1]) is not None:
                 message[accepted.reasoning_member] = thought
+            if thoughts[1] and thoughts[1] != thought:
+                left_out.append(f"messages.{REASONING[1]}")
         if variant is not None:
             _simplify(message, left_out)
         for holder in _holders(message):
@@ -74,13 +77,14 @@ def _simplify(message: dict[str, Any], left_out: list[str]) -> None:
         message["role"] = "system"
     parts = blocks_of(message)
     if isinstance(message.get("content"), list) and all(part.get("type") in ("text", "refusal") for part in parts):
-        left_out += [f"messages.{name}" for part in parts for name in CACHE_MARKERS if part.get(name)]
+        left_out += [f"messages.{name}" for part in parts for name in part if name not in _OF_TEXTS and part[name]]
         message["content"] = "\n\n".join(part.get("text") or part.get("refusal") or "" for part in parts)
     if message.get("refusal") and not message.get("content"):
         message["content"] = message.pop("refusal")
     for part in blocks_of(message):
         if isinstance(image := part.get("image_url"), dict) and image.get("detail") == "original":
             image["detail"] = "high"
+            left_out.append("messages.detail")
     if any(call.get("type") == "custom" for call in calls_in(message)):
         raise lacking("a call of a custom tool", "unsupported_content", "messages")
 
@@ -90,7 +94,9 @@ def _fit_tools(body: dict[str, Any], left_out: list[str]) -> None:
     if isinstance(choice, dict) and choice.get("type") == "allowed_tools":
         # Offering only the allowed tools has the same effect.
         allowed = {_name_of(tool) for tool in choice["allowed_tools"]["tools"]}
-        body["tools"] = [tool for tool in body.get("tools") or () if _name_of(tool) in allowed]
+        tools = body.get("tools") or ()
+        body["tools"] = [tool for tool in tools if _name_of(tool) in allowed]
+        left_out += ["tools"] if len(body["tools"]) < len(tools) else []
         body["tool_choice"] = choice["allowed_tools"]["mode"]
     for tool in body.get("tools") or ():
         if tool.get("type") == "custom":

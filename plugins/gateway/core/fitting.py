@@ -1,12 +1,12 @@
 """Adapts a request to the rules of its model.
 
-A parameter is renamed where the provider uses another name. A hint that the model refuses is left out, and a number
-above its limit is lowered; both are named in `Outgoing.left_out`. A parameter that would change the answer is refused
-by name, so that the next target is tried. Parameters that the rules do not name pass unchanged.
+A parameter is renamed where the provider uses another name. A hint that the model refuses is left out, a number above
+its limit is lowered, and an effort becomes the nearest one. `Outgoing.left_out` names all three. A parameter that would
+change the answer is refused by name, so that the next target is tried. Other parameters pass unchanged.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -19,7 +19,8 @@ from plugins.gateway.core.dialects.openai import PassedOn
 from plugins.gateway.core.model_rules import Accepted, spellings_of
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
-from plugins.gateway.core.translation.efforts import EFFORTS
+from plugins.gateway.core.translation.efforts import EFFORTS, nearest_effort
+from plugins.gateway.core.translation.unwritten import in_words_of_client
 from plugins.gateway.core.usage import nested
 
 _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*(\d{1,20})')
@@ -36,6 +37,7 @@ _DEFAULTS: Final[Mapping[str, Any]] = {
     "service_tier": "default",
 }
 """Values that only ask for what happens anyway."""
+_OF_RESPONSES: Final = {"reasoning": "reasoning_effort", "max_output_tokens": "max_tokens"}
 _OF_GATEWAY: Final = ("stream_options", "encoding_format")
 """The gateway itself gives the client what these ask for."""
 
@@ -84,8 +86,17 @@ def _fit_content(outgoing: Outgoing, accepted: Accepted) -> None:
         after = orjson.dumps(body)
     if after != before:
         outgoing.content = after
-        names = outgoing.names or {}
-        outgoing.left_out = tuple(dict.fromkeys((*outgoing.left_out, *(names.get(name, name) for name in left_out))))
+        outgoing.left_out = tuple(dict.fromkeys((*outgoing.left_out, *_for_client(left_out, outgoing.names))))
+
+
+def _for_client(left_out: list[str], names: Mapping[str, str] | None) -> Iterable[str]:
+    if names is None:
+        return left_out
+    common = [_OF_RESPONSES.get(name, name) for name in left_out]
+    if "reasoning_effort" in common and "thinking" in names:
+        # The effort also stands for the client's `thinking`.
+        common.append("thinking")
+    return in_words_of_client(common, names)
 
 
 def _may_need_change(content: bytes, accepted: Accepted) -> bool:
@@ -108,8 +119,12 @@ def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str
             body[name] = most
             left_out.append(name)
     for ours, theirs in accepted.renamed.items():
-        if (value := body.pop(ours, None)) is not None and body.get(theirs) is None:
+        if (value := body.pop(ours, None)) is None:
+            continue
+        if body.get(theirs) is None:
             body[theirs] = value
+        elif body[theirs] != value:
+            left_out.append(ours)
     dropped = [*accepted.dropped, *(name for name, bad in accepted.dropped_values.items() if body.get(name) in bad)]
     effort = body.get("reasoning_effort") or nested(body, "reasoning", "effort")
     if effort not in (None, "none"):
@@ -146,14 +161,9 @@ def _fit_effort(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -
     # A switch that turns thinking off needs no effort beside it. `include_reasoning` only hides the thoughts.
     is_off = effort == "none" and bool(accepted.without_thinking.keys() - {"include_reasoning"})
     if efforts and not is_off:
-        holder[member] = _nearest(effort, efforts)
-        return
-    del holder[member]
-    if effort != "none":
+        holder[member] = nearest_effort(effort, efforts)
+    else:
+        del holder[member]
+    is_switched_off = is_off and all(body.get(name) == value for name, value in accepted.without_thinking.items())
+    if effort != "none" or (accepted.thinks and not is_switched_off) or member in holder:
         left_out.append("reasoning_effort" if is_chat else "reasoning")
-
-
-def _nearest(effort: str, efforts: tuple[str, ...]) -> str:
-    """The lowest effort that is at least the given one, else the highest."""
-    rank = EFFORTS.index(effort if effort in EFFORTS else "medium")
-    return next((each for each in efforts if each in EFFORTS[rank:]), efforts[-1])

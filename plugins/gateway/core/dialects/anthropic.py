@@ -7,7 +7,7 @@ from pydantic_core import to_json
 from plugins.gateway.core.accepted import is_claude
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.claude_messages import settled_messages
-from plugins.gateway.core.dialects.foreign_history import blocks_of, for_claude
+from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.dialects.plain_messages import for_older_claude
 from plugins.gateway.core.reading import (
@@ -48,8 +48,8 @@ class MessagesCodec:
     streams = True
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
-        own = for_claude(body) if is_claude(model) else body
-        left_out = [*left_out_of(body, own)]
+        left_out: list[str] = []
+        own = for_claude(body, left_out) if is_claude(model) else body
         own = for_older_claude(own, model, left_out)
         own = settled_messages(own, model, left_out)
         if bool(body.get("stream")) != stream:
@@ -109,18 +109,6 @@ class MessagesReader(ShapeReader):
         if not self.is_done:
             raise Malformed("its stream ended before message_stop")
         return []
-
-
-def left_out_of(body: dict[str, Any], sent: dict[str, Any]) -> tuple[str, ...]:
-    """The names of the parameters and of the reasoning that a request has lost on its way to Claude."""
-    if sent is body:
-        return ()
-    has_lost = _thoughts_in(sent) < _thoughts_in(body)
-    return (*(name for name in body if name not in sent), *(("messages.thinking",) if has_lost else ()))
-
-
-def _thoughts_in(body: dict[str, Any]) -> int:
-    return sum(block.get("type") == "thinking" for message in body["messages"] for block in blocks_of(message))
 
 
 def check_message(message: dict[str, Any]) -> None:

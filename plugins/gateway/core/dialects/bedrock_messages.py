@@ -6,13 +6,14 @@ The streams of InvokeModel carry the very events of Messages, each as base64 in 
 from base64 import b64decode
 from typing import Any, Final
 
-from plugins.gateway.core.dialects.anthropic import MessagesCodec, MessagesReader, left_out_of
+from plugins.gateway.core.dialects.anthropic import MessagesCodec, MessagesReader
 from plugins.gateway.core.dialects.bedrock_errors import raise_if_exception
 from plugins.gateway.core.dialects.claude_messages import settled_messages
 from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.dialects.plain_messages import for_older_claude, plain_messages
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import Outgoing, Reader, Seed, Whole, parse_object
+from plugins.gateway.core.tables import without_names
 from plugins.gateway.core.translation.codec import TranslatingCodec
 from plugins.gateway.core.translation.conversation import unsupported
 from plugins.gateway.core.translation.converse_requests import is_claude, path_of
@@ -38,14 +39,14 @@ class MessagesOverBedrockCodec:
             return self._others.request(body, raw, model, stream=stream)
         if (body.get("thread") or {}).get("previous_message_id"):
             raise unsupported("thread", "converse")
-        lost: list[str] = []
-        own = for_older_claude(body, model, lost)
+        left_out: list[str] = []
+        own = for_older_claude(body, model, left_out)
         if not own.get("anthropic_beta"):
-            own = {name: value for name, value in plain_messages(own, lost, model).items() if name not in _OF_BETAS}
+            left_out += [name for name in own if name in _OF_BETAS]
+            own = without_names(plain_messages(own, left_out, model), _OF_BETAS)
         if any(str(tool.get("type")).startswith("web_search_") for tool in own.get("tools") or ()):
             raise unsupported("tools.web_search", "converse")
-        own = for_claude(own)
-        left_out = [*left_out_of(body, own), *lost]
+        own = for_claude(own, left_out)
         own = settled_messages(own, model, left_out, is_at_bedrock=True)
         kept = {name: value for name, value in own.items() if name not in _ELSEWHERE}
         operation = "invoke-with-response-stream" if stream else "invoke"

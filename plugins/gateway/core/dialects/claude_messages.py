@@ -36,7 +36,10 @@ def settled_messages(
     body = with_member(body, _EFFORT, made.effort) if made.effort else without_member(body, _EFFORT)
     if made.thinking == asked.thinking:
         return body
-    return with_thinking(body, made.thinking)
+    changed = with_thinking(body, made.thinking)
+    if (nested(changed, *_EDITS) or []) != (nested(body, *_EDITS) or []):
+        left_out.append(".".join(_EDITS))
+    return changed
 
 
 def with_thinking(body: dict[str, Any], thinking: dict[str, Any] | None) -> dict[str, Any]:

@@ -24,11 +24,17 @@ def tool_id(given: str) -> str:
     return _NOT_OF_IDS.sub("_", given)
 
 
-def for_claude(body: dict[str, Any]) -> dict[str, Any]:
-    """A Messages request without what Claude refuses of other models' turns. The same object if there is nothing."""
+def for_claude(body: dict[str, Any], left_out: list[str] | None = None) -> dict[str, Any]:
+    """A Messages request without what Claude refuses of other models' turns. The same object if there is nothing.
+
+    The names of the changes are added to `left_out`.
+    """
     messages = body.get("messages") or ()
-    if not any(_own_block(block) is not block for message in messages for block in blocks_of(message)):
+    changed = [block for message in messages for block in blocks_of(message) if _own_block(block) is not block]
+    if not changed:
         return body
+    if left_out is not None:
+        left_out += map(_name_of_change, changed)
     kept = []
     for message in messages:
         blocks = [own for block in blocks_of(message) if (own := _own_block(block)) is not None]
@@ -92,6 +98,12 @@ def _own_block(block: dict[str, Any]) -> dict[str, Any] | None:
     elif kind in _IDS and _NOT_OF_IDS.search(block[_IDS[kind]]):
         return block | {_IDS[kind]: tool_id(block[_IDS[kind]])}
     return block
+
+
+def _name_of_change(block: dict[str, Any]) -> str:
+    if block["type"] == "text":
+        return "messages.text" if _own_block(block) is None else "messages.citations"
+    return "messages.tool_use_id" if block["type"] in _IDS else "messages.thinking"
 
 
 def _is_foreign_item(item: Any) -> bool:

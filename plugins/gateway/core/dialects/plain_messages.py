@@ -7,11 +7,15 @@ import re
 from typing import Any, Final
 
 from plugins.gateway.core.dialects.foreign_history import blocks_of
+from plugins.gateway.core.reading import members_besides
+from plugins.gateway.core.tables import without_names
 from plugins.gateway.core.translation.turns import BINDS_THOUGHTS
 
 _BEFORE_4_8: Final = re.compile(r"claude-(3|[a-z]+-4(?![-.][89]))")
 """These models take no system messages inside a conversation."""
 _THOUGHTS: Final = ("thinking", "redacted_thinking")
+_PLAIN: Final = ("text", "tool_use", *_THOUGHTS)
+"""The usual blocks, which every model takes as they are."""
 _DONE_BY_PROVIDER: Final = (
     *("server_tool_use", "web_search_tool_result", "web_fetch_tool_result", "tool_search_tool_result"),
     *("advisor_tool_result", "fallback"),
@@ -28,8 +32,13 @@ def plain_messages(body: dict[str, Any], left_out: list[str], model: str = "") -
     changed_at = 0
     for at, message in enumerate(given):
         made = {"role": message.get("role"), "content": message.get("content")}
-        left_out += ["messages.output_config"] if "output_config" in message else []
+        if len(message) > len(made):
+            left_out += members_besides(message, made, "messages.")
+        if not made["content"] and "output_config" not in message:
+            left_out.append("messages.text")
         for block in blocks_of(message):
+            if block.get("type") in _PLAIN:
+                continue
             if any(each.get("type") == "tool_reference" for each in blocks_of(block)):
                 changed_at = at
             for change in block.get("tool_changes") or [block]:
@@ -38,18 +47,24 @@ def plain_messages(body: dict[str, Any], left_out: list[str], model: str = "") -
                     changed_at = at
         if message.get("clear_at") == "next_user_message" and at < last_of_user:
             made["content"], changed_at = [], at + 2
+            left_out.append("messages.content")
         messages.append(made)
-    changed_at = changed_at if BINDS_THOUGHTS.search(model) else 0
+    changed_at = changed_at if changed_at and BINDS_THOUGHTS.search(model) else 0
     for at, message in enumerate(messages):
         if blocks := blocks_of(message):
-            kept = [block for block in blocks if at >= changed_at or block.get("type") not in _THOUGHTS]
-            message["content"] = [own for block in kept if (own := _plain(block, left_out))]
+            kept = blocks if at >= changed_at else [block for block in blocks if block.get("type") not in _THOUGHTS]
+            left_out += ["messages.thinking"] if len(kept) < len(blocks) else []
+            message["content"] = _plain_blocks(kept, left_out)
     plain = body | {"messages": [message for message in messages if message["content"]]}
     if tools:
         searches = {name for name, tool in tools.items() if str(tool.get("type")).startswith("tool_search_tool_")}
         left_out += ["tools.tool_search"] if searches else []
+        left_out += ["tools"] if removed else []
         offered = [tools[name] for name in tools if name not in removed and name not in searches]
-        plain["tools"] = [{name: tool[name] for name in tool if name != "defer_loading"} for tool in offered]
+        left_out += ["tools.defer_loading" for tool in offered if tool.get("defer_loading")]
+        plain["tools"] = [
+            without_names(tool, ("defer_loading",)) if "defer_loading" in tool else tool for tool in offered
+        ]
     return plain
 
 
@@ -60,6 +75,10 @@ def _change_tools(change: dict[str, Any], tools: dict[str, Any], removed: set[st
     (removed.add if change["type"] == "tool_removal" else removed.discard)(tool.get("name"))
 
 
+def _plain_blocks(blocks: list[dict[str, Any]], left_out: list[str]) -> list[dict[str, Any]]:
+    return [own for block in blocks if (own := block if block.get("type") in _PLAIN else _plain(block, left_out))]
+
+
 def _plain(block: dict[str, Any], left_out: list[str]) -> dict[str, Any] | None:
     kind = block.get("type")
     text = {"type": "text"} | ({"cache_control": block["cache_control"]} if "cache_control" in block else {})
@@ -67,12 +86,14 @@ def _plain(block: dict[str, Any], left_out: list[str]) -> dict[str, Any] | None:
         left_out.append(f"messages.{kind}")
         return None
     if kind in ("tool_reference", "tool_addition", "tool_removal"):
+        left_out.append(f"messages.{kind}")
         name = block.get("tool_name") or block["tool"].get("definition", block["tool"]).get("name")
         return text | {"text": f"The tool {name} is {'no longer' if kind == 'tool_removal' else 'now'} available."}
     if kind == "compaction" and block.get("content"):
+        left_out.append("messages.compaction")
         return text | {"text": block["content"]}
     if kind == "tool_result" and blocks_of(block):
-        return block | {"content": [plain for each in block["content"] if (plain := _plain(each, left_out))]}
+        return block | {"content": _plain_blocks(block["content"], left_out)}
     return block
 
 
@@ -80,5 +101,6 @@ def for_older_claude(body: dict[str, Any], model: str, left_out: list[str]) -> d
     """A request that was written for a newer Claude, as this one takes it. Any other request is returned itself."""
     if _BEFORE_4_8.search(model) and any(message.get("role") == "system" for message in body.get("messages") or ()):
         body = plain_messages(body, left_out)
+        left_out += ["messages.role" for each in body["messages"] if each["role"] == "system"]
         body["messages"] = [each | {"role": "user"} if each["role"] == "system" else each for each in body["messages"]]
     return body

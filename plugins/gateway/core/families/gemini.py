@@ -1,12 +1,40 @@
 """Google's Gemini and Gemma models."""
 
+import re
+from dataclasses import dataclass
+from functools import lru_cache
 from typing import Final
 
 from plugins.gateway.core.descriptions import Family, Rule
-from plugins.gateway.core.model_rules import SAMPLING, Accepted
+from plugins.gateway.core.model_rules import SAMPLING, THREE_EFFORTS, Accepted
 
 STRICT: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|\d\d|flash(-lite)?-latest)"
 """The models with the rules of Google's page "What's new in Gemini 3.6 Flash", and the aliases that lead to them."""
+THINKING_BUDGET_MAX: Final = 24_576
+"""The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
+_MODELS_KEPT_MAX: Final = 1024
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Thinking:
+    """How the models think whose names begin with the pattern `models`."""
+
+    models: str
+    levels: tuple[str, ...] = ()
+    """From low to high. A model without levels takes a budget."""
+    can_stop: bool = False
+
+
+_THINKING: Final = (
+    Thinking(models=r"gemini-2\.5.*pro"),
+    Thinking(models=r"gemini-2\.5", can_stop=True),
+    Thinking(models=r"gemini-3\.1-flash(-lite)?-image", levels=("minimal", "high")),
+    Thinking(models=r"gemini-3-pro|gemini-([3-9]|\d\d).*-image", levels=("low", "high")),
+    Thinking(models=r"gemini-3(\.[156])?-flash", levels=("minimal", *THREE_EFFORTS)),
+    # Pro, and Flash from 3.7 on, refuse `minimal`.
+    Thinking(models=r"gemini-([3-9]|\d\d)", levels=THREE_EFFORTS),
+)
+"""The source is Google's page "Thinking". The first match counts."""
 
 FAMILY: Final = Family(
     rules=(
@@ -19,3 +47,9 @@ FAMILY: Final = Family(
         Rule(models=r"gemini-(2\.5|3)", accepted=Accepted(thinks=True), source="google.genai.types.ThinkingConfig"),
     ),
 )
+
+
+@lru_cache(_MODELS_KEPT_MAX)
+def thinking_of(model: str) -> Thinking | None:
+    """None if the model is not known to take a thinking configuration."""
+    return next((each for each in _THINKING if re.match(each.models, model)), None)

@@ -15,8 +15,8 @@ def _fit_chat(body: dict[str, Any], left_out: list[str]) -> None:
     """While it thinks, it refuses a forced call, and beside tools every earlier answer without its thoughts."""
     thinks = (body.get("thinking") or {}).get("type") != "disabled"
     if thinks and body.get("tool_choice") not in (None, "auto", "none"):
+        left_out += [name for name in ("reasoning_effort", "thinking") if body.pop(name, None)] or ["thinking"]
         body["thinking"] = {"type": "disabled"}
-        left_out.append("reasoning_effort" if body.pop("reasoning_effort", None) else "thinking")
     for message in body["messages"]:
         if calls_in(message) or (body.get("tools") and message.get("role") == "assistant"):
             message.setdefault("reasoning_content", "")
@@ -35,6 +35,7 @@ class _MessagesCodec(ForwardedMessagesCodec):
         for message in body["messages"]:
             if message["role"] == "system":
                 message["role"] = "user"
+                left_out.append("messages.role")
             elif message["role"] == "assistant":
                 given = blocks_of(message) or [{"type": "text", "text": message["content"]}]
                 blocks = message["content"] = [each for each in given if each.get("type") != "redacted_thinking"]

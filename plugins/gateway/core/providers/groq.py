@@ -23,7 +23,7 @@ def _fit_chat(body: dict[str, Any], left_out: list[str]) -> None:
         raise lacking("a JSON format beside tools", "unsupported_parameter", "response_format")
     for message in body["messages"]:
         # Groq, "OpenAI Compatibility": a name gives 400, although its SDK has the member.
-        if message.get("role") != "function" and message.pop("name", None) and message.get("role") != "tool":
+        if message.get("role") != "function" and message.pop("name", None):
             left_out.append("messages.name")
 
 

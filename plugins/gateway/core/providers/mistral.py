@@ -22,6 +22,7 @@ from plugins.gateway.core.model_rules import (
     Accepted,
 )
 from plugins.gateway.core.translation.conversation import media_at, url_of
+from plugins.gateway.core.translation.unwritten import ORDER
 
 ID_LENGTH: Final = 9
 _ID: Final = re.compile(rf"[a-zA-Z0-9]{{{ID_LENGTH}}}")
@@ -45,10 +46,14 @@ def _fit_chat(body: dict[str, Any], left_out: list[str]) -> None:
         if message.get("role") == "system" and before not in (None, "system"):
             # It refuses instructions after an answer and as the last message. Claude Code sends both.
             message["role"] = "user"
+            left_out.append("messages.role")
         if message.get("role") == "user" and before == "tool":
             kept.append(_AFTER_RESULTS)
+            left_out.append(ORDER)
         if message.get("role") != "assistant" or message.get("content") or calls_in(message):
             kept.append(message)
+        else:
+            left_out.append("messages.text")
     body["messages"] = kept
 
 
@@ -60,10 +65,14 @@ def _fit_message(message: dict[str, Any], left_out: list[str]) -> None:
     for holder, member in ((message, "tool_call_id"), *((call, "id") for call in calls_in(message))):
         if member in holder and not _ID.fullmatch(holder[member]):
             holder[member] = sha256(holder[member].encode()).hexdigest()[:ID_LENGTH]
+            left_out.append("messages.tool_call_id")
     for part in blocks_of(message):
         if isinstance(part.get("input_audio"), dict):
+            left_out += ["messages.input_audio.format"] if part["input_audio"].get("format") else []
             part["input_audio"] = part["input_audio"]["data"]
         file = part.pop("file", None)
+        if file and file.get("filename"):
+            left_out.append("messages.filename")
         if file and file.get("file_id"):
             part["file_id"] = file["file_id"]
         elif file:

@@ -27,6 +27,8 @@ def _fit_chat(body: dict[str, Any], left_out: list[str]) -> None:
     alternatives = body.pop("top_logprobs", None)
     if isinstance(body.get("logprobs"), bool) and body.pop("logprobs"):
         body["logprobs"] = alternatives or 1
+    elif alternatives:
+        left_out.append("top_logprobs")
     left_out += ["tools.strict" for function in functions_in(body) if function.pop("strict", None)]
     for message in body["messages"]:
         for index, call in enumerate(calls_in(message)):

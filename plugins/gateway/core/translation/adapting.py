@@ -3,6 +3,7 @@
 import re
 from typing import Final
 
+from plugins.gateway.core.reading import members_besides
 from plugins.gateway.core.translation import schemas
 from plugins.gateway.core.translation.conversation import (
     Api,
@@ -39,12 +40,13 @@ _WITHOUT_CACHE: Final = re.compile(r"\b(meta|mistral|deepseek|qwen|cohere)\.|ope
 
 def adapt(conversation: Conversation, api: Api, model: str) -> None:
     """Change a conversation in place. Raises `ApiError` 400."""
-    conversation.turns = paired(conversation.turns)
+    conversation.turns = paired(conversation.turns, conversation.left_out)
     _rename_tools(conversation)
     _fit_limits(conversation, model)
     _read_thinking(conversation, api, model)
     for tool in conversation.tools:
-        tool.schema = tool.schema and schemas.as_object(tool.schema)
+        if tool.schema and (schema := schemas.as_object(tool.schema)) is not tool.schema:
+            _change_schema(conversation, tool, schema)
     form = conversation.format
     if api in ("messages", "converse"):
         unable = _WITHOUT_SCHEMAS if api == "messages" else WITHOUT_STRICT
@@ -76,13 +78,20 @@ def _read_thinking(conversation: Conversation, api: Api, model: str) -> None:
     if not is_thinking(conversation.settings.get("thinking")):
         return
     effort = conversation.reasoning.effort if conversation.reasoning else None
+    conversation.names["thinking"] = "thinking"
     if effort == "none":
         if conversation.settings["thinking"]["type"] != "disabled":
             conversation.left_out.append(conversation.name_of("reasoning_effort"))
         conversation.reasoning = effort = None
     if api == "messages" or (api == "converse" and is_claude(model)):
         return
-    conversation.reasoning = reasoning_of(conversation.settings.pop("thinking"), effort)
+    thinking = conversation.settings.pop("thinking")
+    conversation.reasoning = reasoning_of(thinking, effort)
+    conversation.left_out += members_besides(thinking, ("type", "budget_tokens", "display"), "thinking.")
+    if effort and conversation.reasoning and conversation.reasoning.effort != effort:
+        conversation.left_out.append(conversation.name_of("reasoning_effort"))
+    elif effort:
+        return
     conversation.names["reasoning_effort"] = "thinking"
 
 
@@ -91,6 +100,7 @@ def _rename_tools(conversation: Conversation) -> None:
     for named in calls + conversation.tools:
         if (name := portable_name(named.name)) != named.name:
             conversation.aliases[name], named.name = named.name, name
+            conversation.left_out.append("tools.name")
     if choice := conversation.tool_choice:
         choice.names = tuple(map(portable_name, choice.names))
 
@@ -114,12 +124,13 @@ def _enforce_at_claude(conversation: Conversation, api: Api, *, is_able: bool) -
 
     if form := conversation.format:
         try:
-            form.schema = enforced(form.schema)
+            _change_schema(conversation, form, enforced(form.schema))
         except Unenforceable:
             _answer_by_tool(conversation, form, api)
     for number, tool in enumerate(tool for tool in conversation.tools if tool.is_strict):
         try:
-            tool.schema = enforced({"properties": {}, **schema_of(tool)} if number < STRICT_TOOLS_MAX else None)
+            schema = {"properties": {}, **schema_of(tool)} if number < STRICT_TOOLS_MAX else None
+            _change_schema(conversation, tool, enforced(schema))
         except Unenforceable:
             tool.is_strict = False
             conversation.left_out.append("tools.strict")
@@ -130,10 +141,17 @@ def _enforce_at_openai(conversation: Conversation, api: Api) -> None:
     form = conversation.format if api == "responses" else None
     for holder in (*(tool for tool in conversation.tools if tool.is_strict), *([form] if form else ())):
         try:
-            holder.schema, holder.is_strict = schemas.for_openai(holder.schema or {}), True
+            _change_schema(conversation, holder, schemas.for_openai(holder.schema or {}))
+            holder.is_strict = True
         except Unenforceable:
             holder.is_strict = False
-            conversation.left_out.append("output_config.strict" if holder is form else "tools.strict")
+            conversation.left_out.append("response_format.strict" if holder is form else "tools.strict")
+
+
+def _change_schema(conversation: Conversation, holder: Tool | Format, schema: Schema) -> None:
+    if holder.schema and schema not in (holder.schema, {"type": "object", "properties": {}, **holder.schema}):
+        conversation.left_out.append("tools.parameters" if isinstance(holder, Tool) else "response_format.schema")
+    holder.schema = schema
 
 
 def _answer_by_tool(conversation: Conversation, form: Format, api: Api) -> None:
@@ -145,11 +163,18 @@ def _answer_by_tool(conversation: Conversation, form: Format, api: Api) -> None:
     conversation.format = None
     if choice.mode == "required":
         # The client demands a call of its own tools in this turn.
+        conversation.left_out.append("response_format")
         return
     conversation.keep_allowed_tools()
+    if choice.mode == "none":
+        conversation.keep_tools([])
+        conversation.left_out.append("tool_choice")
     answer = Tool(ANSWER_TOOL, f"Gives your final answer to the user. {form.description}".strip(), schema)
-    conversation.tools = [answer] if choice.mode == "none" else [*conversation.tools, answer]
+    conversation.tools = [*conversation.tools, answer]
     conversation.tool_choice = ToolChoice("required")
     conversation.aliases[ANSWER_TOOL] = ""
     if form.schema:
-        conversation.left_out.append(f"{name}.strict")
+        conversation.left_out.append("response_format.strict")
+        _change_schema(conversation, form, schema)
+    if form.name:
+        conversation.left_out.append("response_format.name")

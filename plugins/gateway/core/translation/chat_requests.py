@@ -33,6 +33,7 @@ from plugins.gateway.core.translation.conversation import (
 from plugins.gateway.core.translation.own_parts import CHAT_MAKER
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import extra_content_of, thoughts_in
+from plugins.gateway.core.translation.unwritten import lost_cache_markers, lost_parts
 from plugins.gateway.core.translation.web_search import search_options
 
 _STRUCTURED: Final = frozenset(
@@ -54,7 +55,6 @@ def read_chat(body: dict[str, Any]) -> Conversation:
     """The request of a client. Raises `ApiError` 400, or an error of the shape."""
     made = Conversation([_turn(message) for message in body.get("messages") or ()])
     made.settings = {name: value for name, value in body.items() if name not in _STRUCTURED}
-    made.left_out = ["messages.name" for turn in made.turns if turn.name]
     tokens = body.get("max_completion_tokens") or body.get("max_tokens")
     if tokens is not None:
         made.settings["max_tokens"] = tokens
@@ -65,8 +65,11 @@ def read_chat(body: dict[str, Any]) -> Conversation:
         made.tools.append(Tool("web_search", kind="web_search", options=body["web_search_options"]))
     if (choice := body.get("tool_choice")) is not None:
         made.tool_choice = _tool_choice(choice)
+        made.left_out += ["tool_choice"] if isinstance(choice, str) and choice != made.tool_choice.mode else []
     made.is_parallel = body.get("parallel_tool_calls")
-    made.format = _format(body.get("response_format") or {})
+    if form := body.get("response_format"):
+        made.format = _format(form)
+        made.left_out += ["response_format"] if made.format is None and form.get("type") != "text" else []
     if effort := body.get("reasoning_effort"):
         made.reasoning = Reasoning(str(effort))
     return made
@@ -178,14 +181,17 @@ def _format(given: dict[str, Any]) -> Format | None:
 def write_chat(conversation: Conversation, model: str, *, stream: bool) -> dict[str, Any]:
     """The request for a provider that speaks Chat Completions. Raises `ApiError` 400."""
     marks = CACHE_MARKS.match(model) is not None
+    left_out = conversation.left_out
     request: dict[str, Any] = {
         "model": model,
-        "messages": [message for turn in conversation.turns for message in _messages(turn, marks)],
+        "messages": [message for turn in conversation.turns for message in _messages(turn, marks, left_out)],
     }
     if _ONE_SYSTEM_MESSAGE in model.lower():
-        request["messages"] = _with_one_system_message(request["messages"])
+        request["messages"] = _with_one_system_message(request["messages"], left_out)
     if not marks:
         conversation.leave_out_cache()
+    else:
+        left_out += lost_cache_markers(conversation)
     put_settings(conversation, request, "chat")
     functions = [tool for tool in conversation.tools if tool.kind != "web_search"]
     if functions:
@@ -208,17 +214,18 @@ def write_chat(conversation: Conversation, model: str, *, stream: bool) -> dict[
     return request
 
 
-def _with_one_system_message(messages: list[dict[str, Any]]) -> list[dict[str, Any]]:
+def _with_one_system_message(messages: list[dict[str, Any]], left_out: list[str]) -> list[dict[str, Any]]:
     """Join the system messages at the start. Later ones stay in their places, as the user's."""
     first = list(takewhile(lambda message: message["role"] == "system", messages))
     rest = [each | {"role": "user"} if each["role"] == "system" else each for each in messages[len(first) :]]
+    left_out += ["messages.role" for each in messages[len(first) :] if each["role"] == "system"]
     texts = [part.text for message in first for part in _parts(message["content"]) if isinstance(part, Text)]
     return [{"role": "system", "content": "\n\n".join(texts)}, *rest] if first else rest
 
 
-def _messages(turn: Turn, marks: bool) -> list[dict[str, Any]]:
+def _messages(turn: Turn, marks: bool, left_out: list[str]) -> list[dict[str, Any]]:
     if turn.role == "assistant":
-        return [_assistant(turn)]
+        return [_assistant(turn, left_out)]
     messages: list[dict[str, Any]] = []
     # Pictures that a tool gave: results are text alone there, and the user's next words can hold them.
     parts: list[dict[str, Any]] = []
@@ -236,7 +243,7 @@ def _messages(turn: Turn, marks: bool) -> list[dict[str, Any]]:
     return messages
 
 
-def _assistant(turn: Turn) -> dict[str, Any]:
+def _assistant(turn: Turn, left_out: list[str]) -> dict[str, Any]:
     message: dict[str, Any] = {"role": "assistant", "content": None}
     said = "".join(part.text for part in turn.parts if isinstance(part, Text) and not part.is_refusal)
     refused = "".join(part.text for part in turn.parts if isinstance(part, Text) and part.is_refusal)
@@ -255,7 +262,12 @@ def _assistant(turn: Turn) -> dict[str, Any]:
             calls.append(
                 _written_call(part) | extra_content_of(thought for thought in pending if thought.maker == "google")
             )
+            for thought in pending:
+                if thought.signature and (thought.maker != "google" or thought.text or thought.own is not None):
+                    left_out.append("messages.extra_content")
             pending = []
+    if pending:
+        left_out += lost_parts([*pending], [])
     if said or not (calls or refused):
         message["content"] = said
     if refused:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.families.claude import MAX_TOKENS, Claude, claude_of
 from plugins.gateway.core.translation.conversation import Conversation, Reasoning, Result, Thought, Turn
-from plugins.gateway.core.translation.efforts import EFFORTS, adaptive, budget_of, effort_of, is_thinking
+from plugins.gateway.core.translation.efforts import BUDGETS, EFFORTS, adaptive, budget_of, effort_of, is_thinking
 from plugins.gateway.core.usage import nested
 
 MODEL_FIELDS: Final = "additionalModelRequestFields"
@@ -22,7 +22,7 @@ _ON: Final = ("enabled", "adaptive")
 
 @dataclass(slots=True)
 class ClaudeParameters:
-    """The parameters in the form of Messages. `left_out` names those that were dropped or lowered."""
+    """The parameters in the form of Messages. `left_out` names those that were dropped or changed."""
 
     max_tokens: int | None = None
     thinking: dict[str, Any] | None = None
@@ -52,9 +52,11 @@ def settled(
     _fit_limit(made, claude)
     if made.mode == "enabled":
         budget = budget_of(Reasoning(budget=made.budget), made.max_tokens) if allows_budget else None
-        # The client does not know the budget that stands for its effort.
         if budget is None or (asked.budget and budget != asked.budget):
             made.left_out.append("thinking")
+        if budget != made.budget and asked.effort and not made.effort:
+            # The budget stood for the effort.
+            made.left_out.append("effort")
         made.thinking = {**(made.thinking or {}), "budget_tokens": budget} if budget else None
     elif made.mode == "adaptive" and not allows_adaptive:
         made.thinking = None
@@ -80,14 +82,19 @@ def _choose_mode(made: ClaudeParameters, claude: Claude) -> None:
         return
     options = {name: value for name, value in made.thinking.items() if name != "budget_tokens"}
     if claude.is_adaptive:
-        if made.budget and not made.effort:
-            made.effort = effort_of(made.budget)
+        if made.budget:
+            made.effort = made.effort or effort_of(made.budget)
+            made.left_out.append("thinking")
         made.thinking = options | {"type": "adaptive"}
     elif claude.takes_budget:
         made.thinking = {"type": "enabled", "budget_tokens": budget_of(Reasoning(made.effort or ""), None)}
         # These models show their thoughts unless they are told otherwise.
         if options.get("display") == "omitted":
             made.thinking["display"] = "omitted"
+        if options.keys() - {"type", "display"}:
+            made.left_out.append("thinking")
+        if made.effort and made.effort not in BUDGETS:
+            made.left_out.append("effort")
         made.effort = None
     else:
         made.thinking = None
@@ -99,11 +106,12 @@ def _fit_effort(made: ClaudeParameters, claude: Claude) -> None:
         return
     if not claude.efforts:
         made.effort = None
-        made.left_out.append("effort")
-    elif made.effort in ("none", "minimal"):
-        made.effort = "low"
     elif made.effort in EFFORTS:
-        made.effort = "high"
+        made.effort = "low" if made.effort in ("none", "minimal") else "high"
+    else:
+        # The provider may know an effort that the gateway does not.
+        return
+    made.left_out.append("effort")
 
 
 def _fit_limit(made: ClaudeParameters, claude: Claude) -> None:
@@ -165,6 +173,8 @@ def settle_conversation(conversation: Conversation, model: str, turns: list[Turn
         allows_adaptive = not is_forced or claude.thinks_when_forced
         asked = asked_in(settings, conversation.reasoning)
         made = settled(asked, claude, allows_budget=allows_budget, allows_adaptive=allows_adaptive)
+        if conversation.reasoning and conversation.reasoning.effort not in ("", *EFFORTS):
+            made.left_out.append("effort")
     names = {"effort": "reasoning_effort", "thinking": "reasoning_effort"}
     if is_thinking(settings.get("thinking")):
         del settings["thinking"], names["thinking"]

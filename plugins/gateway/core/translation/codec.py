@@ -1,6 +1,6 @@
 """The codec that translates requests and answers between a client's API and a provider's."""
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 from urllib.parse import quote
 
@@ -17,10 +17,9 @@ from plugins.gateway.core.translation.answer import AnswerReader, Collector
 from plugins.gateway.core.translation.chat_answers import ChatAnswers
 from plugins.gateway.core.translation.chat_requests import read_chat, write_chat
 from plugins.gateway.core.translation.chat_writer import ChatWriter, completion_of
-from plugins.gateway.core.translation.conversation import Api, Conversation, Media
+from plugins.gateway.core.translation.conversation import Api, Conversation
 from plugins.gateway.core.translation.converse_answers import ConverseAnswers
 from plugins.gateway.core.translation.converse_requests import path_of, write_converse
-from plugins.gateway.core.translation.efforts import THINKS_UNASKED
 from plugins.gateway.core.translation.gemini_answers import GeminiAnswers
 from plugins.gateway.core.translation.gemini_requests import write_gemini
 from plugins.gateway.core.translation.messages_answers import MessagesAnswers
@@ -29,6 +28,8 @@ from plugins.gateway.core.translation.messages_writer import MessagesWriter, mes
 from plugins.gateway.core.translation.responses_answers import ResponsesAnswers
 from plugins.gateway.core.translation.responses_requests import read_responses, write_responses
 from plugins.gateway.core.translation.responses_writer import ResponsesWriter, response_of
+from plugins.gateway.core.translation.unread import UNREAD
+from plugins.gateway.core.translation.unwritten import in_words_of_client, lost_hints
 from plugins.gateway.core.usage import Usage
 
 READERS: Final[Mapping[str, Callable[[dict[str, Any]], Conversation]]] = {
@@ -75,7 +76,9 @@ class TranslatingCodec:
             if error.param == "messages" and self.endpoint == "responses":
                 error.param = "input"
             raise
-        left_out = tuple(dict.fromkeys((*conversation.left_out, *_lost_hints(self.api, conversation, model))))
+        lost = conversation.left_out + lost_hints(self.api, conversation, model)
+        named = [*in_words_of_client(lost, conversation.names)] if lost else []
+        left_out = tuple(dict.fromkeys(named + UNREAD[self.endpoint](body)))
         return Outgoing(path, normal_form(request), self._headers, left_out, conversation.names, conversation.aliases)
 
     def whole(self, content: bytes, seed: Seed) -> Whole:
@@ -106,25 +109,6 @@ def written_for(api: Api, conversation: Conversation, model: str, *, stream: boo
         method = "streamGenerateContent?alt=sse" if stream else "generateContent"
         return f"/models/{quote(model, safe='')}:{method}", write_gemini(conversation, model)
     return path_of(model, "converse-stream" if stream else "converse"), write_converse(conversation, model)
-
-
-def _lost_hints(api: Api, conversation: Conversation, model: str) -> Iterator[str]:
-    """The names of nested hints that the request for this API lacks."""
-    media = [part for turn in conversation.turns for part in turn.parts if isinstance(part, Media)]
-    if api not in ("chat", "responses"):
-        if any(part.detail not in ("", "auto") for part in media):
-            yield "image.detail"
-        if conversation.reasoning and conversation.reasoning.effort == "none" and THINKS_UNASKED.search(model):
-            yield conversation.name_of("reasoning_effort")
-    if api not in ("messages", "converse") and any(part.is_cited for part in media):
-        yield "document.citations"
-    if api != "responses" and any(
-        tool.kind == "custom" and "definition" in tool.options for tool in conversation.tools
-    ):
-        # The model reads the grammar in a description, but nothing enforces it.
-        yield "tools.format"
-    if api in ("messages", "gemini") and conversation.format and conversation.format.description:
-        yield f"{conversation.name_of('response_format')}.description"
 
 
 class TranslatedReader:

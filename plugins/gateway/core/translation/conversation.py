@@ -169,7 +169,7 @@ class Conversation:
         """Replace a list of allowed functions by a shorter list of tools, for an API without such lists."""
         choice = self.tool_choice
         if choice is not None and choice.names and (len(choice.names) > 1 or choice.mode != "required"):
-            self.tools = [tool for tool in self.tools if tool.name in choice.names or tool.kind == "web_search"]
+            self.keep_tools([tool for tool in self.tools if tool.name in choice.names or tool.kind == "web_search"])
             choice.names = ()
 
     def choose(self, choice: ToolChoice) -> None:
@@ -177,20 +177,27 @@ class Conversation:
         self.tool_choice = choice
         has_search = any(tool.kind == "web_search" for tool in self.tools)
         if has_search and choice.names and (choice.mode == "auto" or choice.names[1:] or "web_search" in choice.names):
-            self.tools = [tool for tool in self.tools if tool.name in choice.names]
+            self.keep_tools([tool for tool in self.tools if tool.name in choice.names])
             choice.names = ()
+
+    def keep_tools(self, tools: list[Tool]) -> None:
+        """Remove all other tools, and record that."""
+        if len(tools) < len(self.tools):
+            self.left_out.append("tools")
+        self.tools = tools
 
     def leave_out_cache(self) -> None:
         """Remove the client's prompt cache markers, and record that."""
         parts = [part for turn in self.turns for part in turn.parts if not isinstance(part, Thought)]
-        for holder in (each for each in (*parts, *self.tools) if each.cache is not None):
+        parts += [inner for part in parts if isinstance(part, Result) for inner in part.parts]
+        for holder in [each for each in (*parts, *self.tools) if each.cache is not None]:
             holder.cache = None
             self.left_out.append(self.name_of("cache_control"))
 
     def leave_out_reasoning(self) -> None:
         """Record that the client's reasoning setting, if any, is not sent to the model."""
-        if self.reasoning is not None and self.reasoning.effort not in ("", "none"):
-            self.left_out.append(self.name_of("reasoning_effort"))
+        if self.reasoning is not None:
+            self.left_out += [self.name_of("reasoning_effort"), *(self.names.keys() & {"thinking"})]
 
     def leave_out_search(self, api: "Api") -> None:
         """Note that the model cannot search the web there. Raises `ApiError` 400 when the client insists on it."""

@@ -35,6 +35,7 @@ class MediaBlocks:
 
     def __init__(self) -> None:
         self._names: set[str] = set()
+        self.left_out: list[str] = []
 
     def block(self, media: Media) -> dict[str, Any]:
         """The block of an image, a file or a recording. Raises `ApiError` 400 when there is none for it."""
@@ -55,7 +56,10 @@ class MediaBlocks:
         )
         if format_ not in _DOCUMENTS.values():
             raise _unsupported(f"a file of type {media_type[:100] or 'unknown'!r} is not supported by Bedrock")
-        made = {"format": format_, "name": self._name(stem or filename), "source": _source(media)}
+        name = self._name(stem or filename)
+        if media.name and name != (stem or filename):
+            self.left_out.append("messages.filename")
+        made = {"format": format_, "name": name, "source": _source(media)}
         return made | ({"citations": {"enabled": True}} if media.is_cited else {})
 
     def _name(self, given: str) -> str:

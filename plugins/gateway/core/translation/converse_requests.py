@@ -33,6 +33,7 @@ from plugins.gateway.core.translation.efforts import THREE
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import converse_block
 from plugins.gateway.core.translation.turns import split_system
+from plugins.gateway.core.translation.unwritten import changed_ids, changed_reasoning
 
 _MODEL: Final = re.compile(r"[a-zA-Z0-9][a-zA-Z0-9._:/-]{0,2047}")
 """Ids of models and inference profiles, and ARNs."""
@@ -65,10 +66,10 @@ def path_of(model: str, operation: str) -> str:
 
 def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     """The request of Converse. Raises `ApiError` 400."""
-    system, turns = split_system(conversation.turns, "amazon", model)
+    system, turns = split_system(conversation.turns, "amazon", model, conversation.left_out)
     tools = _tools(conversation, model)
     if not tools:
-        turns = [_without_tools(turn) for turn in turns]
+        turns = [_without_tools(turn, conversation.left_out) for turn in turns]
     elif not is_claude(model) and "amazon.nova" not in model:
         # Only those two families take the status of a result.
         for result in (part for turn in turns for part in turn.parts if isinstance(part, Result) and part.is_error):
@@ -82,6 +83,7 @@ def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     }
     if system:
         request["system"] = _blocks(system, media)
+    conversation.left_out += changed_ids(turns, _tool_id) + media.left_out
     request |= {name: value for name in _OWN if (value := settings.pop(name, None))}
     if "requestMetadata" not in request and is_metadata(settings.get("metadata")):
         request["requestMetadata"] = settings.pop("metadata")
@@ -112,13 +114,14 @@ def is_metadata(given: Any) -> bool:
     return all(isinstance(text, str) and _METADATA.fullmatch(text) for text in (*given, *given.values()))
 
 
-def _without_tools(turn: Turn) -> Turn:
+def _without_tools(turn: Turn, left_out: list[str]) -> Turn:
     """The turn with its calls and results as text.
 
     Converse takes their blocks only beside tools that the model may call, and cannot forbid further calls.
     """
     if not any(isinstance(part, Call | Result) for part in turn.parts):
         return turn
+    left_out.append("messages.tool_calls")
     parts: list[Part] = []
     for part in turn.parts:
         if isinstance(part, Call):
@@ -130,8 +133,10 @@ def _without_tools(turn: Turn) -> Turn:
             if part.cache is not None:
                 said[-1] = replace(said[-1], cache=part.cache)
             parts += said
-        elif not isinstance(part, Thought):
+        elif isinstance(part, Thought):
             # A thought is signed for the call that followed it.
+            left_out.append("messages.extra_content")
+        else:
             parts.append(part)
     return Turn(turn.role, parts)
 
@@ -158,13 +163,22 @@ def _claude_fields(conversation: Conversation, model: str, turns: list[Turn], ou
 
 def _reasoning_fields(conversation: Conversation, model: str) -> dict[str, Any]:
     """How much to think, in the words of another family than Claude."""
-    effort = conversation.reasoning and THREE.get(conversation.reasoning.effort)
+    reasoning = conversation.reasoning
+    if reasoning is None:
+        return {}
+    effort = THREE.get(reasoning.effort)
+    fields: dict[str, Any]
     if effort and "amazon.nova-2" in model:
-        return {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
-    if effort and "openai.gpt-oss" in model:
-        return {"reasoning_effort": effort}
-    conversation.leave_out_reasoning()
-    return {}
+        fields = {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
+    elif effort and "openai.gpt-oss" in model:
+        fields = {"reasoning_effort": effort}
+    else:
+        conversation.leave_out_reasoning()
+        return {}
+    conversation.left_out += changed_reasoning(reasoning, effort)
+    if "summary" in conversation.names and reasoning.is_shown:
+        conversation.left_out.append("summary")
+    return fields
 
 
 def _blocks(parts: list[Part] | list[Text], media: MediaBlocks) -> list[dict[str, Any]]:
@@ -206,7 +220,9 @@ def _tool_id(given: str) -> str:
 def _tools(conversation: Conversation, model: str) -> dict[str, Any]:
     conversation.keep_allowed_tools()
     choice = conversation.tool_choice
-    if not conversation.tools or (choice is not None and choice.mode == "none"):
+    if choice is not None and choice.mode == "none":
+        conversation.keep_tools([])
+    if not conversation.tools:
         return {}
     tools: list[dict[str, Any]] = []
     for tool in conversation.tools:

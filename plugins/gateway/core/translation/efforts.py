@@ -44,6 +44,12 @@ def effort_of(budget: int) -> str:
     return next((effort for effort, tokens in BUDGETS.items() if budget <= tokens), "high")
 
 
+def nearest_effort(effort: str, efforts: tuple[str, ...]) -> str:
+    """The lowest of a model's efforts that is at least the given one, else the highest."""
+    rank = EFFORTS.index(effort if effort in EFFORTS else "medium")
+    return next((each for each in efforts if each in EFFORTS[rank:]), efforts[-1])
+
+
 def is_thinking(value: Any) -> bool:
     """Whether a value has the shape of the `thinking` of Messages."""
     if not isinstance(value, dict):

@@ -29,8 +29,9 @@ def has_signatures(model: str) -> bool:
     return not model.startswith(_WITHOUT_SIGNATURES)
 
 
-def contents_of(turns: list[Turn], model: str) -> list[dict[str, Any]]:
+def contents_of(turns: list[Turn], model: str, left_out: list[str] | None = None) -> list[dict[str, Any]]:
     """The contents for turns that `split_system` has prepared."""
+    left_out = [] if left_out is None else left_out
     contents = []
     names: dict[str, str] = {}
     for turn in turns:
@@ -38,21 +39,24 @@ def contents_of(turns: list[Turn], model: str) -> list[dict[str, Any]]:
         role = "model" if turn.role == "assistant" else "user"
         # Vertex AI refuses a text or a picture after a result in the same content.
         results = [_result(part, names, model) for part in turn.parts if isinstance(part, Result)]
-        for parts in filter(None, (results, _other_parts(turn, model))):
+        for parts in filter(None, (results, _other_parts(turn, model, left_out))):
             contents.append({"role": role, "parts": parts})
     return contents
 
 
-def _other_parts(turn: Turn, model: str) -> list[dict[str, Any]]:
+def _other_parts(turn: Turn, model: str, left_out: list[str]) -> list[dict[str, Any]]:
     made: list[dict[str, Any]] = []
     # The first call of a turn is signed, also where its signature was lost on the way or never there.
     signature = NO_SIGNATURE if has_signatures(model) else ""
     for part in turn.parts:
         if isinstance(part, Thought) and part.own is None:
             signature = part.signature
+            left_out += ["messages.reasoning_content"] if part.text else []
         elif isinstance(part, Thought) and part.own:
             if has_signatures(model) or part.own.keys() == {_SIGNATURE}:
                 made.append(part.own)
+            else:
+                left_out.append("messages.extra_content")
         elif isinstance(part, Call):
             made.append(_call(part, signature, model))
             signature = ""
@@ -62,6 +66,8 @@ def _other_parts(turn: Turn, model: str) -> list[dict[str, Any]]:
             made.append(_media(part))
         elif isinstance(part, Text):
             made.append({"text": part.text})
+    if signature not in ("", NO_SIGNATURE):
+        left_out.append("messages.extra_content")
     return _with_signed_texts(made)
 
 

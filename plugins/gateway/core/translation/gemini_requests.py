@@ -1,8 +1,8 @@
 """Requests of Gemini's generateContent. Shapes: Gemini API v1beta."""
 
-import re
-from typing import Any, Final
+from typing import Any
 
+from plugins.gateway.core.families.gemini import THINKING_BUDGET_MAX, thinking_of
 from plugins.gateway.core.translation.conversation import (
     Conversation,
     Reasoning,
@@ -10,25 +10,20 @@ from plugins.gateway.core.translation.conversation import (
     ToolChoice,
     schema_of,
 )
-from plugins.gateway.core.translation.efforts import BUDGETS, THREE
+from plugins.gateway.core.translation.efforts import BUDGETS, EFFORTS, THREE, effort_of, nearest_effort
 from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE as NO_SIGNATURE
 from plugins.gateway.core.translation.gemini_contents import contents_of, has_signatures
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.turns import split_system
+from plugins.gateway.core.translation.unwritten import changed_reasoning
 from plugins.gateway.core.translation.web_search import search_options
-
-_WITH_BUDGET: Final = re.compile(r"gemini-2\.5")
-_WITH_LEVEL: Final = re.compile(r"gemini-([3-9]|\d\d)")
-_WITHOUT_MEDIUM: Final = re.compile(r"gemini-3-pro|-image")
-THINKING_BUDGET_MAX: Final = 24_576
-"""The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
 
 
 def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
     """The request of generateContent. Raises `ApiError` 400."""
-    system, turns = split_system(conversation.turns, "google", model)
+    system, turns = split_system(conversation.turns, "google", model, conversation.left_out)
     is_signed = has_signatures(model)
-    request: dict[str, Any] = {"contents": contents_of(turns, model)}
+    request: dict[str, Any] = {"contents": contents_of(turns, model, conversation.left_out)}
     if system:
         request["systemInstruction"] = {"parts": [{"text": "\n\n".join(part.text for part in system)}]}
     put_settings(conversation, request, "gemini")
@@ -39,10 +34,8 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
         if form.schema is not None:
             config["responseJsonSchema"] = form.schema
     if conversation.reasoning is not None:
-        if thinking := _thinking(conversation.reasoning, model):
+        if thinking := _thinking(conversation.reasoning, model, conversation.left_out):
             config["thinkingConfig"] = thinking
-            if thinking.get("thinkingBudget") and (conversation.reasoning.budget or 0) > THINKING_BUDGET_MAX:
-                conversation.left_out.append(conversation.name_of("reasoning_effort"))
         else:
             conversation.leave_out_reasoning()
     if config:
@@ -62,25 +55,37 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
     if is_mixed:
         request.setdefault("toolConfig", {})["includeServerSideToolInvocations"] = True
     if conversation.is_parallel is False:
-        conversation.left_out.append(conversation.name_of("parallel_tool_calls"))
+        conversation.left_out.append("parallel_tool_calls")
     return request
 
 
-def _thinking(reasoning: Reasoning, model: str) -> dict[str, Any]:
+def _thinking(reasoning: Reasoning, model: str, left_out: list[str]) -> dict[str, Any]:
     """The thinking configuration, for models that support one."""
-    made: dict[str, Any] = {}
-    effort = reasoning.effort
-    if _WITH_BUDGET.match(model):
-        if effort == "none":
-            # Its larger models cannot be told to stop thinking.
-            return {} if "pro" in model else {"thinkingBudget": 0}
-        made["thinkingBudget"] = min(reasoning.budget or BUDGETS[THREE.get(effort, "medium")], THINKING_BUDGET_MAX)
-    elif _WITH_LEVEL.match(model):
-        level = "low" if effort == "none" else THREE.get(effort, "high")
-        made["thinkingLevel"] = "high" if level == "medium" and _WITHOUT_MEDIUM.search(model) else level
-    else:
+    thinking = thinking_of(model)
+    if thinking is None:
         return {}
+    made: dict[str, Any]
+    if thinking.levels:
+        level = nearest_effort(reasoning.effort if reasoning.effort in EFFORTS else "high", thinking.levels)
+        left_out += changed_reasoning(reasoning, level)
+        made = {"thinkingLevel": level}
+    elif reasoning.effort == "none":
+        return {"thinkingBudget": 0} if thinking.can_stop else {}
+    else:
+        made = {"thinkingBudget": _budget(reasoning, left_out)}
     return made | ({"includeThoughts": True} if reasoning.is_shown else {})
+
+
+def _budget(reasoning: Reasoning, left_out: list[str]) -> int:
+    if not reasoning.budget:
+        effort = THREE.get(reasoning.effort, "medium")
+        left_out += changed_reasoning(reasoning, effort)
+        return BUDGETS[effort]
+    if reasoning.effort != effort_of(reasoning.budget):
+        left_out.append("reasoning_effort")
+    if reasoning.budget > THINKING_BUDGET_MAX:
+        left_out.append("thinking")
+    return min(reasoning.budget, THINKING_BUDGET_MAX)
 
 
 def _tools(conversation: Conversation) -> list[dict[str, Any]]:

@@ -37,6 +37,7 @@ from plugins.gateway.core.translation.efforts import reasoning_of
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import thinking_block
 from plugins.gateway.core.translation.turns import split_system
+from plugins.gateway.core.translation.unwritten import changed_ids
 from plugins.gateway.core.translation.web_search import search_options
 
 USER_LENGTH_MAX: Final = 64
@@ -45,6 +46,18 @@ WEB_SEARCH: Final = "web_search_20250305"
 _STRUCTURED: Final = frozenset(
     ("model", "messages", "system", "tools", "tool_choice", "thinking", "output_config", "metadata", "stream")
 )
+_NAMES: Final = {
+    "stop": "stop_sequences",
+    "user": "metadata",
+    "reasoning_effort": "thinking",
+    "parallel_tool_calls": "tool_choice.disable_parallel_tool_use",
+    "messages.reasoning_content": "messages.thinking",
+    "messages.extra_content": "messages.thinking",
+    "messages.tool_calls": "messages.tool_use",
+    "messages.tool_call_id": "messages.tool_use_id",
+    "messages.filename": "messages.title",
+    "tools.parameters": "tools.input_schema",
+}
 _MODES: Final = {"any": "required", "tool": "required", "none": "none"}
 _CHOICES: Final = {"auto": "auto", "required": "any", "none": "none"}
 _MEDIA_TYPES: Final = ("image/jpeg", "image/png", "image/gif", "image/webp", "application/pdf")
@@ -63,11 +76,11 @@ def read_messages(body: dict[str, Any]) -> Conversation:
         made.settings["stop"] = stop
     if made.settings.get("service_tier") == "standard_only":
         made.settings["service_tier"] = "default"
-    made.names = {"stop": "stop_sequences", "user": "metadata", "reasoning_effort": "thinking"}
+    made.names = dict(_NAMES)
     if user := (body.get("metadata") or {}).get("user_id"):
         made.settings["user"] = user if len(user) <= USER_LENGTH_MAX else sha256(user.encode()).hexdigest()
+        made.left_out += ["user"] if len(user) > USER_LENGTH_MAX else []
     made.tools = [_tool(tool) for tool in body.get("tools") or ()]
-    made.left_out += ["tools.input_examples" for tool in body.get("tools") or () if tool.get("input_examples")]
     if choice := body.get("tool_choice"):
         names = (choice["name"],) if choice.get("type") == "tool" else ()
         made.choose(ToolChoice(_MODES.get(choice.get("type"), "auto"), names))  # type: ignore[arg-type]
@@ -76,11 +89,27 @@ def read_messages(body: dict[str, Any]) -> Conversation:
     if output:
         made.left_out += members_besides(output, ("format", "effort"), "output_config.")
     if (form := made.settings.pop("output_format", None) or output.get("format")) is not None:
+        made.names["response_format"] = "output_format" if body.get("output_format") else "output_config"
         # An override may give a format the members that it has in Responses.
         schema = None if form.get("type") == "json_object" else form["schema"]
         made.format = Format(schema, form.get("name") or "", form.get("description") or "", form.get("strict"))
-    made.reasoning = reasoning_of(body.get("thinking") or {}, output.get("effort"))
+    _read_reasoning(made, body.get("thinking") or {}, output.get("effort"))
     return made
+
+
+def _read_reasoning(made: Conversation, thinking: dict[str, Any], effort: Any) -> None:
+    made.reasoning = reasoning_of(thinking, effort)
+    if made.reasoning is None:
+        return
+    if thinking:
+        made.names["thinking"] = "thinking"
+        made.left_out += members_besides(thinking, ("type", "budget_tokens", "display"), "thinking.")
+    if thinking.get("display"):
+        made.names["summary"] = "thinking.display"
+    if effort == made.reasoning.effort:
+        made.names["reasoning_effort"] = "output_config.effort"
+    elif effort:
+        made.left_out.append("output_config.effort")
 
 
 def _parts(content: Any) -> list[Part]:
@@ -155,12 +184,13 @@ def _tool(tool: dict[str, Any]) -> Tool:
 
 def write_messages(conversation: Conversation, model: str, *, stream: bool) -> dict[str, Any]:
     """The request for a provider that speaks Messages. Raises `ApiError` 400."""
-    system, turns = split_system(conversation.turns, "anthropic", model)
+    system, turns = split_system(conversation.turns, "anthropic", model, conversation.left_out)
     claude = settle_conversation(conversation, model, turns)
     request: dict[str, Any] = {
         "model": model,
         "messages": [{"role": turn.role, "content": [_block(part) for part in turn.parts]} for turn in turns],
     }
+    conversation.left_out += changed_ids(turns, tool_id)
     if system:
         is_plain = all(part.cache is None for part in system)
         request["system"] = "\n\n".join(part.text for part in system) if is_plain else [_block(part) for part in system]

@@ -18,6 +18,7 @@ from plugins.gateway.core.translation.conversation import (
     Result,
     Role,
     Text,
+    Thought,
     Tool,
     ToolChoice,
     Turn,
@@ -36,6 +37,7 @@ from plugins.gateway.core.translation.namespaces import (
     tools_by_flat_name,
 )
 from plugins.gateway.core.translation.settings import put_settings
+from plugins.gateway.core.translation.unwritten import lost_cache_markers, lost_parts
 from plugins.gateway.core.translation.web_search import search_options
 
 _STRUCTURED: Final = frozenset(
@@ -44,6 +46,18 @@ _STRUCTURED: Final = frozenset(
         *("stream", "stream_options", "include", "max_output_tokens", "store", "metadata", "top_logprobs"),
     )
 )
+_NAMES: Final = {
+    "max_tokens": "max_output_tokens",
+    "response_format": "text",
+    "verbosity": "text",
+    "reasoning_effort": "reasoning",
+    "summary": "reasoning.summary",
+    "messages": "input",
+    "messages.reasoning_content": "input.reasoning",
+    "messages.extra_content": "input.reasoning",
+    "messages.tool_calls": "input.function_call",
+    "messages.tool_call_id": "input.call_id",
+}
 _SEARCHES: Final = ("web_search", "web_search_preview")
 
 
@@ -58,8 +72,7 @@ def read_responses(body: dict[str, Any]) -> Conversation:
         for update in (item for item in given if item.get("type") == "configuration_update"):
             body = body | {name: (body.get(name) or {}) | (update.get(name) or {}) for name in ("reasoning", "text")}
     made.settings = {name: value for name, value in body.items() if name not in _STRUCTURED}
-    made.names = {"max_tokens": "max_output_tokens", "response_format": "text", "verbosity": "text"}
-    made.names["reasoning_effort"] = "reasoning"
+    made.names = dict(_NAMES)
     if (tokens := body.get("max_output_tokens")) is not None:
         made.settings["max_tokens"] = tokens
     if body.get("top_logprobs"):
@@ -82,11 +95,16 @@ def read_responses(body: dict[str, Any]) -> Conversation:
         made.format = Format()
     elif form.get("type") == "json_schema":
         made.format = Format(form["schema"], form.get("name") or "", form.get("description") or "", form.get("strict"))
+    elif form.get("type") not in (None, "text"):
+        made.left_out.append("text.format")
     reasoning = body.get("reasoning") or {}
     if text:
         made.left_out += members_besides(text, ("format", "verbosity"), "text.")
     if reasoning:
         made.left_out += members_besides(reasoning, ("effort", "summary"), "reasoning.")
+    if reasoning.get("summary") not in (None, "auto"):
+        # The other APIs have one kind of summary.
+        made.left_out.append("reasoning.summary")
     if reasoning.get("effort") or reasoning.get("summary"):
         made.reasoning = Reasoning(reasoning.get("effort") or "", is_shown=bool(reasoning.get("summary")) or None)
     return made
@@ -192,7 +210,7 @@ def write_responses(conversation: Conversation, model: str, *, stream: bool) -> 
     marks = CACHE_MARKS.match(model) is not None
     request: dict[str, Any] = {
         "model": model,
-        "input": [item for turn in conversation.turns for item in _items(turn, marks)],
+        "input": [item for turn in conversation.turns for item in _items(turn, marks, conversation.left_out)],
         "store": False,
         "include": ["reasoning.encrypted_content"],
     }
@@ -202,6 +220,8 @@ def write_responses(conversation: Conversation, model: str, *, stream: bool) -> 
             item["type"] = "custom_tool_call_output"
     if not marks:
         conversation.leave_out_cache()
+    else:
+        conversation.left_out += lost_cache_markers(conversation)
     put_settings(conversation, request, "responses")
     if conversation.tools:
         request["tools"] = [_written_tool(tool, conversation) for tool in conversation.tools]
@@ -219,9 +239,10 @@ def write_responses(conversation: Conversation, model: str, *, stream: bool) -> 
     return request
 
 
-def _items(turn: Turn, marks: bool) -> list[dict[str, Any]]:
+def _items(turn: Turn, marks: bool, left_out: list[str]) -> list[dict[str, Any]]:
     items: list[dict[str, Any]] = []
     said: list[dict[str, Any]] = []
+    lost: list[Part] = []
 
     def end_message() -> None:
         if said:
@@ -250,7 +271,12 @@ def _items(turn: Turn, marks: bool) -> list[dict[str, Any]]:
         elif part.maker == "openai" and part.signature:
             summary = [{"type": "summary_text", "text": part.text}] if part.text else []
             items.append({"type": "reasoning", "summary": summary, "encrypted_content": part.signature})
+        else:
+            lost.append(part)
     end_message()
+    if lost:
+        thoughts = [part for part in turn.parts if isinstance(part, Thought)]
+        left_out += lost_parts(lost, [each for each in thoughts if each.maker == "openai" and each.signature])
     return items
 
 

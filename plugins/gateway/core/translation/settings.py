@@ -85,6 +85,7 @@ def put_settings(conversation: Conversation, request: dict[str, Any], api: Api) 
     Raises:
         ApiError: 400, one of them has no place there and would change the answer.
     """
+    taken: dict[str, str] = {}
     for name, value in conversation.settings.items():
         if value is None:
             continue
@@ -103,6 +104,9 @@ def put_settings(conversation: Conversation, request: dict[str, Any], api: Api) 
         elif name == "max_tokens" and api == "responses" and value < RESPONSES_TOKENS_MIN:
             value = RESPONSES_TOKENS_MIN
             conversation.left_out.append(conversation.name_of(name))
+        if place in taken and conversation.settings[taken[place]] != value:
+            conversation.left_out.append(conversation.name_of(taken[place]))
+        taken[place] = name
         holder, _, member = place.rpartition(".")
         (request.setdefault(holder, {}) if holder else request)[member] = value
 
@@ -113,7 +117,7 @@ def asks_for_something(name: str, value: Any) -> bool:
 
 
 def _leave_out(conversation: Conversation, name: str, value: Any, api: Api) -> None:
-    if not asks_for_something(name, value):
+    if not asks_for_something(name, value) and name != "seed":
         return
     if name in CHANGES_ANSWER:
         raise unsupported(conversation.name_of(name), api)

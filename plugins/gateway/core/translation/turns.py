@@ -7,6 +7,7 @@ from typing import Final, cast
 
 from plugins.gateway.core.families import gemini
 from plugins.gateway.core.translation.conversation import Call, Part, Result, Text, Thought, Turn
+from plugins.gateway.core.translation.unwritten import ORDER, lost_parts
 from plugins.gateway.core.usage import nested
 
 BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9])(?!\d)")
@@ -15,11 +16,14 @@ _WITHOUT_OWN_PARTS: Final = ("gemini-1", "gemini-2.0", "gemma")
 _WITHOUT_PREFILL: Final = re.compile(rf"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)|{gemini.STRICT}")
 
 
-def paired(turns: list[Turn]) -> list[Turn]:
+def paired(turns: list[Turn], left_out: list[str] | None = None) -> list[Turn]:
     """The turns with one result for each call, directly after it and in the order of the calls."""
     made: list[Turn] = []
     places: dict[str, tuple[int, Turn]] = {}
     answered: set[str] = set()
+    left_out = [] if left_out is None else left_out
+    # A result for these calls is already in its place.
+    latest: Turn | None = None
     for turn in turns:
         parts: list[Part] = []
         for part in turn.parts:
@@ -27,49 +31,68 @@ def paired(turns: list[Turn]) -> list[Turn]:
                 parts.append(part)
             elif part.call_id in answered:
                 # Codex's scripts report several times.
+                left_out.append(ORDER)
                 parts += [Text(f"[Further result of tool call {part.call_id}]"), *part.parts]
             else:
                 answered.add(part.call_id)
+                if parts or places[part.call_id][1] is not latest:
+                    left_out.append(ORDER)
                 insort(places[part.call_id][1].parts, part, key=lambda each: places[cast(Result, each).call_id][0])
         made.append(Turn(turn.role, parts, turn.name))
+        if not parts:
+            continue
+        latest = None
         if calls := [part.id for part in parts if isinstance(part, Call)]:
-            made.append(Turn("user", []))
-            places |= {call_id: (number, made[-1]) for number, call_id in enumerate(calls)}
+            latest = Turn("user", [])
+            made.append(latest)
+            places |= {call_id: (number, latest) for number, call_id in enumerate(calls)}
             answered -= set(calls)
     return made
 
 
-def split_system(turns: list[Turn], maker: str, model: str = "") -> tuple[list[Text], list[Turn]]:
+def split_system(
+    turns: list[Turn], maker: str, model: str = "", left_out: list[str] | None = None
+) -> tuple[list[Text], list[Turn]]:
     """The system prompt, and the rest with turns of one role joined.
 
     Blank texts are errors there, and thoughts mean something only to models of their maker, who has signed them.
     """
+    left_out = [] if left_out is None else left_out
     system: list[Text] = []
     kept: list[Turn] = []
     changes = (at for at, turn in enumerate(turns) if turn.role == "system")
     changed_at = max(changes, default=0) if BINDS_THOUGHTS.search(model) else 0
     unpaired = _unpaired_own_calls(turns[changed_at:])
     for at, turn in enumerate(turns):
-        parts = [part for part in turn.parts if _is_kept(part, maker if at >= changed_at else "")]
-        parts = [part for part in parts if not _is_of_another_family(part, model)]
+        if not turn.parts:
+            continue
+        signer = maker if at >= changed_at else ""
+        parts = [part for part in turn.parts if _is_kept(part, signer, model)]
         if unpaired:
             parts = [part for part in parts if _own_call_id(part) not in unpaired]
+        if len(parts) < len(turn.parts):
+            left_out += lost_parts(turn.parts, parts)
         if turn.role == "system":
-            system += [part for part in parts if isinstance(part, Text)]
+            texts = [part for part in parts if isinstance(part, Text)]
+            system += texts
+            left_out += [ORDER] if texts and kept else []
+            left_out += ["messages.content"] if len(texts) < len(parts) else []
         elif parts and kept and kept[-1].role == turn.role:
             kept[-1].parts += parts
         elif parts:
             kept.append(Turn(turn.role, parts))
     if (system and not kept) or (kept and kept[0].role == "assistant" and maker == "amazon"):
         kept.insert(0, Turn("user", [Text("Begin.")]))
+        left_out.append(ORDER)
     if kept and kept[-1].role == "assistant" and _WITHOUT_PREFILL.search(model):
         kept.append(Turn("user", [Text("Continue.")]))
+        left_out.append(ORDER)
     return system, kept
 
 
-def _is_of_another_family(part: Part, model: str) -> bool:
+def _is_of_another_family(part: Thought, model: str) -> bool:
     """Whether an own part is foreign to this model, although its provider serves both."""
-    if not isinstance(part, Thought) or part.own is None:
+    if part.own is None:
         return False
     if part.maker == "amazon":
         return "nova" not in model
@@ -103,7 +126,7 @@ def _own_call_id(part: Part) -> str:
     return str(block.get("id") or block.get("tool_use_id") or block.get("toolUseId") or "")
 
 
-def _is_kept(part: Part, maker: str) -> bool:
+def _is_kept(part: Part, maker: str, model: str) -> bool:
     if isinstance(part, Thought):
-        return bool(part.signature) and part.maker == maker
+        return bool(part.signature) and part.maker == maker and not _is_of_another_family(part, model)
     return not isinstance(part, Text) or bool(part.text.strip())

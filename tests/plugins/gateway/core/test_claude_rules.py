@@ -138,7 +138,7 @@ def test_a_client_of_messages_keeps_adaptive_thinking_beside_a_forced_tool_at_an
         (SONNET, {"thinking": BUDGET, "top_p": 0.5}, {"thinking": BUDGET, "top_p": None}, ("top_p",)),
         (SONNET, {"thinking": BUDGET, "limit": 9, "top_k": 5}, {"thinking": None, "top_k": 5}, ("thinking",)),
         (SONNET, {"effort": "medium"}, {"thinking": BUDGET | {"budget_tokens": 4096}}, ()),
-        (OPUS, {"effort": "xhigh", "state": "loop"}, {"thinking": {"type": "adaptive"}, "effort": "high"}, ()),
+        (OPUS, {"effort": "xhigh", "state": "loop"}, {"thinking": {"type": "adaptive"}, "effort": "high"}, ("effort",)),
         (
             NEWEST._replace(name="claude-opus-5"),
             {"effort": "high", "state": "forced"},
@@ -146,7 +146,7 @@ def test_a_client_of_messages_keeps_adaptive_thinking_beside_a_forced_tool_at_an
             (),
         ),
         (OPUS, {"thinking": BUDGET}, {"thinking": BUDGET}, ()),
-        (NEWEST, {"thinking": BUDGET}, {"thinking": {"type": "adaptive"}, "effort": "high"}, ()),
+        (NEWEST, {"thinking": BUDGET}, {"thinking": {"type": "adaptive"}, "effort": "high"}, ("thinking",)),
         (NEWEST, {"thinking": {"type": "disabled"}}, {"thinking": None}, ("thinking",)),
     ],
 )
@@ -154,7 +154,9 @@ def test_claude_keeps_what_it_accepts_and_the_rest_is_named(model, asked, expect
     for target, api in product(model.places(), CLIENTS):
         got = seen(target, api, request(api, **asked))
         assert {name: got.get(name) for name in expected} == expected
-        assert sent(target, api, request(api, **asked)).left_out == left_out
+        effort = {"chat": "reasoning_effort", "responses": "reasoning", "messages": "output_config.effort"}[api]
+        named = tuple(effort if name == "effort" else name for name in left_out)
+        assert sent(target, api, request(api, **asked)).left_out == named
 
 
 def test_a_budget_in_the_model_fields_of_converse_follows_the_same_rules() -> None:

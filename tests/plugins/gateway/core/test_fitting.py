@@ -28,24 +28,24 @@ def ask(target: str, client: str = "chat", **body: Any) -> tuple[dict[str, Any],
 @pytest.mark.parametrize(
     ("target", "effort", "told", "left_out"),
     [
-        (OSS, "max", {"reasoning_effort": "high"}, ()),
-        (OSS, "none", {"reasoning_effort": "low", "include_reasoning": False}, ()),
+        (OSS, "max", {"reasoning_effort": "high"}, ("reasoning_effort",)),
+        (OSS, "none", {"reasoning_effort": "low", "include_reasoning": False}, ("reasoning_effort",)),
         (OSS, "of_tomorrow", {"reasoning_effort": "of_tomorrow"}, ()),
-        (QWEN, "high", {"reasoning_effort": "default"}, ()),
+        (QWEN, "high", {"reasoning_effort": "default"}, ("reasoning_effort",)),
         (QWEN, "none", {"reasoning_effort": "none"}, ()),
-        ("groq/qwen/qwen3.8-27b", "minimal", {"reasoning_effort": "low"}, ()),
+        ("groq/qwen/qwen3.8-27b", "minimal", {"reasoning_effort": "low"}, ("reasoning_effort",)),
         (LLAMA, "high", {}, ("reasoning_effort",)),
         (LLAMA, "none", {}, ()),
-        ("mistral/mistral-small-latest", "low", {"reasoning_effort": "high"}, ()),
+        ("mistral/mistral-small-latest", "low", {"reasoning_effort": "high"}, ("reasoning_effort",)),
         ("mistral/codestral-latest", "low", {}, ("reasoning_effort",)),
         ("deepseek/deepseek-v4-pro", "none", {"thinking": {"type": "disabled"}}, ()),
         ("together/zai-org/GLM-5", "none", {"reasoning": {"enabled": False}}, ()),
-        ("together/openai/gpt-oss-20b", "none", {"reasoning_effort": "low"}, ()),
+        ("together/openai/gpt-oss-20b", "none", {"reasoning_effort": "low"}, ("reasoning_effort",)),
         ("xai/grok-4-0709", "high", {}, ("reasoning_effort",)),
-        ("xai/grok-3-mini", "medium", {"reasoning_effort": "high"}, ()),
-        ("xai/grok-4.7", "none", {"reasoning_effort": "low"}, ()),
-        ("xai/grok-4.6", "max", {"reasoning_effort": "xhigh"}, ()),
-        ("azure/gpt-5-mini", "none", {"reasoning_effort": "minimal"}, ()),
+        ("xai/grok-3-mini", "medium", {"reasoning_effort": "high"}, ("reasoning_effort",)),
+        ("xai/grok-4.7", "none", {"reasoning_effort": "low"}, ("reasoning_effort",)),
+        ("xai/grok-4.6", "max", {"reasoning_effort": "xhigh"}, ("reasoning_effort",)),
+        ("azure/gpt-5-mini", "none", {"reasoning_effort": "minimal"}, ("reasoning_effort",)),
         ("azure/gpt-35-turbo", "high", {}, ("reasoning_effort",)),
         ("openai/gpt-6-sol", "max", {"reasoning_effort": "max"}, ()),
     ],
@@ -92,7 +92,7 @@ def test_qwen_gets_one_system_message_and_codexs_tool_search_is_left_out() -> No
     rules = {"role": "developer", "content": "b"}
     body, left_out = ask(QWEN, "responses", instructions="a", input=[rules, HI, rules], tools=[{"type": "tool_search"}])
     assert body["messages"] == [{"role": "system", "content": "a\n\nb"}, HI, rules | {"role": "user"}]
-    assert left_out == ("tools.tool_search",)
+    assert left_out == ("tools.tool_search", "input.role")
 
 
 def test_groqs_own_tools_keep_its_responses_api() -> None:

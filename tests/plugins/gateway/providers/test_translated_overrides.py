@@ -124,7 +124,7 @@ class Configured:
         body = json.loads(outgoing.content.replace(b'"END"', b'["END"]').replace(b'[["END"]]', b'["END"]'))
         # Converse also gets the name of a schema, which a client of Messages cannot give.
         body = without_member(body, ("outputConfig", "textFormat", "structure", "jsonSchema", "name"))
-        return {"body": body, "left_out": set(outgoing.left_out)}
+        return {"body": body, "left_out": set(outgoing.left_out) - {"output_config.name"}}
 
 
 @pytest.mark.parametrize("name", JUDGED)
@@ -175,7 +175,8 @@ def test_an_override_arrives_from_apis_that_lack_it(name: str, given: Any, part:
     configured = Configured(name, default=given)
     for api in CLIENTS:
         assert part in configured.outgoing(api).content.decode()
-        assert not configured.outgoing(api).left_out
+        is_converted = name == GPT and "thinking" in given
+        assert set(configured.outgoing(api).left_out) <= ({"thinking.budget_tokens"} if is_converted else set())
 
 
 @pytest.mark.parametrize(
