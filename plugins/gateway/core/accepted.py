@@ -32,21 +32,17 @@ def is_claude(model: str) -> bool:
 
 def accepted_by(provider: str, model: str) -> Accepted | None:
     """The rules of a model at the provider of this known name. None if there are none."""
-    own = _of_provider(provider, model)
-    has_own_parameters = own is not None and (bool(own.dropped) or own.efforts is not None)
-    if has_own_parameters or described(provider).has_own_engine:
-        return own
-    name = _MAKER.sub("", model.lower(), count=1)
-    family = first_match((rule for each in families() for rule in each.rules), name)
-    if family is None:
-        return own
-    return family if own is None else own.plus(family)
-
-
-def _of_provider(provider: str, model: str) -> Accepted | None:
     description = described(provider)
-    layers = [description.accepted, first_match(description.rules, model)]
-    if description.chat_variant is not None:
-        layers.append(Accepted(variant=provider))
+    own = first_match(description.rules, model)
+    family = None
+    if not description.has_own_engine and not (own and own.replaces_family):
+        name = _MAKER.sub("", model.lower(), count=1)
+        family = first_match((rule for each in families() for rule in each.rules), name)
+    layers = (
+        family.accepted if family else None,
+        description.accepted,
+        own.accepted if own else None,
+        Accepted(variant=provider) if description.chat_variant else None,
+    )
     given = [layer for layer in layers if layer is not None]
     return reduce(Accepted.plus, given) if given else None

@@ -26,6 +26,8 @@ class Rule:
     models: str
     accepted: "Accepted"
     source: str
+    replaces_family: bool = False
+    """In a provider's rule: the rules of the model's family do not apply."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -158,11 +160,11 @@ class Description:
     accepted: "Accepted | None" = None
     """What holds for all its models."""
     rules: tuple[Rule, ...] = ()
-    """The first rule that matches a model adds to `accepted`."""
+    """The first rule that matches a model adds to `accepted`. Both add to the rules of the model's family."""
     source: str = ""
     """The source of `accepted`, and of the other fields that name none."""
     has_own_engine: bool = False
-    """It runs open models itself, so the rules of their families do not apply."""
+    """It runs every model on an engine of its own, so the rules of families do not apply."""
     traits: tuple[TraitRule, ...] = ()
     chat_variant: ChatVariant | None = None
     further_members: tuple[str, ...] | None = None
@@ -202,9 +204,9 @@ class Family:
     traits: tuple[TraitRule, ...] = ()
 
 
-def first_match(rules: Iterable[Rule], model: str) -> "Accepted | None":
-    """What the first rule for this model says."""
-    return next((rule.accepted for rule in rules if re.match(rule.models, model)), None)
+def first_match(rules: Iterable[Rule], model: str) -> Rule | None:
+    """The first rule for this model."""
+    return next((rule for rule in rules if re.match(rule.models, model)), None)
 
 
 def records_in(package: str, variable: str) -> dict[str, Any]:

@@ -79,6 +79,7 @@ DESCRIPTION: Final = Description(
             source='DeepSeek, "Vision"',
         ),
     ),
+    has_own_engine=True,
     chat_variant=ChatVariant(fit=_fit_chat, source='DeepSeek, "Thinking mode"'),
     further_members=("thinking",),
     messages_codec=_MessagesCodec(),

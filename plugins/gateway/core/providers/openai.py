@@ -33,11 +33,13 @@ ONLY_IN_RESPONSES: Final = (
         models=r"o\d.*-(pro|deep-research)|gpt-5(\.[12])?-(pro|codex)",
         accepted=_only_in_responses(efforts=(*THREE_EFFORTS, "xhigh")),
         source="openai.types.ResponsesModel",
+        replaces_family=True,
     ),
     Rule(
         models=r"gpt-[\d.]+-(pro|codex)|codex-|computer-use",
         accepted=_only_in_responses(efforts=None),
         source="openai.types.ResponsesModel",
+        replaces_family=True,
     ),
 )
 OTHER_MODELS: Final = (
