@@ -131,7 +131,7 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
     upload_bytes_max = state.settings.batches.file_bytes_max + FORM_BYTES_MAX
     for path, app, operations, bytes_max in (
         ("/v1", state.serve_v1, V1, request_bytes_max),
-        # Cohere's clients ask for /v2/rerank.
+        # Some clients of rerank ask for /v2/rerank.
         ("/v2/rerank", state.serve_v1, RERANK_V2, request_bytes_max),
         ("/v1/realtime", state.realtime, (), request_bytes_max),
         (FILES, state.keyed, FILE_OPERATIONS, upload_bytes_max),

@@ -123,7 +123,7 @@ class Observer:
 
 @dataclass(frozen=True, slots=True, kw_only=True, repr=False)
 class Credentials:
-    """An `api_key`, a `bearer_token`, or AWS keys for Bedrock. The gateway uses them for `valid_s` seconds."""
+    """An `api_key`, a `bearer_token`, or AWS keys that sign requests. The gateway uses them for `valid_s` seconds."""
 
     valid_s: float
     api_key: str = ""

@@ -1,6 +1,6 @@
 """The dashboard's public view: totals, but no keys, teams, real model names or per-request costs.
 
-A model's name can identify a customer or an account, as those of fine-tuned models and Bedrock's ARNs do.
+A model's name can identify a customer or an account, as those of fine-tuned models and ARNs do.
 """
 
 import secrets

@@ -77,7 +77,7 @@ def _line(number: int, document: Any, endpoint: str) -> Line:
         raise ValueError("missing_required_parameter: Missing required parameter: 'custom_id'.")
     if document.get("method", "POST") != "POST":
         raise ValueError("invalid_method: The method must be POST.")
-    # Azure's clients leave /v1 out.
+    # Some clients leave /v1 out.
     if document.get("url") not in (endpoint, endpoint.removeprefix("/v1")):
         raise ValueError(f"mismatched_url: The url must be the endpoint of the batch, {endpoint}.")
     if not isinstance(body, dict):

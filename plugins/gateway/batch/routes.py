@@ -28,7 +28,7 @@ BATCHES: Final = "/v1/batches"
 PURPOSES: Final = ("batch", "user_data", "vision")
 WINDOW_S: Final = 86_400
 WINDOW_S_MAX: Final = 7 * WINDOW_S
-"""OpenAI has only "24h", and Groq allows up to "7d"."""
+"""OpenAI has only "24h", and other providers allow up to "7d"."""
 ENDPOINTS: Final = tuple(path for path, endpoint in ENDPOINT_OF_PATH.items() if endpoint not in RELAYED)
 FORM_BYTES_MAX: Final = 64 * 1024
 """Maximum size of a form, excluding its file."""
@@ -44,7 +44,7 @@ def _operation(method: str, path: str, summary: str, answer: str, **more: Any) -
 
 
 def _with_version(endpoint: str) -> str:
-    """Azure's clients leave `/v1` out."""
+    """Some clients leave `/v1` out."""
     return f"/v1{endpoint}" if f"/v1{endpoint}" in ENDPOINTS else endpoint
 
 

@@ -14,6 +14,7 @@ from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, RequireKeys, TeamSettings
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.providers import model_choices
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import nested
 from plugins.gateway.keys.accounts import Accounts
@@ -38,10 +39,7 @@ _MAY_SPEND: Final = "quartet.gateway.may_spend"
 NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
 NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
-"""OpenRouter and other gateways take further models in these parameters."""
-_TOOLS_WITH_MODELS: Final = tuple(f"openrouter:{it}" for it in ("advisor", "subagent", "fusion", "image_generation"))
-_PLAIN_PLUGINS: Final = ("web", "web-fetch", "file-parser", "response-healing", "context-compression", "moderation")
-"""OpenRouter's other plugins, such as `fusion` and its routers, choose models, even if the request names none."""
+"""Providers that are gateways themselves take further models in these parameters."""
 
 
 class Admission(Accounts):
@@ -155,13 +153,14 @@ class Admission(Accounts):
                 message = f"A key with a budget or limited models may not send '{name}'. Use a model group instead."
                 raise ApiError(403, "model_not_allowed", message, param=name)
         for tool in all_tools(body) if has_list else ():
-            if tool.get("type") in _TOOLS_WITH_MODELS:
+            if tool.get("type") in model_choices().tools:
                 message = f"This key may use only some models, and '{tool['type']}' calls others."
                 raise ApiError(403, "model_not_allowed", message, param="tools")
         if has_list and (plugins := body.get("plugins")):
+            plain = model_choices().plain_plugins
             for plugin in plugins if isinstance(plugins, list) else [plugins]:
-                if nested(plugin, "id") not in _PLAIN_PLUGINS and nested(plugin, "enabled") is not False:
-                    message = f"This key may use only some models. Use only these plugins: {', '.join(_PLAIN_PLUGINS)}."
+                if nested(plugin, "id") not in plain and nested(plugin, "enabled") is not False:
+                    message = f"This key may use only some models. Use only these plugins: {', '.join(plain)}."
                     raise ApiError(403, "model_not_allowed", message, param="plugins")
 
     def may_spend(self, scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
@@ -194,7 +193,7 @@ def _owner_has_left(key: Key) -> ApiError:
 
 
 def shown_key(headers: Mapping[bytes, bytes]) -> bytes:
-    """The key that a request shows, as the clients of LiteLLM, OpenAI, Anthropic or Azure do."""
+    """The key that a request shows, in any of the headers that SDKs use for it."""
     if own := headers.get(b"x-litellm-api-key"):
         return own.rpartition(b" ")[2]
     scheme, _, shown = headers.get(b"authorization", b"").partition(b" ")

@@ -375,7 +375,7 @@ def _finish(reply: Reply) -> str:
 
 
 def stop_reason(reply: Reply) -> str:
-    """Why a reply ends, in the words of Anthropic and Bedrock."""
+    """Why a reply ends, in the words of Messages and Converse."""
     if reply.tool:
         return "tool_use"
     return "max_tokens" if reply.is_cut_short else "end_turn"

@@ -158,14 +158,14 @@ def output_max(call: Call, target: Target, body: Mapping[str, Any]) -> int:
 def _limit_of_claude(call: Call, target: Target, body: Mapping[str, Any], limit: int | None) -> int | None:
     """The limit that Claude gets for the client's `limit`. Any other model gets `limit` itself."""
     claude = claude_of(target.published[1])
-    if claude is None or target.provider.dialect in ("openai", "azure"):
+    if claude is None or target.wire_format == "openai":
         return limit
     is_summary = call.endpoint == COMPACT or (call.state is not None and has_trigger(call.state.items))
     if call.endpoint == "messages" or is_summary:
         # An advisor gets no default, and the request for a summary lacks the client's other members.
         return min(limit or OUTPUT_MAX, claude.tokens_max or limit or OUTPUT_MAX)
     members = {**body, "max_tokens": limit or body.get("max_tokens")}
-    if target.provider.dialect == "bedrock":
+    if target.wire_format == "converse":
         members = with_model_fields(members)
     asked = {"max_tokens": output_limit("messages", members), "thinking": members.get("thinking")}
     return settled(asked_in(asked, _reasoning_max(call, body)), claude).max_tokens

@@ -29,7 +29,7 @@ _READ: Final = (*_FORWARDED, "model", "return_documents", "rank_fields")
 
 
 class RerankCodec(WholeCodec):
-    """Reranking for providers with `/rerank`: Cohere, Jina, Together, vLLM and others."""
+    """Reranking for providers with `/rerank`."""
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         return Outgoing(PATH, to_json({"model": model} | _asked(body)), left_out=members_besides(body, _READ))
@@ -91,7 +91,7 @@ def _result(result: dict[str, Any], documents: Sequence[Any] | None) -> dict[str
 
 
 def _usage_of(document: dict[str, Any]) -> Usage | None:
-    """Jina and vLLM count tokens, Cohere does in `meta`, where it says them at all."""
+    """Jina's format counts tokens in `usage`, and Cohere's in `meta`, if at all."""
     usage = document.get("usage")
     if isinstance(usage, dict) and "total_tokens" in usage:
         return usage_of_openai(usage | {"prompt_tokens": usage["total_tokens"], "completion_tokens": 0})

@@ -21,6 +21,7 @@ from plugins.gateway.core.dialects.openai import (
 from plugins.gateway.core.dialects.relayed import PATHS, RelayCodec
 from plugins.gateway.core.dialects.rerank import RerankCodec, RerankOverInvokeCodec
 from plugins.gateway.core.dialects.vertex_embeddings import EmbeddingsOverVertexCodec
+from plugins.gateway.core.providers import wire_format_of
 from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 
@@ -79,8 +80,8 @@ def codec_of(dialect: str, endpoint: str, apis: tuple[OpenAiApi, ...] = BOTH) ->
     if endpoint == COMPACT:
         inner = codec_of(dialect, "responses", apis)
         return inner and SummaryCodec(inner)
-    if dialect in ("openai", "azure") and endpoint in READERS and endpoint not in apis:
+    if wire_format_of(dialect) == "openai" and endpoint in READERS and endpoint not in apis:
         return TranslatingCodec(endpoint, apis[0])
-    if dialect in ("openai", "azure") and endpoint in COUNTED:
+    if wire_format_of(dialect) == "openai" and endpoint in COUNTED:
         return CountingCodec(COUNTED[endpoint], "responses") if "responses" in apis else None
     return CODECS[dialect].get(endpoint)
