@@ -150,7 +150,7 @@ class Api:
             # The call keeps its failures, and the traceback keeps the call with its whole prompt.
             error.__traceback__ = None
             if exchange.send is not send:
-                # A filter reads the answers, and the details can hold one, such as Groq's `failed_generation`.
+                # A filter reads the answers, and the details can hold one, such as a `failed_generation`.
                 error.details = {}
             await (
                 abort_stream(exchange, error) if exchange.has_begun else send_error(send, error, endpoint, request_id)

@@ -65,7 +65,7 @@ V1: Final = (
     _stored("GET", "/input_items", "List the input of a stored response"),
     _stored("POST", "/cancel", "Cancel a background response"),
     _post("/v1/moderations", "Moderations", _INPUT),
-    _post("/v1/rerank", "Rerank, in the format of Jina and Cohere", _RANKING),
+    _post("/v1/rerank", "Rerank documents for a query", _RANKING),
     *(
         _post(f"/v1{path}", f"{path[1:].replace('/', ', ').capitalize()}: relayed", _RELAYED.get(path))
         for path in PATHS
@@ -79,7 +79,7 @@ V1: Final = (
         responses={200: "The model", 401: ERRORS[401], 404: ERRORS[404]},
     ),
 )
-RERANK_V2: Final = (_post("/v2/rerank", "Rerank, at the path that Cohere's clients use", _RANKING),)
+RERANK_V2: Final = (_post("/v2/rerank", "Rerank, at the path that some clients use", _RANKING),)
 MCP_OPERATION: Final = Operation(
     "POST",
     "/mcp",

@@ -62,10 +62,8 @@ _WITH_STATE: Final = ("background", "previous_response_id", "conversation", "thr
 _WITHOUT_SAMPLING: Final = frozenset({"embeddings", "moderations", "rerank"})
 _STREAMED: Final = frozenset({"chat", "completions", "responses", "messages"})
 _RELAYED_STREAMS: Final = frozenset({"images/generations", "images/edits", "audio/transcriptions"})
-_NEVER_STREAMING: Final = ("whisper", "dall-e")
-"""Their providers may ignore `stream` and answer with JSON or text."""
 _TIMEOUTS: Final = (b"x-stainless-read-timeout", b"x-stainless-timeout")
-"""Where the Python and the Node SDKs of OpenAI, Anthropic and Groq declare their timeout, in seconds."""
+"""Where the Python and the Node SDKs of OpenAI, Anthropic and others declare their timeout, in seconds."""
 _LARGE_FLOAT: Final = re.compile(re.escape(orjson.dumps(1e20)[1:-2]) + rb"\d\d")
 """An exponent as this version of orjson writes it. orjson rounds integers beyond 64 bits, and `from_json` does not."""
 
@@ -172,7 +170,7 @@ def expects_events(endpoint: str, body: Mapping[str, Any], route: Route) -> bool
     """Whether a request to a relayed endpoint will be answered with events, as far as is known before asking."""
     if endpoint not in _RELAYED_STREAMS or body.get("stream") is not True:
         return False
-    return not any(name in member.target.published[1].lower() for member in route.members for name in _NEVER_STREAMING)
+    return not any("never_streams" in member.target.traits for member in route.members)
 
 
 def variant_of(headers: Mapping[bytes, bytes], controls: Controls) -> bytes:

@@ -175,7 +175,8 @@ class Description:
     """Forwards Messages, if it speaks that API beside OpenAI's."""
     model_choices: ModelChoices = ModelChoices()
     stores_responses: bool = False
-    compacts_responses: bool = False
+    has_all_of_responses: bool = False
+    """Its Responses compact a conversation, and take tools in input items."""
 
     # What it answers.
     wordings: tuple[Wording, ...] = ()

@@ -109,6 +109,11 @@ class Provider:
         is_possible = self.described.stores_responses or not self.known_as or self.responses == "stateful"
         return is_possible and not self.is_simulated
 
+    @property
+    def may_have_all_of_responses(self) -> bool:
+        """Whether its Responses may compact a conversation, and take tools in input items."""
+        return self.described.has_all_of_responses or not self.known_as
+
     def price_factor(self, model: str) -> Decimal:
         """What a token of this model costs here, relative to the price lists."""
         return Decimal(1) if self.vertex is None else self.vertex.place.price_factor(model)

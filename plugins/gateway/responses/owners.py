@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from host.api import Postgres
 
 OWNED_S: Final = 90 * 86_400.0
-"""Three times as long as OpenAI, Azure and xAI store a response."""
+"""Three times as long as the known providers store a response."""
 NOBODY: Final = "nobody:"
 """Owns an id that was deleted, or that a provider gave to two keys. No key's name has a colon."""
 _TABLE: Final = "CREATE TABLE IF NOT EXISTS gateway.owners (id text PRIMARY KEY, tenant text, expires_at real)"

@@ -107,7 +107,7 @@ class UpstreamResponse:
         a silence of `silence_s` ends it, or the call's deadline. The `attempt` learns of each sign of life.
         """
         assert self.reader is not None
-        if self.target.provider.dialect == "bedrock":
+        if self.target.wire_format == "converse":
             self._decoder = EventStreamDecoder(event_bytes_max)
         else:
             is_events = self.content_type.lower().startswith(b"text/event-stream")

@@ -28,14 +28,13 @@ Way = tuple[Codec, dict[str, Any]]
 
 CHAT_ONLY_S: Final = 600.0
 """How long a server without `/responses` is asked by Chat Completions at once. It may be upgraded meanwhile."""
-_COMPACTING: Final = ("openai", "azure")
 _NO_ROUTE: Final = (404, 405, 501)
 _NAMES_AN_OBJECT: Final = re.compile(r"\b(model|deployment|(?<!request[ -])(?<!trace[ -])id)\b", re.IGNORECASE)
 """In the message of a 404 that is about something in the request, and so says nothing about the path."""
 _NAMES_NO_ROUTE: Final = re.compile(
     r"(unsupported|unexpected|unknown|invalid|no such) (endpoint|route)\b", re.IGNORECASE
 )
-"""Some servers say this with 400, and LM Studio with 200."""
+"""Some servers say this with 400, and others with 200."""
 _FORGOTTEN: Final = re.compile(r"previous.response|(item|response) with id", re.IGNORECASE)
 
 
@@ -86,7 +85,7 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
     if target.accepted is not None and provider.responses != "chat" and target.accepted.has_hosted_tool(call.body):
         # The provider's own tools exist only at its own Responses.
         own = codec_of(target.dialect, "responses")
-    elif provider.known_as not in (*_COMPACTING, "") and items_with_tools(call.body):
+    elif not provider.may_have_all_of_responses and items_with_tools(call.body):
         # Other servers' Responses know only the tools in `tools`.
         has_responses = False
     codec = own if has_responses else codec_of(target.dialect, "responses", ("chat",))
@@ -97,7 +96,7 @@ def _choose(call: Call, state: ResponseState, target: Target, account: str, *, h
         counting = target.codec(call.endpoint)
         assert counting is not None
         return counting, body
-    compacts = is_native and provider.keeping == "stateful" and provider.known_as in (*_COMPACTING, "")
+    compacts = is_native and provider.keeping == "stateful" and provider.may_have_all_of_responses
     if compacts and call.endpoint == COMPACT:
         return CompactCodec(), for_responses(body)
     if not compacts and (call.endpoint == COMPACT or has_trigger(state.items)):
@@ -125,7 +124,7 @@ def _body(body: dict[str, Any], state: ResponseState, provider: Provider, accoun
     if body.get("conversation"):
         message = f"{provider.name} stores no conversations. Use previous_response_id."
         raise ApiError(400, "unsupported_parameter", message, param="conversation")
-    # Groq and OpenRouter refuse to store. The gateway does it.
+    # Some providers refuse to store. The gateway does it.
     return {name: value for name, value in whole.items() if name != "store"} if whole.get("store") else whole
 
 

@@ -39,7 +39,7 @@ DESCRIPTION: Final = Description(
     # It also serves other makers' models.
     serves_unknown_models=True,
     stores_responses=True,
-    compacts_responses=True,
+    has_all_of_responses=True,
     wordings=(Wording(meaning="refused", words=r"content_filter", source="Its 400"),),
     otel_name="azure.ai.openai",
     litellm=InLiteLlm(names=("azure_text",), without_address=("azure", "azure_text"), surplus_path=r"/openai(/.*)?$"),

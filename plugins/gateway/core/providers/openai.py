@@ -89,7 +89,7 @@ DESCRIPTION: Final = Description(
     # People give the name `openai` to their own servers.
     serves_unknown_models=True,
     stores_responses=True,
-    compacts_responses=True,
+    has_all_of_responses=True,
     wordings=(
         Wording(
             meaning="too_large",
