@@ -22,7 +22,8 @@ _MAKER: Final = re.compile(r"(.*/)?([a-z-]+\.)*")
 @lru_cache(4096)
 def traits_of(model: str, provider: str = "") -> frozenset[Trait]:
     """The traits of a model at the provider of this known name."""
-    rules = [rule for each in (described(provider), *families()) for rule in each.traits]
+    rules = [rule for family in families() for rule in family.traits]
+    rules += described(provider).traits
     return frozenset(rule.trait for rule in rules if re.search(rule.models, model.lower()))
 
 

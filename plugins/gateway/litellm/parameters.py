@@ -10,11 +10,11 @@ from plugins.gateway.config.providers import NOT_OVERRIDDEN
 from plugins.gateway.core.accepted import BOTH, accepted_by, traits_of
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.destination import Destination
-from plugins.gateway.core.dialects.forwarded_messages import FORWARDED
 from plugins.gateway.core.dialects.table import codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.overridden_requests import overridden_request
 from plugins.gateway.core.overrides import COMMON, Overrides, common_name
+from plugins.gateway.core.providers import described
 from plugins.gateway.core.reading import Codec, Outgoing, make_request
 from plugins.gateway.core.tables import merged
 from plugins.gateway.core.translation.claude_rules import MODEL_FIELDS
@@ -155,7 +155,7 @@ class Parameters:
         if self._dialect != "openai" or "chat" not in self._apis or name in (*COMMON, "dimensions"):
             return True
         is_translated = name in _IN_RESPONSES or (name == "thinking" and not self._destination.may_take(name))
-        if self._seller not in FORWARDED and (is_translated or "responses" not in self._apis):
+        if described(self._seller).messages_codec is None and (is_translated or "responses" not in self._apis):
             return True
         if "no_chat_tools" in traits_of(self._model.name, self._seller):
             return False

@@ -19,9 +19,15 @@ DESCRIPTION: Final = Description(
     wire_format="converse",
     rules=(
         Rule(
-            models=r"(.*\.)?titan-embed", accepted=Accepted(batch_max=1), source="Bedrock's guide to Titan's embeddings"
+            models=r"(.*\.)?titan-embed",
+            accepted=Accepted(batch_max=1),
+            source="Titan's `inputText`, which is one text",
         ),
-        Rule(models=r"(.*\.)?embed", accepted=Accepted(batch_max=96), source="Bedrock's guide to Cohere's embeddings"),
+        Rule(
+            models=r"(.*\.)?embed",
+            accepted=Accepted(batch_max=96),
+            source="docs.aws.amazon.com/bedrock/latest/userguide/model-parameters-embed.html",
+        ),
     ),
     otel_name="aws.bedrock",
     price_list_name="aws",

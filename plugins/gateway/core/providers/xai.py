@@ -38,7 +38,7 @@ DESCRIPTION: Final = Description(
         Wording(meaning="context_length", words=r"maximum prompt length", source="Its 400"),
         Wording(meaning="unsupported", words=r"argument not supported", source="Its 400"),
     ),
-    usage=UsageForm(costs={"cost_in_usd_ticks": _cost_of}, source="xAI's API reference"),
+    usage=UsageForm(costs={"cost_in_usd_ticks": _cost_of}, source="Its answers"),
     otel_name="x_ai",
     price_list_name="x-ai",
 )
