@@ -113,6 +113,8 @@ class InLiteLlm:
     """The pattern of what an `api_base` may have after the gateway's `base_url`."""
     parameters: tuple[str, ...] | None = None
     """The only parameters that take effect here, besides the common ones. None means all."""
+    modes: Mapping[str, str] = field(default_factory=dict)
+    """For LiteLLM's modes other than chat, a pattern in the names of the provider's models that have this mode."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,6 +152,8 @@ class Description:
     """Operators gave this name to their own servers before the gateway knew it."""
     has_default_credentials: bool = False
     """A section in the configuration is enough to use it, without a key."""
+    key_check_path: str = ""
+    """A path whose GET costs nothing and needs a valid key. The provider test asks for it."""
     realtime_path: str = "/realtime"
     namespaced_models: tuple[str, ...] = ()
     """Models whose own names look like `provider/model`."""

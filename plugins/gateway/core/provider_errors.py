@@ -58,7 +58,7 @@ def _words() -> Mapping[Meaning, re.Pattern[str]]:
 def meaning_of(status: int, *said: str | None) -> Meaning | None:
     """Classify an error by code, type and message, in this order. None means that nothing more is known."""
     if status == 429 and not _words()["too_large"].search(said[-1] or ""):
-        # Google's words for a limit per minute are those of others for an empty account: only codes tell them apart.
+        # One provider's words for a limit per minute are another's for an empty account. Only codes tell them apart.
         said = said[:-1]
     text = " ".join(filter(None, said))
     found = next((meaning for meaning, words in _words().items() if words.search(text)), None)

@@ -5,7 +5,7 @@ the client's fault, and a quota that is used up is 400.
 """
 
 from collections.abc import Mapping
-from typing import Final
+from typing import Any, Final
 
 from plugins.gateway.core.eventstream import EXCEPTION
 from plugins.gateway.core.reading import UpstreamError, object_in, parse_object
@@ -32,16 +32,13 @@ _KINDS: Final[Mapping[str, tuple[int, str | None]]] = {
     "modelnotready": (503, None),
 }
 """By the name without "Exception", in small letters: events begin it with one, answers with a capital."""
-_TOO_LONG: Final = ("input is too long", "too many input tokens", "prompt is too long", "maximum context length")
-_NO_MODEL: Final = ("model identifier is invalid", "on-demand throughput isn")
-"""Said as a ValidationException. Another target may well know its model."""
 
 
 def error_of_answer(status: int, kind: bytes, content: bytes) -> UpstreamError:
     """The error of an answer other than 2xx; `kind` is its header x-amzn-errortype, b"" without one."""
     document = object_in(content)
     name = kind.decode("latin-1") or str(document.get("__type") or "")
-    message = str(document.get("message") or document.get("Message") or "")
+    message = _message_of(document)
     # As headers it may be followed by a URL, in bodies preceded by a namespace.
     return _said(name.partition(":")[0].rpartition("#")[2], message, status)
 
@@ -49,15 +46,16 @@ def error_of_answer(status: int, kind: bytes, content: bytes) -> UpstreamError:
 def raise_if_exception(name: str, data: bytes) -> None:
     """Raise `UpstreamError` when an event is an exception."""
     if name.startswith(EXCEPTION):
-        document = parse_object(data)
-        raise _said(name.removeprefix(EXCEPTION), str(document.get("message") or document.get("Message") or ""), 502)
+        raise _said(name.removeprefix(EXCEPTION), _message_of(parse_object(data)), 502)
+
+
+def _message_of(document: Mapping[str, Any]) -> str:
+    """A ModelStreamErrorException has the model's own words in a member of their own."""
+    message = str(document.get("message") or document.get("Message") or "")
+    original = str(document.get("originalMessage") or "")
+    return message if original in message else f"{message} {original}".strip()
 
 
 def _said(name: str, message: str, status: int) -> UpstreamError:
     status, code = _KINDS.get(name.lower().removesuffix("exception"), (status, None))
-    lowered = message.lower()
-    if status == 400 and any(words in lowered for words in _TOO_LONG):
-        code = "context_length_exceeded"
-    elif status == 400 and any(words in lowered for words in _NO_MODEL):
-        status, code = 404, "model_not_found"
     return UpstreamError(message[:2000] or f"Bedrock failed: {name[:100] or status}", code=code, status=status)

@@ -35,6 +35,14 @@ _THINKING: Final = (
     Thinking(models=r"gemini-([3-9]|\d\d)", levels=THREE_EFFORTS),
 )
 """The source is Google's page "Thinking". The first match counts."""
+LITELLM_MODES: Final = {
+    "image_generation": r"-image\b|nano-banana|^imagen-",
+    "video_generation": r"^veo-",
+    "audio_speech": r"-tts\b",
+    "audio_transcription": r"-transcribe\b",
+    "realtime": r"-live\b|-native-audio\b",
+}
+"""The models that LiteLLM's model_prices_and_context_window.json lists for other APIs than chat."""
 
 FAMILY: Final = Family(
     rules=(

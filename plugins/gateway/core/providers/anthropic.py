@@ -21,6 +21,11 @@ DESCRIPTION: Final = Description(
         Wording(meaning="context_length", words=r"prompt is too long", source="Its 400"),
         Wording(meaning="unsupported", words=r"extra inputs are not permitted", source="Its 400"),
         Wording(meaning="invalid", words=r"messages: at least one message is required", source="Its 400"),
+        Wording(
+            meaning="context_length",
+            words=r"exceed context limit|too many total text bytes",
+            source="Its 400, also at Bedrock: BEDROCK_CONTEXT_WINDOW_OVERFLOW_MESSAGES in Amazon's Strands SDK",
+        ),
     ),
     litellm=InLiteLlm(needs_v1=True),
 )

@@ -42,5 +42,10 @@ DESCRIPTION: Final = Description(
     has_all_of_responses=True,
     wordings=(Wording(meaning="refused", words=r"content_filter", source="Its 400"),),
     otel_name="azure.ai.openai",
-    litellm=InLiteLlm(names=("azure_text",), without_address=("azure", "azure_text"), surplus_path=r"/openai(/.*)?$"),
+    litellm=InLiteLlm(
+        names=("azure_text",),
+        without_address=("azure", "azure_text"),
+        surplus_path=r"/openai(/.*)?$",
+        modes={"video_generation": r"^sora(-|$)", "moderation": r"-moderation-"},
+    ),
 )

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Address, Description, InLiteLlm
+from plugins.gateway.core.descriptions import Address, Description, InLiteLlm, Wording
 from plugins.gateway.core.dialects import rerank
 
 _FOR_OPENAI: Final = "/compatibility/v1"
@@ -24,5 +24,10 @@ DESCRIPTION: Final = Description(
     source='Cohere\'s API reference, "Rerank v2"',
     url_of=_url_of,
     base_url_ending=_FOR_OPENAI,
-    litellm=InLiteLlm(names=("cohere_chat",)),
+    wordings=(
+        Wording(
+            meaning="context_length", words=r"too many tokens: (total number|size limit)", source='Cohere, "Errors"'
+        ),
+    ),
+    litellm=InLiteLlm(names=("cohere_chat",), modes={"ocr": r"^parse-"}),
 )

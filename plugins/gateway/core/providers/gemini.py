@@ -2,7 +2,8 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Description, Wording
+from plugins.gateway.core.descriptions import Description, InLiteLlm, Wording
+from plugins.gateway.core.families.gemini import LITELLM_MODES
 from plugins.gateway.core.model_rules import Accepted
 
 DESCRIPTION: Final = Description(
@@ -23,4 +24,5 @@ DESCRIPTION: Final = Description(
     ),
     otel_name="gcp.gemini",
     price_list_name="google",
+    litellm=InLiteLlm(modes=LITELLM_MODES),
 )

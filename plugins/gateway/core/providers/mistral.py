@@ -8,6 +8,7 @@ from plugins.gateway.core.chat_fitting import calls_in, functions_in, lacking
 from plugins.gateway.core.descriptions import (
     ChatVariant,
     Description,
+    InLiteLlm,
     Rule,
     UsageForm,
     Wording,
@@ -119,6 +120,11 @@ DESCRIPTION: Final = Description(
     wordings=(
         Wording(meaning="not_found", words=r"invalid[_ ]model", source="Its 400"),
         Wording(meaning="unsupported", words=r"extra_forbidden", source="Its 422"),
+        Wording(
+            meaning="context_length",
+            words=r"has \d+ tokens, exceeding max \d+ tokens",
+            source="Its reported 400 for a long text to embed",
+        ),
     ),
     usage=UsageForm(
         cached=("num_cached_tokens",),
@@ -127,4 +133,5 @@ DESCRIPTION: Final = Description(
         source="mistralai.client.models.UsageInfo, and recorded answers",
     ),
     otel_name="mistral_ai",
+    litellm=InLiteLlm(modes={"ocr": r"-ocr\b"}),
 )

@@ -20,6 +20,14 @@ DESCRIPTION: Final = Description(
             meaning="context_length", words=r"exceeds the context length", source="Its 400 for a long text to embed"
         ),
         Wording(meaning="unsupported", words=r"missing data required for image", source="Its 500"),
+        Wording(
+            meaning="context_length",
+            words=r"prompt too long|exceeded (max )?context length|exceeds maximum context",
+            source="Its reported 400 and 500",
+        ),
+        Wording(
+            meaning="context_length", words=r"longer than the context length", source="Its 400: ollama/ollama#18399"
+        ),
     ),
     litellm=InLiteLlm(
         names=("ollama_chat",),

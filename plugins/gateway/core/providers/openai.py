@@ -105,8 +105,13 @@ DESCRIPTION: Final = Description(
         Wording(meaning="refused", words=r"content_policy_violation", source="Its 400"),
         Wording(
             meaning="context_length",
-            words=r"context_length_exceeded|string_above_max_length|maximum context length",
+            words=r"context_length_exceeded|maximum context length|input exceeds the context window",
             source="Its 400",
+        ),
+        Wording(
+            meaning="context_length",
+            words=r"string_above_max_length.{0,80}'[^']*(content|text|input|output|instructions|prompt)'",
+            source="Its 400. A name or an id that is too long has the same code",
         ),
         Wording(
             meaning="not_found",
@@ -128,5 +133,6 @@ DESCRIPTION: Final = Description(
     litellm=InLiteLlm(
         names=("text-completion-openai", "custom_openai", "openai_like", "litellm_proxy"),
         without_address=("litellm_proxy", "openai_like"),
+        modes={"video_generation": r"^sora(-|$)"},
     ),
 )

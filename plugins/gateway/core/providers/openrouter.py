@@ -28,6 +28,8 @@ DESCRIPTION: Final = Description(
     key_variable="OPENROUTER_API_KEY",
     position=100,
     source="OpenRouter's documentation, and recorded answers",
+    # Its list of models is public.
+    key_check_path="/key",
     namespaced_models=("openrouter/auto",),
     accepted=Accepted(thinks=True),
     messages_codec=ForwardedMessagesCodec(),
@@ -46,6 +48,11 @@ DESCRIPTION: Final = Description(
             source="Its 403 for a prompt that its moderation refuses",
         ),
         Wording(meaning="not_found", words=r"not a valid model|no endpoints found", source="Its 400 and 404"),
+        Wording(
+            meaning="context_length",
+            words=r"exceeds the maximum allowed input length",
+            source="A reported 400 of one of its providers",
+        ),
     ),
     capacity_words="routing requirements",
     usage=UsageForm(costs={"cost": _cost_of}, source="Recorded answers"),

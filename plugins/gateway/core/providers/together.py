@@ -77,6 +77,11 @@ DESCRIPTION: Final = Description(
         Wording(
             meaning="context_length", words=r"`inputs` tokens|must be less than the context length", source="Its 403"
         ),
+        Wording(
+            meaning="context_length",
+            words=r"longer than the model's context length",
+            source="Its reported 400, in the words of its engine: sgl-project/sglang#8096",
+        ),
     ),
     litellm=InLiteLlm(names=("together_ai",)),
 )

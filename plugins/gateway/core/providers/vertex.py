@@ -3,6 +3,7 @@
 from typing import Final
 
 from plugins.gateway.core.descriptions import Description, InLiteLlm, Wording
+from plugins.gateway.core.families.gemini import LITELLM_MODES
 
 DESCRIPTION: Final = Description(
     dialect="vertex",
@@ -17,8 +18,13 @@ DESCRIPTION: Final = Description(
     has_default_credentials=True,
     wordings=(
         Wording(meaning="refused", words=r"storage\.objects\.get", source="Its 403 for a bucket that it may not read"),
+        Wording(
+            meaning="context_length",
+            words=r"input token count is \d+ but (the )?model (only )?supports up to",
+            source="Its reported 400",
+        ),
     ),
     otel_name="gcp.vertex_ai",
     price_list_name="google",
-    litellm=InLiteLlm(names=("vertex_ai", "vertex_ai_beta")),
+    litellm=InLiteLlm(names=("vertex_ai", "vertex_ai_beta"), modes=LITELLM_MODES),
 )

@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from plugins.gateway.core.descriptions import Description, Rule, TraitRule, UsageForm, Wording
+from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, TraitRule, UsageForm, Wording
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.usage import is_amount
 
@@ -41,4 +41,5 @@ DESCRIPTION: Final = Description(
     usage=UsageForm(costs={"cost_in_usd_ticks": _cost_of}, source="Its answers"),
     otel_name="x_ai",
     price_list_name="x-ai",
+    litellm=InLiteLlm(modes={"video_generation": r"-imagine-video"}),
 )

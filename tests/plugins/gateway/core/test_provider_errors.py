@@ -1,8 +1,14 @@
 """What the gateway makes of the errors that providers document or are reported to send. Messages are shortened."""
 
 import pytest
+from pydantic_core import to_json
 
+from plugins.gateway.core.dialects.bedrock_errors import raise_if_exception
 from plugins.gateway.core.errors import failure_of_status
+from plugins.gateway.core.eventstream import EXCEPTION
+from plugins.gateway.core.reading import UpstreamError
+from plugins.gateway.providers.provider import Provider
+from plugins.gateway.upstream.response import failure_of
 
 REFUSED = ("fallback", False)
 """The next target is asked. This one is not asked again, and stays healthy."""
@@ -73,3 +79,63 @@ def test_each_error_has_its_consequence(
 ) -> None:
     failure = failure_of_status(provider, status, code=code, message=message, kind="", param=None, retry_after_s=None)
     assert ((failure.verdict, failure.counts), failure.cause, failure.error.status) == (consequence, cause, told)
+
+
+TOO_LONG = [
+    "Input is too long for requested model.",
+    "The model returned the following errors: prompt is too long: 903884 tokens > 200000 maximum",
+    "input length and `max_tokens` exceed context limit: 196395 + 64000 > 204698",
+    "too many total text bytes: 17929476 > 16000000",
+    "Input Tokens Exceeded: Number of input tokens exceeds maximum length.",
+    "Too many input tokens. Max input tokens: 8192, request input token count: 9279",
+    "Malformed input request: expected maxLength: 50000, actual: 52611",
+    "Malformed input request: #/texts/41: expected maxLength: 2048, actual: 2500",
+    "This model's maximum context length is 8192 tokens.",
+    "prompt too long; exceeded max context length by 100918 tokens",
+    "input length exceeds maximum context length",
+    "the input length exceeds the context length",
+    "the prompt is longer than the context length currently available to the model",
+    "too many tokens: total number of tokens in the prompt cannot exceed 4081",
+    "too many tokens: size limit exceeded by 11326 tokens.",
+    "The decoder prompt (length 5951) is longer than the maximum model length of 4096.",
+    "You passed 131073 input tokens. However, the model's context length is only 131072 tokens",
+    "The input (516368 tokens) is longer than the model's context length (262144 tokens).",
+    "Input id 0 has 9000 tokens, exceeding max 8192 tokens.",
+    "Unable to submit request because the input token count is 3000 but the model supports up to 2048.",
+    "Input length 131393 exceeds the maximum allowed input length of 131040 tokens.",
+    "Your input exceeds the context window of this model.",
+    "string_above_max_length Invalid 'messages[0].content': string too long.",
+]
+ORDINARY = [
+    "The maximum tokens you requested exceeds the model limit of 4096.",
+    "Malformed input request: #/tools/0/name: expected maxLength: 64, actual: 70",
+    "Malformed input request: #/texts: expected maximum item count: 96, found: 100",
+    "too many tokens: max tokens must be less than or equal to 4096",
+    "string_above_max_length Invalid 'input[3].call_id': string too long.",
+    "string_above_max_length Invalid 'user': string too long.",
+]
+
+
+@pytest.mark.parametrize("message", [*TOO_LONG, *ORDINARY])
+def test_only_a_prompt_that_does_not_fit_is_a_context_error(message: str) -> None:
+    failure = failure_of_status("a", 400, code=None, message=message, kind="", param=None, retry_after_s=None)
+    assert (failure.error.code == "context_length_exceeded") == (message in TOO_LONG)
+    assert (failure.verdict, failure.counts) == REFUSED
+
+
+@pytest.mark.parametrize(
+    ("name", "document", "code"),
+    [
+        ("validationException", {"message": TOO_LONG[2]}, "context_length_exceeded"),
+        (
+            "modelStreamErrorException",
+            {"message": "Failed.", "originalMessage": TOO_LONG[4]},
+            "context_length_exceeded",
+        ),
+        ("throttlingException", {"message": "Too many input tokens, please wait."}, "rate_limit_exceeded"),
+    ],
+)
+def test_a_context_error_in_bedrocks_stream_has_the_same_code(name: str, document: dict[str, str], code: str) -> None:
+    with pytest.raises(UpstreamError) as raised:
+        raise_if_exception(EXCEPTION + name, to_json(document))
+    assert failure_of(Provider("a", "bedrock", ""), raised.value).error.code == code
