@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.table import dialect_of
+from plugins.gateway.litellm.modes import check_mode
 from plugins.gateway.litellm.parameters import Parameters
 from plugins.gateway.litellm.prices import price_of
 from plugins.gateway.litellm.providers import Model, connection_of, model_of
@@ -60,12 +61,16 @@ class Deployments:
         model = model_of(given)
         if model is None:
             return None
+        info = entry.table("model_info")
+        base_model = given.get("base_model") or info.get("base_model")
+        published = replace(model, name=str(base_model).rpartition("/")[2]) if base_model else model
+        if not check_mode(published, given, info):
+            return None
         connection = connection_of(model, given)
         if "*" in model.name:
             provider = self._provider(model, connection, _Terms())
             provider.has_wildcard = True
             return {"model": f"{provider.name}/{model.name}"}
-        info = entry.table("model_info")
         target = self._named_target(model, connection, given, info)
         target["context"] = int(info.number("max_input_tokens", 1) or 0)
         target["timeout"] = timeout_of(given, "timeout")
