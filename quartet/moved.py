@@ -381,6 +381,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.core.translation.turns:has_lost_thoughts": "quartet.former.gateway",
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",
     "plugins.gateway.realtime.reservations:SessionReservations.renew": "quartet.former.gateway",
+    "plugins.gateway.request_log.failures:SEARCHED_BYTES_MAX": "plugins.gateway.upstream.quotations",
     "plugins.gateway.request_log.routes:OPERATIONS": "quartet.former.gateway:REQUEST_LOG_OPERATIONS",
     "plugins.gateway.admin.change_warnings:value_warnings": "quartet.former.gateway",
     "plugins.gateway.request_log.table:insert": "quartet.former.gateway",

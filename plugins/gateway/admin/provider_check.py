@@ -5,35 +5,33 @@ A test has its own targets. An open breaker therefore does not stop it, and its 
 
 import secrets
 import time
-from contextlib import closing
 from dataclasses import dataclass
 from typing import Annotated, Any, Final, Literal
 
-import httpx
 import trio
 from pydantic import BaseModel, ConfigDict, Field
 
-from host.api import Clocks, HttpProblem, RequestTemplate, Timer
+from host.api import HttpProblem
+from plugins.gateway.admin.key_check import Inquiry, check_key
 from plugins.gateway.api.generation import Generation, generation
 from plugins.gateway.api.inner_client import CHAT, InnerClient
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.dialects.openai import error_of
-from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.errors import ApiError, Failure
 from plugins.gateway.core.reading import Malformed
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import PRICES_NOT_LOADED
-from plugins.gateway.upstream.provider_models import LIST_BYTES_MAX, LIST_PATHS, names_in
-from plugins.gateway.upstream.refusals import read_failure
-from plugins.gateway.upstream.response import failure_of, read_body
+from plugins.gateway.upstream.provider_models import LIST_PATHS, names_in
+from plugins.gateway.upstream.response import failure_of
 
 TIMEOUT_S: Final = 30.0
 OUTPUT_TOKENS_MAX: Final = 16
 """The lowest limit that OpenAI's Responses API accepts."""
 MODELS_SHOWN: Final = 500
-DETAIL_CHARS_MAX: Final = 500
+DETAIL_CHARS_MAX: Final = 600
 ADVICE: Final = {
-    "wrong_key": "The provider refused the key. Check api_key or its environment variable.",
+    "wrong_key": "The provider refused the key. Check api_key or its environment variable, and the key's rights.",
     "no_credentials": "The gateway got no credentials from their plugin or from Google. Check the log.",
     "unreachable": "The provider cannot be reached. Check base_url, the network, the proxy and the certificate.",
     "timeout": "The provider did not answer in time.",
@@ -45,6 +43,8 @@ ADVICE: Final = {
     "provider_error": "The provider failed. Try again later.",
 }
 """The reasons for a failed test, each with its message."""
+_CHECKED_BY_REQUEST: Final = "That list is public, so the test checked the key with one small request to a model."
+_UNCHECKED: Final = "That list is public, and the test could not check the key. Enter a model to check it."
 _REFUSED_TOKEN: Final = (
     "Google refused the token. Check that the project has the Vertex AI API and billing enabled, "
     "and that the account has the role Vertex AI User."
@@ -52,7 +52,7 @@ _REFUSED_TOKEN: Final = (
 
 
 class ProviderTest(BaseModel):
-    """What to ask the provider. Without a model, the test asks for the list of models, which costs nothing."""
+    """What to ask the provider. Without a model, the test asks for the list of models, and checks the key."""
 
     model_config = ConfigDict(extra="forbid", frozen=True, str_strip_whitespace=True)
 
@@ -81,13 +81,14 @@ async def check_provider(name: str, test: ProviderTest, current: Generation, sha
         raise HttpProblem(422, f"{name} has no list of models: enter a model")
     if test.model and current.targets.awaits_prices and not provider.is_simulated:
         raise HttpProblem(503, f"{PRICES_NOT_LOADED} Try again later.")
+    inquiry = Inquiry(shared.transport, trio.current_time() + TIMEOUT_S)
     outcomes: dict[int, _Passed | ApiError] = {}
 
     async def ask_with(index: int) -> None:
         settings = _for_one_attempt(current.settings, provider, index)
         own = generation(settings, shared, price_list=current.targets.price_list)
         alone = own.targets.providers[name]
-        outcomes[index] = await (_ask_model(own, name, test) if test.model else _ask_for_list(shared, alone))
+        outcomes[index] = await (_ask_model(own, name, test) if test.model else _ask_for_list(own, inquiry, alone))
 
     began, keys = time.perf_counter(), len(provider.accounts)
     async with trio.open_nursery() as nursery:
@@ -158,21 +159,42 @@ async def _ask_model(own: Generation, name: str, test: ProviderTest) -> _Passed 
     await client.ask(own.api)
     if client.status == 200:
         return _Passed(f"{test.model} answered.")
+    # The client's error lacks the provider's reason. The key's rest has it.
+    for target in own.targets.known():
+        for rest in target.rests.values():
+            if rest.failure.reason:
+                return _with_reason(rest.failure)
     code, message, kind, _ = error_of(client.answer)
     return ApiError(client.status, code, message, type=kind)
 
 
-async def _ask_for_list(shared: SharedState, provider: Provider) -> _Passed | ApiError:
+async def _ask_for_list(own: Generation, inquiry: Inquiry, provider: Provider) -> _Passed | ApiError:
     if (failure := await provider.renew_credentials()) is not None:
         return failure.error
-    url = httpx.URL(provider.address() + LIST_PATHS[provider.dialect])
-    timer = Timer(Clocks(), trio.current_time() + TIMEOUT_S)
+    answer = await inquiry.ask(provider, LIST_PATHS[provider.dialect])
+    if isinstance(answer, Failure):
+        return _with_reason(answer)
     try:
-        reply = await shared.transport.call(RequestTemplate("GET", url, provider.auth_headers()), b"", timer, ())
-        with closing(reply):
-            if reply.status != 200:
-                return (await read_failure(provider, reply)).error
-            models = names_in(await read_body(reply, LIST_BYTES_MAX))
-    except (Malformed, httpx.HTTPError) as error:
+        models = names_in(answer)
+    except Malformed as error:
         return failure_of(provider, error).error
-    return _Passed(f"The provider lists {len(models):,} model{'' if len(models) == 1 else 's'}.", models)
+    listed = f"The provider lists {len(models):,} model{'' if len(models) == 1 else 's'}."
+    model = next(iter((*provider.models, *models)), "")
+    verdict = await check_key(inquiry, provider, model)
+    if not verdict.is_certain and model:
+        outcome = await _ask_model(own, provider.name, ProviderTest.model_construct(model=model))
+        if isinstance(outcome, _Passed):
+            return _Passed(f"{listed} {_CHECKED_BY_REQUEST}", models)
+        if outcome.code == "upstream_authentication":
+            return outcome
+    if verdict.refusal is not None:
+        return _with_reason(verdict.refusal)
+    return _Passed(listed if verdict.is_certain else f"{listed} {_UNCHECKED}", models)
+
+
+def _with_reason(failure: Failure) -> ApiError:
+    """The error with the provider's words, which ordinary clients do not get."""
+    error = failure.error
+    if not failure.reason:
+        return error
+    return ApiError(error.status, error.code, f"{error.message}. It answered {failure.status}: {failure.reason}")

@@ -113,6 +113,8 @@ class Failure:
     cause: str
     status: int = 0
     """The provider's own status, if the error is in its words."""
+    reason: str = ""
+    """The provider's words for a refusal of the gateway's credentials. Only administrators may see them."""
 
     @property
     def is_certain(self) -> bool:

@@ -21,12 +21,13 @@ from plugins.gateway.core.dialects.anthropic import VERSION
 from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.core.errors import Failure, failure_of_status
 from plugins.gateway.core.providers import described
-from plugins.gateway.core.redaction import redacted, secrets_in_url
+from plugins.gateway.core.redaction import redacted, secrets_in_url, without_parts_of
 from plugins.gateway.providers.credentials import BaseLease
 from plugins.gateway.providers.google_lease import GoogleLease
 from plugins.gateway.simulated.server import SimulatedProvider
 
 USER_AGENT: Final = b"quartet-gateway"
+_REASON_CHARS_MAX: Final = 500
 _REFUSED_BETAS_MAX: Final = 1024
 _REFUSED_BETA_S: Final = 3600.0
 
@@ -124,12 +125,15 @@ class Provider:
 
     def without_secrets(self, text: str) -> str:
         """Redact the secrets sent to the provider from text that it returned."""
+        return redacted(text, self._secrets())
+
+    def _secrets(self) -> list[str]:
         held = [value for _, value in self.headers] + [key for _, key in self.accounts if key is not None]
         if self.signer is not None:
             held += self.signer.secrets
         if self.lease is not None:
             held += self.lease.secrets
-        return redacted(text, [*(secret.reveal() for secret in held), *secrets_in_url(self.base_url)])
+        return [*(secret.reveal() for secret in held), *secrets_in_url(self.base_url)]
 
     def failure(
         self, status: int, code: str | None, message: str, kind: str, param: str | None, wait_s: float | None = None
@@ -145,9 +149,13 @@ class Provider:
             param=param and clean(param),
             retry_after_s=wait_s,
         )
-        if self.lease is not None and failure.cause == "auth":
+        if failure.cause != "auth":
+            return replace(failure, status=status)
+        if self.lease is not None:
             self.lease.note_refusal()
-        return replace(failure, status=status)
+        said = clean(": ".join(filter(None, (code, message))))
+        reason = without_parts_of(" ".join(said.split()), self._secrets())
+        return replace(failure, status=status, reason=reason[:_REASON_CHARS_MAX])
 
     async def renew_credentials(self) -> Failure | None:
         """Call this before `auth_headers`. A failure means that the provider cannot be asked."""

@@ -9,7 +9,8 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from cachetools import LRUCache
+import structlog
+from cachetools import LRUCache, TTLCache
 
 from host.api import Metric
 from plugins.gateway.core.errors import Failure
@@ -18,6 +19,11 @@ from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.live import Live
 
+log = structlog.get_logger("plugin.gateway")
+_REFUSALS_KEPT: Final = 256
+_REFUSAL_REPEAT_S: Final = 60.0
+_REFUSAL_CHARS: Final = 80
+"""Reasons that begin alike count as one, because the rest may have a request's id."""
 UNPRICED_KEPT: Final = 100
 MODEL_CHARS_MAX: Final = 256
 """Clients choose the names of models, so only so many are kept, and cut to this length."""
@@ -106,6 +112,7 @@ class Telemetry:
         self.free_counts: tuple[str, ...] = ()
         self.upstream_requests: Counter[str] = Counter()
         self.upstream_failures: Counter[tuple[str, str]] = Counter()
+        self._logged_refusals = TTLCache[str, bool](_REFUSALS_KEPT, _REFUSAL_REPEAT_S)
         self.durations = {state: RollingHistogram() for state in CACHE_STATES}
         self.first_tokens = RollingHistogram()
         self.latest: deque[Record] = deque(maxlen=LATEST_KEPT)
@@ -199,6 +206,17 @@ class Telemetry:
     def upstream_failed(self, target: Target, failure: Failure) -> None:
         """An attempt failed."""
         self.upstream_failures[target.provider.name, failure.cause] += 1
+        if failure.cause == "auth":
+            self._log_refusal(target, failure)
+
+    def _log_refusal(self, target: Target, failure: Failure) -> None:
+        """A wrong key fails every request, so the log gets each reason once a minute."""
+        refusal = f"{target.provider.name} {failure.status} {failure.reason[:_REFUSAL_CHARS]}"
+        if refusal not in self._logged_refusals:
+            self._logged_refusals[refusal] = True
+            log.warning(
+                "a provider refused the gateway", target=target.name, status=failure.status, reason=failure.reason
+            )
 
     def hedged(self) -> None:
         """A second request was sent beside a slow one."""

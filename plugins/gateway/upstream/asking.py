@@ -3,6 +3,7 @@
 import time
 import zlib
 from collections.abc import Collection
+from dataclasses import replace
 from typing import Final
 
 import trio
@@ -19,6 +20,7 @@ from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.attempt import Upstreams
 from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call
+from plugins.gateway.upstream.quotations import without_quotations
 from plugins.gateway.upstream.response import UpstreamResponse
 
 LEFT_SHARE: Final = 0.5
@@ -79,6 +81,8 @@ class Asker:
 
     def note_failure(self, call: Call, target: Target, failure: Failure) -> None:
         """Record a failure for the call, the dashboard and the metrics."""
+        if failure.reason:
+            failure = replace(failure, reason=without_quotations(failure.reason, call))
         target.failures += 1
         target.last_failure = failure.cause
         call.failures.append((target.name, failure))

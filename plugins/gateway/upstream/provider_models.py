@@ -20,7 +20,7 @@ LIST_BYTES_MAX: Final = 8 * 2**20
 PAGES_MAX: Final = 20
 """Of one provider's list. Later pages are not read."""
 LIST_PATHS: Final = {"openai": "/models", "anthropic": "/models?limit=1000", "gemini": "/models?pageSize=1000"}
-"""Azure lists models and not deployments, and Bedrock has its list at another service."""
+"""By dialect. The others list no deployments, or have their list at another service."""
 
 
 class ProviderModels:
@@ -88,7 +88,7 @@ def names_in(content: bytes) -> tuple[str, ...]:
 
 
 def _parsed(content: bytes) -> dict[str, Any]:
-    # Together answers with a bare list.
+    # Some providers answer with a bare list.
     return parse_object(b'{"data":%b}' % content if content.lstrip().startswith(b"[") else content)
 
 

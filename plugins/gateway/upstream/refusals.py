@@ -1,5 +1,6 @@
 """Reads a provider's error answer into a `Failure`, without the gateway's secrets."""
 
+import re
 import time
 from collections.abc import Callable
 from typing import Any, Final
@@ -11,7 +12,7 @@ from host.api import Reply
 from plugins.gateway.core.dialects.bedrock_errors import error_of_answer
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import Failure
-from plugins.gateway.core.provider_errors import retry_delay_s, without_list
+from plugins.gateway.core.provider_errors import lacks_capacity, retry_delay_s, without_list
 from plugins.gateway.core.reading import Malformed, object_in
 from plugins.gateway.core.retry import parse_retry_after
 from plugins.gateway.providers.provider import Provider
@@ -20,6 +21,8 @@ from plugins.gateway.upstream.response import passed_on_of, read_body
 ERROR_BYTES_MAX: Final = 64 * 1024
 ERROR_READ_S: Final = 5.0
 """How long the body of an error may take. After that, the status alone decides."""
+_PLAIN_CHARS_MAX: Final = 2000
+_TITLE: Final = re.compile(r"<title>([^<]{1,200})</title>", re.IGNORECASE)
 _OWN_MEMBERS: Final = frozenset({"message", "type", "param", "code"})
 
 
@@ -36,8 +39,10 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
     if provider.dialect == "bedrock":
         said = error_of_answer(status, reply.header(b"x-amzn-errortype") or b"", content)
         status, code, message = said.status, said.code, said.message
+    if not message and status in (401, 403):
+        message = _plain_words_of(content)
     retry_after_s = None
-    if status in (429, 498) or status >= 500:
+    if status == 429 or status >= 500 or lacks_capacity(status, message):
         retry_after_s = parse_retry_after(reply.headers, time.time()) or retry_delay_s(content)
     failure = provider.failure(status, code, message, kind, param, retry_after_s)
     if failure.cause != "auth":
@@ -48,8 +53,17 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
     return failure
 
 
+def _plain_words_of(content: bytes) -> str:
+    """What a proxy or a firewall says in place of JSON: its text, or the title of its page."""
+    text = content.decode(errors="replace").strip()
+    if text.startswith(("<", "{")):
+        title = _TITLE.search(text)
+        return title[1] if title else ""
+    return text[:_PLAIN_CHARS_MAX]
+
+
 def _details_of(content: bytes) -> dict[str, Any]:
-    """The error's further members, such as Groq's `failed_generation` or Azure's `innererror`."""
+    """The error's further members, such as `failed_generation` or `innererror`."""
     error = object_in(content).get("error")
     return {name: error[name] for name in error if name not in _OWN_MEMBERS} if isinstance(error, dict) else {}
 
