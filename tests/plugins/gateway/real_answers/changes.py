@@ -58,6 +58,9 @@ def changes(stage: Stage, api: str, request: Json, model: str) -> Iterator[Findi
         yield Finding("the invented answer is refused", exchange.reply.text)
         return
     header = exchange.reply.headers.get("x-quartet-left-out", "")
-    lost = {str(each): each.value for each in unnamed_changes(body, exchange.sent, header, model)}
+    got = exchange.sent
+    if tier := stage.sent_headers["x-vertex-ai-llm-shared-request-type"]:
+        got = got | {"service_tier": tier}
+    lost = {str(each): each.value for each in unnamed_changes(body, got, header, model)}
     for path, value in lost.items():
         yield Finding(f"{api} loses {path}", f"{str(value)[:40]!r}, and the header is {header!r}")

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from email.message import Message
 from functools import cached_property
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
@@ -54,6 +55,7 @@ class Stage(ThreadingHTTPServer):
     recording: Recording
     http: httpx.Client
     sent: Json | None = None
+    sent_headers: Message
     asked_api = ""
     answers: Json | None = None
     """An answer for each API. The providers then give these instead of the recording."""
@@ -97,6 +99,7 @@ class _Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         stage = self.server
         stage.sent = json.loads(self.rfile.read(int(self.headers["content-length"])))
+        stage.sent_headers = self.headers
         stage.asked_api = api_of(self.path)
         if stage.answers is not None:
             # The path of InvokeModel names no API.
