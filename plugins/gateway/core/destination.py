@@ -38,9 +38,17 @@ class Destination:
     def claude(self) -> Claude | None:
         return claude_of(self.model)
 
-    @property
-    def is_claude_at_bedrock(self) -> bool:
-        return self.dialect == "bedrock" and is_claude(self.model)
+    @cached_property
+    def is_claude_by_converse(self) -> bool:
+        """Whether it is Claude at a provider whose own API is Converse."""
+        return wire_format_of(self.dialect) == "converse" and is_claude(self.model)
+
+    def api_at(self, endpoint: str) -> str:
+        """The API in which it gets a request whose codec names none. Empty if no client speaks that API."""
+        wire_format = wire_format_of(self.dialect)
+        if endpoint == "embeddings" and wire_format != "openai":
+            return ""
+        return "converse" if wire_format == "converse" and not self.is_claude_by_converse else endpoint
 
     @cached_property
     def _further_members(self) -> tuple[str, ...] | None:
@@ -57,7 +65,7 @@ class Destination:
 
     def with_common_names(self, parameters: Mapping[str, Any]) -> dict[str, Any]:
         """The parameters, with those that stand in tables under their names in Chat Completions."""
-        made = with_model_fields(parameters) if self.is_claude_at_bedrock else dict(parameters)
+        made = with_model_fields(parameters) if self.is_claude_by_converse else dict(parameters)
         names = {**NESTED_NAMES, **_OWN_NAMES.get(wire_format_of(self.dialect), {})}
         if self.may_take("reasoning"):
             del names["reasoning", "effort"]

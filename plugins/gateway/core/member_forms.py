@@ -3,7 +3,12 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from plugins.gateway.core.tables import Path, without_names
+from plugins.gateway.core.callers import OUTPUT_LIMITS
+from plugins.gateway.core.dialects.claude_messages import with_thinking
+from plugins.gateway.core.tables import Path, with_member, without_member, without_names
+from plugins.gateway.core.translation import schemas
+from plugins.gateway.core.translation.conversation import Reasoning
+from plugins.gateway.core.translation.efforts import budget_of
 from plugins.gateway.core.usage import nested
 
 
@@ -35,7 +40,22 @@ PATHS: Final[Mapping[str, Mapping[str, Path]]] = {
     "completions": _at_top("temperature", "top_p", "max_tokens", "n", "seed"),
     "embeddings": _at_top("dimensions"),
 }
-"""By endpoint. Tools come before the parameters that need them. `reasoning_overrides` has the effort and `thinking`."""
+"""By endpoint. Tools come before the parameters that need them."""
+EFFORT: Final = "reasoning_effort"
+EFFORT_PATHS: Final[Mapping[str, Path]] = {
+    "chat": (EFFORT,),
+    "responses": ("reasoning", "effort"),
+    "messages": ("output_config", "effort"),
+}
+INSTRUCTIONS: Final = {"responses": "instructions", "messages": "system"}
+"""Chat Completions has them as messages."""
+_SYSTEM_ROLES: Final = ("system", "developer")
+_COMMON_NAMES: Final = {
+    **dict.fromkeys(OUTPUT_LIMITS, "max_tokens"),
+    "stop_sequences": "stop",
+}
+WITH_TOOLS: Final = ("tool_choice", "parallel_tool_calls")
+"""Providers refuse these in a request without tools."""
 SECOND_NAMES: Final[Mapping[str, Mapping[str, str]]] = {
     "chat": {"max_tokens": "max_completion_tokens"},
     "messages": {"response_format": "output_format"},
@@ -75,6 +95,98 @@ _MEMBERS: Final[Mapping[str, tuple[str, ...]]] = {
 }
 """The top-level members of each API, from the types of its SDK."""
 _CHOICES_OF_MESSAGES: Final = {"auto": "auto", "any": "required", "none": "none"}
+
+
+def common_name(name: str) -> str:
+    """The name of a top-level parameter in Chat Completions, such as `max_tokens` for each name of the limit."""
+    return _COMMON_NAMES.get(name, name)
+
+
+def paths_of(endpoint: str, name: str) -> list[Path]:
+    """The places that an endpoint has for a parameter, the usual one first."""
+    second = SECOND_NAMES.get(endpoint, {}).get(name)
+    return [PATHS[endpoint][name], (second,)] if second else [PATHS[endpoint][name]]
+
+
+def paths_in(endpoint: str, body: dict[str, Any], name: str) -> list[Path]:
+    """The places at which a request has a parameter."""
+    return [path for path in paths_of(endpoint, name) if nested(body, *path) is not None]
+
+
+def with_parameter(endpoint: str, body: dict[str, Any], name: str, value: Any) -> dict[str, Any]:
+    """A copy of a request with this value, which may have the form of any client API."""
+    value = in_form_of(endpoint, name, value)
+    if endpoint == "messages" and name in WITH_TOOLS:
+        return body | {"tool_choice": _choice_of_messages(body.get("tool_choice"), name, value)}
+    is_plain = endpoint == "messages" and value == {"type": "text"}
+    for path in paths_in(endpoint, body, name) or paths_of(endpoint, name)[:1]:
+        body = without_member(body, path) if is_plain else with_member(body, path, value)
+    return body
+
+
+def _choice_of_messages(given: Any, name: str, value: Any) -> dict[str, Any]:
+    """The `tool_choice` of Messages holds two parameters. This changes one and keeps the other."""
+    serial = "disable_parallel_tool_use"
+    choice = given if isinstance(given, dict) else {"type": "auto"}
+    if name == "parallel_tool_calls":
+        choice = choice | {serial: value}
+    else:
+        choice = value | {serial: choice[serial]} if serial in choice else value
+    return {"type": "none"} if choice.get("type") == "none" else choice
+
+
+def with_effort(endpoint: str, body: dict[str, Any], effort: Any, mode: Any, *, is_for_claude: bool) -> dict[str, Any]:
+    """A copy of a request with this effort. `mode` is the type of its `thinking`, if that has to agree."""
+    path = EFFORT_PATHS[endpoint]
+    is_messages = endpoint == "messages"
+    if effort == "none" and is_messages:
+        return with_thinking(without_member(body, path), {"type": "disabled"})
+    body = with_member(body, path, effort)
+    if is_messages and is_for_claude:
+        # Claude's rules turn this into a budget for the models that need one.
+        display = nested(body, "thinking", "display")
+        adaptive = {"type": "adaptive"} | ({"display": display} if display else {})
+        return body if mode == "adaptive" else with_thinking(body, adaptive)
+    if mode == "disabled" or (mode and effort == "none"):
+        return with_thinking(body, None)
+    if mode != "enabled":
+        return body
+    if not is_messages:
+        return with_thinking(body, without_names(body["thinking"], ("budget_tokens",)))
+    limit = body.get("max_tokens")
+    budget = budget_of(Reasoning(str(effort)), limit if isinstance(limit, int) else None)
+    return with_thinking(body, body["thinking"] | {"budget_tokens": budget} if budget else None)
+
+
+def turns_thinking_off(value: Any) -> bool:
+    """Whether a provider's own `thinking` or `reasoning` says so."""
+    return nested(value, "type") == "disabled" or nested(value, "enabled") is False or nested(value, "effort") == "none"
+
+
+def has_instructions(endpoint: str, body: dict[str, Any]) -> bool:
+    if endpoint in INSTRUCTIONS:
+        return bool(body.get(INSTRUCTIONS[endpoint]))
+    return any(message.get("role") in _SYSTEM_ROLES for message in body["messages"])
+
+
+def with_instructions(endpoint: str, body: dict[str, Any], text: str) -> dict[str, Any]:
+    """A copy of a request in which this text replaces the system prompt."""
+    if endpoint in INSTRUCTIONS:
+        return body | {INSTRUCTIONS[endpoint]: text}
+    others = [message for message in body["messages"] if message.get("role") not in _SYSTEM_ROLES]
+    return body | {"messages": [{"role": "system", "content": text}, *others]}
+
+
+def format_for_claude(form: dict[str, Any]) -> dict[str, Any] | None:
+    """A format that may have the members of Responses, as Messages take it. None if Claude cannot enforce it."""
+    if form.keys() == {"type", "schema"}:
+        return form
+    if form.get("schema") is None:
+        return None
+    try:
+        return {"type": "json_schema", "schema": schemas.for_claude(form["schema"])}
+    except schemas.Unenforceable:
+        return None
 
 
 def apis_with(name: str, value: Any) -> set[str]:

@@ -12,8 +12,7 @@ from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.destination import Destination
 from plugins.gateway.core.dialects.table import codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.overridden_requests import overridden_request
-from plugins.gateway.core.overrides import COMMON, Overrides, common_name
+from plugins.gateway.core.overrides import COMMON, Overrides, common_name, overridden_request
 from plugins.gateway.core.providers import described
 from plugins.gateway.core.reading import Codec, Outgoing, make_request
 from plugins.gateway.core.tables import merged
@@ -169,7 +168,7 @@ class Parameters:
             return False
         if name == "guardrailConfig":
             # Claude gets Messages through InvokeModel, which has only the model's own fields.
-            return self._dialect == "bedrock" and not self._destination.is_claude_at_bedrock
+            return self._dialect == "bedrock" and not self._destination.is_claude_by_converse
         if name in _OF_OTHER_SERVERS and (self._dialect != "openai" or "chat" not in self._apis):
             return False
         return self._changes_request("embeddings" if name == "dimensions" else "chat", {name: value})

@@ -24,7 +24,7 @@ from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCo
 from plugins.gateway.core.dialects.relayed import RelayedEvents, stream_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock
 from plugins.gateway.core.fitting import fit
-from plugins.gateway.core.overridden_requests import overridden_request
+from plugins.gateway.core.overrides import overridden_request
 from plugins.gateway.core.reading import Codec, Malformed, Outgoing, Seed, UpstreamError, read_whole
 from plugins.gateway.core.sse import EventTooLarge
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
