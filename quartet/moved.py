@@ -350,6 +350,7 @@ MOVED_NAMES: Final = {
     "plugins.gateway.config.settings:Target TargetSettings": "plugins.gateway.config.providers",
     "plugins.gateway.core.accepted:fitted": "quartet.former.gateway",
     "plugins.gateway.core.catalog:Known": "plugins.gateway.core.descriptions:Description",
+    "plugins.gateway.core.chat_fitting:CACHE_MARKERS": "plugins.gateway.core.model_rules",
     "plugins.gateway.core.chat_fitting:GROQ_TOOLS_MAX": "plugins.gateway.core.providers.groq:TOOLS_MAX",
     "plugins.gateway.core.chat_fitting:MISTRAL_ID_LENGTH": "plugins.gateway.core.providers.mistral:ID_LENGTH",
     "plugins.gateway.core.dialects.forwarded_messages:FORWARDED": "quartet.former.gateway",
