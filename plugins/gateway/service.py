@@ -270,6 +270,7 @@ class Gateway:
             nursery.start_soon(self._summary.run)
             nursery.start_soon(self.prices.recall)
             nursery.start_soon(self._responses.store.run)
+            nursery.start_soon(self._responses.store.issuers.run)
             if self.settings.use_postgres:
                 nursery.start_soon(self.request_log.run)
             if self.mcp is not None:

@@ -80,6 +80,15 @@ CREATE TABLE gateway.imported (
     CONSTRAINT imported_pkey PRIMARY KEY (source)
 );
 
+-- Migrations: 0027_issuers.sql
+CREATE TABLE gateway.issuers (
+    digest text NOT NULL,
+    issuer text NOT NULL,
+    expires_at double precision NOT NULL,
+    CONSTRAINT issuers_pkey PRIMARY KEY (digest, issuer)
+);
+CREATE INDEX issuers_by_expiry ON gateway.issuers USING btree (expires_at);
+
 -- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql
 CREATE TABLE gateway.keys (
     name text NOT NULL,

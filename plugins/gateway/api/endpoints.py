@@ -483,6 +483,7 @@ class Api:
             forwarded=forwarded_of(headers),
             prompt_tokens=estimate_prompt(body, raw, media),
             media=media,
+            issuers=None if route.is_simulated else self._responses.store.issuers,
             targets=self._targets,
             reserve=self._limits.reserver(key),
             is_repeat=headers.get(b"x-stainless-retry-count", b"0") != b"0",

@@ -48,7 +48,8 @@ class Responses:
             if call.state.earlier:
                 self._check_answered(call.state.earlier[-1])
             if call.state.size:
-                history = {"input": call.state.history()}
+                call.stored_items = call.state.history()
+                history = {"input": call.stored_items}
                 call.stored_media = media_parts(history)
                 call.prompt_tokens += estimate_prompt(history, to_json(history), call.stored_media)
         if call.route.is_simulated:

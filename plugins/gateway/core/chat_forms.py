@@ -120,6 +120,15 @@ def regulate_whole(document: dict[str, Any], answer_id: str) -> tuple[bool, bool
     return is_changed, is_final
 
 
+def members_in(completion: dict[str, Any]) -> set[str]:
+    """The names of the members of a whole answer's messages, and of their calls."""
+    names: set[str] = set()
+    for choice in completion["choices"]:
+        message = choice.get("message") or {}
+        names.update(message, *(message.get("tool_calls") or ()))
+    return names
+
+
 def call_id_of(answer_id: str, index: int) -> str:
     """An id for a tool call that came without one."""
     return f"call_{answer_id[-16:]}_{index}"

@@ -221,6 +221,7 @@ class ChatReader(ShapeReader):
             delta = choice["delta"] = message if isinstance(message, dict) else {}
             changed = True
         changed |= flatten_content(delta)
+        self._seed.members.update(delta)
         changed |= self._regulate_role(state, delta)
         if (calls := delta.get("tool_calls")) is not None:
             changed |= self._regulate_calls(state, delta, calls)

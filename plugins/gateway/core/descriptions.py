@@ -173,6 +173,10 @@ class Description:
     chat_variant: ChatVariant | None = None
     further_members: tuple[str, ...] | None = None
     """The members of other APIs that it takes in OpenAI's. None means that it may take any."""
+    message_members: tuple[str, ...] = ()
+    """The further members of the assistant's messages that it takes, also if another provider wrote them."""
+    signs_calls: bool = False
+    """It supplies the signatures that a model demands, in the form of that model's maker."""
     serves_unknown_models: bool = False
     """`further_members` holds only for the models that have rules."""
     messages_codec: "Codec | None" = None

@@ -16,6 +16,8 @@ BOTH: Final[tuple[OpenAiApi, ...]] = ("chat", "responses")
 Trait = Literal[
     # It checks the signatures of earlier thoughts, and writes to its prompt cache only on request.
     "claude",
+    # It refuses an earlier tool call that has neither its signature nor a placeholder.
+    "demands_signatures",
     # The limit on tokens does not cover reasoning.
     "thinks_beyond_limit",
     # It counts a picture 33 times as high as others do.

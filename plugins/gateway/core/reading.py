@@ -8,7 +8,7 @@ import json
 import re
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
 from pydantic_core import from_json
@@ -55,6 +55,8 @@ class Seed:
     aliases: Mapping[str, str] | None = None
     prompt_tokens: int = 0
     """The gateway's estimate."""
+    members: set[str] = field(default_factory=set)
+    """The reader of Chat Completions adds the names of the members that the provider's messages have."""
 
 
 @dataclass(slots=True)

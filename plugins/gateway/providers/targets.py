@@ -36,6 +36,7 @@ from plugins.gateway.core.reading import Codec
 from plugins.gateway.core.rests import Rest
 from plugins.gateway.core.routing import Candidate, PeakEwma, Strategy, order
 from plugins.gateway.core.usage import Price
+from plugins.gateway.providers.identity import Issuer, issuers_at
 from plugins.gateway.providers.names import Names, canonical, not_found, published_as
 from plugins.gateway.providers.price_list import INSTALLED, AwaitedPrices, PriceList
 from plugins.gateway.providers.provider import Provider, provider_of
@@ -84,10 +85,15 @@ class Target:
     """The target's identity in cache keys. Another configuration can give its name to another server or model."""
     wire_format: str = field(init=False, repr=False)
     """The API that its dialect stands for: "openai", "anthropic", "gemini" or "converse"."""
+    issuers: tuple[Issuer, ...] = field(init=False, repr=False)
+    """Its names in the records of issued state, one for each of the provider's accounts."""
+    needs_signed_calls: bool = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
         self.published = published_as(self.provider, self.model)
+        self.issuers = issuers_at(self.provider, self.published[1])
         self.meaning = _digest_of(self.name, self.provider.meaning, *self.published)
+        self.needs_signed_calls = "demands_signatures" in self.traits and not described(self.published[0]).signs_calls
         self.wire_format = wire_format_of(self.dialect)
         if self.tariff == Tariff():
             self.tariff = Tariff(self.price)
@@ -311,6 +317,7 @@ class Targets:
             self.names.found |= {name: models for name, models in before.names.found.items() if name in same}
             for name in same:
                 self.providers[name].lease = before.providers[name].lease
+        self.accounts = {issuer.account for each in self.providers.values() for issuer in issuers_at(each, "")}
         self.has_real_providers = bool(self.providers)
         self.awaits_prices = self.has_real_providers and isinstance(price_list, AwaitedPrices)
         mode = settings.simulated.enabled

@@ -5,20 +5,17 @@ They outlive the gateway's copy of a response, and without Postgres they are in 
 """
 
 import math
-import sqlite3
 import time
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import structlog
-import trio
-from pydantic_core import to_json
 
-from host.api import ServiceError
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.responses.id_tables import FAILURES, IDS, IdTable
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -28,7 +25,6 @@ OWNED_S: Final = 90 * 86_400.0
 NOBODY: Final = "nobody:"
 """Owns an id that was deleted, or that a provider gave to two keys. No key's name has a colon."""
 _TABLE: Final = "CREATE TABLE IF NOT EXISTS gateway.owners (id text PRIMARY KEY, tenant text, expires_at real)"
-_IDS: Final = "(SELECT value FROM {each})"
 _INSERT: Final = "INSERT INTO gateway.owners SELECT DISTINCT value, %s, %s FROM {each} WHERE true ORDER BY 1"
 _MADE: Final = (
     f"{_INSERT} ON CONFLICT (id) DO UPDATE SET "
@@ -46,13 +42,11 @@ class Owners:
     """
 
     def __init__(self, postgres: "Postgres | None", file: Path | None) -> None:
-        self._postgres = postgres
-        self._file = file
-        self._one_thread = trio.CapacityLimiter(1)
+        self._table = IdTable(postgres, file, _TABLE)
 
     async def of(self, ids: Collection[str]) -> dict[str, str]:
         """The owners of those ids that have one."""
-        return dict(await self._run(f"SELECT id, tenant FROM gateway.owners WHERE id IN {_IDS}", ids=ids))
+        return dict(await self._run(f"SELECT id, tenant FROM gateway.owners WHERE id IN {IDS}", ids=ids))
 
     async def claim(self, tenant: str, ids: Collection[str]) -> None:
         """Give the tenant those ids that have no owner yet."""
@@ -65,35 +59,17 @@ class Owners:
     async def close(self, tenant: str, ids: Collection[str]) -> None:
         """Close the tenant's ids to all keys."""
         await self._run(
-            f"UPDATE gateway.owners SET tenant = %s WHERE tenant = %s AND id IN {_IDS}", NOBODY, tenant, ids=ids
+            f"UPDATE gateway.owners SET tenant = %s WHERE tenant = %s AND id IN {IDS}", NOBODY, tenant, ids=ids
         )
 
     async def prune(self) -> None:
         """Forget the ids that no provider stores any more."""
-        if self._postgres is not None or (self._file is not None and self._file.exists()):
+        if self._table.exists:
             await self._run("DELETE FROM gateway.owners WHERE expires_at < %s", time.time())
 
     async def _run(self, query: str, *values: Any, ids: Collection[str] | None = None) -> Sequence[Any]:
-        """Run a statement that both databases understand. `{each}` stands for the rows of `ids`."""
-        if ids is not None:
-            if not ids:
-                return []
-            values += (to_json(list(ids)).decode(),)
         with unavailable():
-            if self._postgres is None:
-                query = query.format(each="json_each(%s)").replace("%s", "?")
-                return await trio.to_thread.run_sync(self._run_in_file, query, values, limiter=self._one_thread)
-            query = query.format(each="json_array_elements_text(%s::text::json)")
-            if query.startswith("SELECT"):
-                return await self._postgres.fetch_all(query, values)
-            await self._postgres.execute(query, values)
-            return []
-
-    def _run_in_file(self, query: str, values: tuple[Any, ...]) -> Sequence[Any]:
-        with closing(sqlite3.connect(":memory:", isolation_level=None)) as database:
-            database.execute("ATTACH ? AS gateway", (str(self._file or ":memory:"),))
-            database.execute(_TABLE)
-            return database.execute(query, values).fetchall()
+            return await self._table.run(query, *values, ids=ids)
 
 
 @dataclass(frozen=True, slots=True)
@@ -117,6 +93,6 @@ def unavailable() -> Iterator[None]:
     """Turn a failure of the database into `ApiError` 503."""
     try:
         yield
-    except (ServiceError, sqlite3.Error):
+    except FAILURES:
         message = "Stored responses are unavailable. Try again."
         raise ApiError(503, "responses_unavailable", message, retry_after_s=1.0) from None

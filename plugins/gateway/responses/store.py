@@ -13,6 +13,7 @@ from pydantic_core import from_json
 
 from host.api import SideJob, run_polling
 from plugins.gateway.config.settings import StoredResponsesSettings
+from plugins.gateway.responses.issuers import Issuers
 from plugins.gateway.responses.owners import Owners, unavailable
 
 if TYPE_CHECKING:
@@ -57,11 +58,12 @@ class StoredResponse:
 class ResponseStore:
     """Keeps responses by their tenants and ids, so that equal ids of two tenants never meet.
 
-    `owners_file` holds `owners` when there is no Postgres. Methods raise `ApiError` 503 while Postgres is away.
+    `owners_file` holds `owners` and `issuers` without Postgres. Methods raise `ApiError` 503 while Postgres is away.
     """
 
     def __init__(self, postgres: "Postgres | None", owners_file: Path | None = None) -> None:
         self.owners = Owners(postgres, owners_file)
+        self.issuers = Issuers(postgres, owners_file)
         self.settings = StoredResponsesSettings()
         self._postgres = postgres
         # By tenant and id: a response and when it was stored; the responses that an item is in, the newest last.
@@ -178,6 +180,7 @@ class ResponseStore:
                 query = f"DELETE FROM gateway.responses WHERE NOT {_IS_KEPT}"
                 await self._postgres.execute(query, (self.settings.kept,))
         await self.owners.prune()
+        await self.issuers.prune()
 
     def _in_memory(self, tenant: str, ids: Iterable[str]) -> list[StoredResponse]:
         """The tenant's responses of these ids."""

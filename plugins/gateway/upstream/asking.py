@@ -22,6 +22,7 @@ from plugins.gateway.upstream.attempt import Upstreams
 from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call
 from plugins.gateway.upstream.quotations import without_quotations
 from plugins.gateway.upstream.response import UpstreamResponse
+from plugins.gateway.upstream.withholding import home_account
 
 LEFT_SHARE: Final = 0.5
 """A client's leaving counts against a target after a silence of this share of `clocks.first_token` or its timeout."""
@@ -143,10 +144,12 @@ def _accounts_in_order(call: Call, target: Target) -> list[int]:
     earlier = call.state.earlier if call.state is not None else ()
     if _needs_first_account(call):
         return [0]
-    if earlier and earlier[-1].provider in names:
+    if (home := home_account(call, target)) is not None:
+        first = home
+    elif earlier and earlier[-1].provider in names:
         first = names.index(earlier[-1].provider)
     elif session := call.body.get("prompt_cache_key"):
-        # The provider's prompt cache and its encrypted reasoning belong to one account.
+        # The provider's prompt cache belongs to one account.
         first = zlib.crc32(ascii(session).encode())
     else:
         first, target.turn = target.turn, target.turn + 1

@@ -24,6 +24,7 @@ from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCo
 from plugins.gateway.core.dialects.relayed import RelayedEvents, stream_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock
 from plugins.gateway.core.fitting import fit
+from plugins.gateway.core.issued.members import CHAT_PATH, sign_calls
 from plugins.gateway.core.overrides import overridden_request
 from plugins.gateway.core.reading import Codec, Malformed, Outgoing, Seed, UpstreamError, read_whole
 from plugins.gateway.core.sse import EventTooLarge
@@ -36,12 +37,14 @@ from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink
 from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
 from plugins.gateway.upstream.client_headers import with_client_headers
 from plugins.gateway.upstream.embedding_batches import batches_for, embed_in_batches
+from plugins.gateway.upstream.issuing import issuing_of
 from plugins.gateway.upstream.overriding import overridden_body, overrides_of
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response, first_way
 from plugins.gateway.upstream.silence import attempt_timeout_s, silences_of
 from plugins.gateway.upstream.vertex import ask_vertex, for_vertex
+from plugins.gateway.upstream.withholding import Withheld, ask_with_own_state, home_account, withheld_from
 
 ANSWER_BYTES_MAX: Final = 64 * 2**20
 """One answer, or one event of a stream: images come as base64 in one piece."""
@@ -86,19 +89,39 @@ class Upstreams:
     def _ask(
         self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
     ) -> Awaitable[UpstreamResponse]:
+        ask = partial(self._ask_without, attempt, call, target, codec, body)
+        if call.origins is None:
+            return ask(None)
+        return ask_with_own_state(call, target, attempt.account, ask, partial(_outgoing, call, target, codec, body))
+
+    def _ask_without(
+        self,
+        attempt: Attempt,
+        call: Call,
+        target: Target,
+        codec: Codec,
+        body: dict[str, Any],
+        withheld: Withheld | None,
+    ) -> Awaitable[UpstreamResponse]:
         if target.provider.vertex is None:
-            return self._send(attempt, call, target, codec, body)
-        return ask_vertex(partial(self._send, attempt, call, target, codec, body), call, target)
+            return self._send(attempt, call, target, codec, body, withheld)
+        return ask_vertex(partial(self._send, attempt, call, target, codec, body, withheld), call, target)
 
     async def _send(
-        self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
+        self,
+        attempt: Attempt,
+        call: Call,
+        target: Target,
+        codec: Codec,
+        body: dict[str, Any],
+        withheld: Withheld | None,
     ) -> UpstreamResponse:
         is_stream = call.stream and codec.streams
         lease = target.provider.lease
         if lease is not None and (failure := await lease.renew()) is not None:
             raise AttemptFailed(failure)
         try:
-            outgoing = _outgoing(call, target, codec, body, is_stream)
+            outgoing = _outgoing(call, target, codec, body, withheld)
             template = target.template(outgoing.path, attempt.account)
         except ApiError as error:
             # A target with another API may accept what cannot be written for this one.
@@ -127,6 +150,7 @@ class Upstreams:
             opened = UpstreamResponse(target, reply, began_ns, reader=reader, left_out=outgoing.left_out)
             if not 200 <= reply.status < 300:
                 raise AttemptFailed(await read_failure(target.provider, reply), reply.status)
+            opened.issuing = issuing_of(call, attempt, seed, outgoing.path)
             if call.endpoint in RELAYED and (relayed := stream_of(reply.header(b"content-type") or b"")) is not None:
                 opened.reader, opened.content_type = relayed, relayed.content_type
                 call.expects_events = isinstance(relayed, RelayedEvents)
@@ -168,7 +192,7 @@ def rehearse(call: Call, target: Target) -> None:
         call = replace(call, body=body, raw=b"")
     codec, body = (target.codec(call.endpoint, call.body), call.body) if call.state is None else first_way(call, target)
     assert codec is not None, "the target serves the endpoint"
-    _outgoing(call, target, codec, body, call.stream and codec.streams)
+    _outgoing(call, target, codec, body, withheld_from(call, target, home_account(call, target) or 0))
 
 
 async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) -> Outcome:
@@ -178,6 +202,11 @@ async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) ->
         usage, cost = charge_for(opened, call)
         if opened.target.price.is_known or usage.cost_nano_usd is not None:
             meta.cost_nano_usd = cost_so_far(call) + cost
+    issuing = opened.issuing
+    if issuing is not None and whole is not None:
+        issuing.read([whole.body])
+        if issuing.end():
+            await issuing.issuers.share()
     await sink.begin(meta)
     if whole is not None:
         await sink.whole(whole)
@@ -186,7 +215,11 @@ async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) ->
         return outcome
     assert reader is not None
     frames, frames_now = opened.frames, getattr(sink, "frames_now", None)
-    while frames:
+    while True:
+        if issuing is not None and reader.is_done and issuing.end():
+            await issuing.issuers.share()
+        if not frames:
+            break
         await sink.frames(frames)
         frames = await opened.more(frames_now)
     outcome = Outcome(meta, *charge_for(opened, call), is_final=reader.is_final)
@@ -205,8 +238,19 @@ def _written(call: Call, target: Target, is_stream: bool, codec: Codec, body: di
     return request_for(codec, body, raw, target.model, target.published[1], stream=is_stream)
 
 
-def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], is_stream: bool) -> Outgoing:
+def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], withheld: Withheld | None) -> Outgoing:
     """The request as the target gets it. Raises `ApiError` when it cannot be written for this target."""
+    if withheld is None:
+        outgoing = _adapted(call, target, codec, body)
+    else:
+        outgoing = withheld.written(call, codec, body, partial(_adapted, call, target, codec))
+    if target.needs_signed_calls and outgoing.path == CHAT_PATH:
+        sign_calls(outgoing)
+    return outgoing
+
+
+def _adapted(call: Call, target: Target, codec: Codec, body: dict[str, Any]) -> Outgoing:
+    is_stream = call.stream and codec.streams
     accepted = None if call.endpoint in RELAYED else target.accepted
     overrides = overrides_of(call, target)
     if overrides is not None:

@@ -13,6 +13,8 @@ from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, Target, Targets
+from plugins.gateway.responses.issuers import Issuers
+from plugins.gateway.responses.origins import Origins
 from plugins.gateway.responses.owners import Owner
 from plugins.gateway.responses.state import ResponseState
 
@@ -96,6 +98,12 @@ class Call:
     media: Media | None = None
     stored_media: Media = ()
     """The media in the stored turns of its conversation, which the provider reads again."""
+    stored_items: list[dict[str, Any]] | None = None
+    """The items of those turns."""
+    issuers: Issuers | None = None
+    """None for simulated providers, which take any state."""
+    origins: Origins | None = None
+    """None if the request carries nothing from earlier answers."""
     targets: Targets | None = None
     """Has the other models that a provider may put to work, such as an advisor."""
     shortened: dict[str, tuple[tuple[str, ...], int]] = field(default_factory=dict)

@@ -19,6 +19,7 @@ from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.retry import Backoff, Budget
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, plan
+from plugins.gateway.responses.origins import origins_of
 from plugins.gateway.telemetry.counters import Record, Telemetry
 from plugins.gateway.upstream.asking import Asker
 from plugins.gateway.upstream.attempt import Upstreams, relay
@@ -28,6 +29,7 @@ from plugins.gateway.upstream.overdue import OverdueChecks
 from plugins.gateway.upstream.response import UpstreamResponse
 from plugins.gateway.upstream.search import Means, Race, Search
 from plugins.gateway.upstream.standbys import Standbys
+from plugins.gateway.upstream.withholding import carried_by, home_first
 
 
 class Pipeline:
@@ -73,6 +75,8 @@ class Pipeline:
         """
         opened = None
         try:
+            if call.issuers is not None and (carried := carried_by(call)) is not None:
+                call.origins = await origins_of(carried, call.issuers)
             opened = await self._search(call).run()
             return await self._hand_on(opened, call, sink)
         finally:
@@ -86,6 +90,7 @@ class Pipeline:
     def _search(self, call: Call) -> Search:
         route = call.route
         is_troubled = len(route.members) > 1 and not all(member.target.is_healthy for member in route.members)
+        needs = needs_of(call.body) if route.depends_on_needs else frozenset()
         targets = plan(
             route,
             call.endpoint,
@@ -93,9 +98,11 @@ class Pipeline:
             randoms=[self._means.random_unit() for _ in route.members] if route.strategy == "weighted" else (),
             sticky=call.sticky,
             prompt_tokens=call.prompt_tokens,
-            needs=needs_of(call.body) if route.depends_on_needs else frozenset(),
+            needs=needs,
             caller=call.caller() if is_troubled else None,
         )
+        if call.origins is not None and len(targets) > 1:
+            targets = home_first(call, targets, needs)
         if call.is_repeat:
             # The client may have given up on a hung target, before that one was overdue.
             targets = sorted(targets, key=lambda target: target.breaker.failures > 0)

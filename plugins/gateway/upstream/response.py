@@ -21,6 +21,7 @@ from plugins.gateway.core.translation.codec import TranslatedReader
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import Attempt, FramesNow, StreamInterrupted
+from plugins.gateway.upstream.issuing import Issuing
 
 FRAMES_BEFORE_TOKEN_MAX: Final = 10_000
 """Events held back while no token has come; pings count, and may come for ten minutes."""
@@ -49,6 +50,7 @@ class UpstreamResponse:
     frames: list[bytes] = field(default_factory=list)
     content_type: bytes = b"text/event-stream"
     left_out: tuple[str, ...] = ()
+    issuing: Issuing | None = None
     _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
     _parts: AsyncIterator[bytes] | None = None
     _read_known: Callable[[bytes, int], tuple[list[bytes], int]] | None = None
@@ -197,6 +199,8 @@ class UpstreamResponse:
     def _checked(self, frames: list[bytes]) -> list[bytes]:
         if self._halves and self.reader and self.reader.is_done:
             raise Malformed("its text has half a character")
+        if self.issuing is not None:
+            self.issuing.read(frames)
         return frames
 
     def _take(self) -> list[bytes]:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.chat_forms import regulate_whole
+from plugins.gateway.core.chat_forms import members_in, regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.foreign_history import for_chat, for_responses
@@ -77,6 +77,7 @@ class ChatCodec:
     def whole(self, content: bytes, seed: Seed) -> Whole:
         document = parse_object(content)
         is_changed, is_final = regulate_whole(document, seed.id)
+        seed.members |= members_in(document)
         if is_changed:
             content = to_json(document)
         return Whole(content, reported_by_openai(document), is_final)

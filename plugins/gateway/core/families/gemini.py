@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final
 
-from plugins.gateway.core.descriptions import Family, Rule
+from plugins.gateway.core.descriptions import Family, Rule, TraitRule
 from plugins.gateway.core.model_rules import SAMPLING, THREE_EFFORTS, Accepted
 
 STRICT: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|\d\d|flash(-lite)?-latest)"
@@ -53,6 +53,9 @@ FAMILY: Final = Family(
             source='Google, "What\'s new in Gemini 3.6 Flash"',
         ),
         Rule(models=r"gemini-(2\.5|3)", accepted=Accepted(thinks=True), source="google.genai.types.ThinkingConfig"),
+    ),
+    traits=(
+        TraitRule(models=r"gemini-([3-9]|\d\d)", trait="demands_signatures", source='Google, "Thought signatures"'),
     ),
 )
 

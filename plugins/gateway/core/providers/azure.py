@@ -48,4 +48,6 @@ DESCRIPTION: Final = Description(
         surplus_path=r"/openai(/.*)?$",
         modes={"video_generation": r"^sora(-|$)", "moderation": r"-moderation-"},
     ),
+    # openai.types.chat.ChatCompletionAssistantMessageParam
+    message_members=("refusal", "audio", "function_call"),
 )

@@ -88,4 +88,6 @@ DESCRIPTION: Final = Description(
         Wording(meaning="not_found", words=r"model not exist", source="Its 400"),
     ),
     usage=UsageForm(cached=("prompt_cache_hit_tokens",), free=("prompt_cache_miss_tokens",), source="Recorded answers"),
+    # DeepSeek, "Create chat completion". `reasoning_member` renames the second.
+    message_members=("reasoning_content", "reasoning", "prefix"),
 )

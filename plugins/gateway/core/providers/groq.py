@@ -136,4 +136,6 @@ DESCRIPTION: Final = Description(
         chunk_member="x_groq",
         source="groq.types.CompletionUsage and groq.types.chat.ChatCompletionChunk",
     ),
+    # groq.types.chat.ChatCompletionAssistantMessageParam. `reasoning_member` renames the second.
+    message_members=("reasoning", "reasoning_content"),
 )

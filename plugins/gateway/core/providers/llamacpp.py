@@ -35,4 +35,6 @@ DESCRIPTION: Final = Description(
         ),
     ),
     litellm=InLiteLlm(needs_key=False),
+    # common/chat.cpp in llama.cpp
+    message_members=("reasoning_content",),
 )

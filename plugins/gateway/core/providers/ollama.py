@@ -36,4 +36,6 @@ DESCRIPTION: Final = Description(
         # LiteLLM uses Ollama's own API. Its OpenAI API, which the gateway uses, ignores other parameters.
         parameters=("seed", "stop", "frequency_penalty", "presence_penalty", "response_format", "dimensions"),
     ),
+    # The type `Message` in openai/openai.go
+    message_members=("reasoning",),
 )

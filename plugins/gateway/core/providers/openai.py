@@ -135,4 +135,6 @@ DESCRIPTION: Final = Description(
         without_address=("litellm_proxy", "openai_like"),
         modes={"video_generation": r"^sora(-|$)"},
     ),
+    # openai.types.chat.ChatCompletionAssistantMessageParam
+    message_members=("refusal", "audio", "function_call"),
 )

@@ -84,4 +84,6 @@ DESCRIPTION: Final = Description(
         ),
     ),
     litellm=InLiteLlm(names=("together_ai",)),
+    # The type of the assistant's messages in its SDK
+    message_members=("reasoning", "reasoning_content", "index"),
 )

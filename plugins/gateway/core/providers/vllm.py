@@ -17,4 +17,6 @@ DESCRIPTION: Final = Description(
         ),
     ),
     litellm=InLiteLlm(names=("hosted_vllm",), without_address=("hosted_vllm",), needs_key=False),
+    # vllm/entrypoints/chat_utils.py
+    message_members=("reasoning", "reasoning_content"),
 )

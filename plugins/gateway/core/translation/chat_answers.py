@@ -3,7 +3,7 @@
 from functools import partial
 from typing import Any, Final
 
-from plugins.gateway.core.chat_forms import call_id_of, merge_delta, regulate_whole
+from plugins.gateway.core.chat_forms import call_id_of, members_in, merge_delta, regulate_whole
 from plugins.gateway.core.chat_stream import ChatReader, only_text_in
 from plugins.gateway.core.finish_reasons import broken_off, untranslatable
 from plugins.gateway.core.reading import Malformed, Seed, has_content, parse_object
@@ -30,6 +30,7 @@ class ChatAnswers:
         self.is_done = self.is_final = False
         self.usage: Usage | None = None
         self._seed_id = seed.id
+        self._members = seed.members
         self._chunks = ChatReader(seed)
         self._has_begun = False
         self._calls: dict[int, int] = {}
@@ -39,6 +40,7 @@ class ChatAnswers:
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
         self.usage = reported_by_openai(document)
         _, self.is_final = regulate_whole(document, self._seed_id)
+        self._members |= members_in(document)
         choices = document["choices"]
         message = choices[0]["message"]
         writer.begin(document.get("id") or "", document.get("model") or "")
