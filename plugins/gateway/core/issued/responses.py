@@ -5,11 +5,16 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from plugins.gateway.core.compaction import is_summary
+from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, without
 from plugins.gateway.core.response_items import REFERENCE, repeated
 
 _OF_GATEWAY: Final = re.compile(r"[a-z]+_[0-9a-f]{24}_\d+")
 """The id that the gateway gives an item of a translated answer."""
+_OF_CLIENT: Final = re.compile(r"[a-z]+_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+"""The id that Codex gives each item that it writes itself."""
+_ENCRYPTED_ARGUMENT: Final = re.compile(r"gAAAA[\w=-]+")
+"""A model's message to a subagent. It comes back as a part of an `agent_message`."""
 _ENDS: Final = (b"event: response.completed", b"event: response.incomplete")
 _LOST: Final = (
     "An earlier part of this conversation was replaced by a summary that you cannot read. "
@@ -34,6 +39,7 @@ def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[
         if not _OF_GATEWAY.fullmatch(value):
             yield value
         yield text_at(item, "container_id")
+        yield from _ENCRYPTED_ARGUMENT.findall(text_at(item, "arguments"))
 
 
 def carried_by(body: Mapping[str, Any]) -> Carried:
@@ -47,7 +53,7 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
         if value and _OF_GATEWAY.fullmatch(value):
             carried.of_gateway.append(value)
         else:
-            carried.add(value, is_vital=kind == "compaction")
+            carried.add(value, is_vital=kind in ("compaction", "agent_message"))
     carried.add(text_at(body, "previous_response_id"))
     for tool in objects_in(body.get("tools")):
         if "container" in tool:
@@ -56,7 +62,7 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
 
 
 def remove(body: dict[str, Any], removal: Removal) -> dict[str, Any]:
-    """A copy of the request without the values. The gateway's store has already replaced the references to them."""
+    """A copy of the request without the values. Raises `ApiError` 400 for a subagent's task."""
     made = dict(body)
     if isinstance(body.get("input"), list):
         made["input"] = [own for item in body["input"] for own in _rest_of(item, removal)]
@@ -69,7 +75,14 @@ def _value_of(item: dict[str, Any]) -> str:
     """The value that ties an item to its issuer, or ""."""
     if "encrypted_content" in item and (encrypted := text_at(item, "encrypted_content")):
         return "" if is_summary(item) else encrypted
-    return text_at(item, "id") or text_at(item, "approval_request_id")
+    if item.get("type") == "agent_message":
+        parts = [text_at(part, "encrypted_content") for part in objects_in(item.get("content"))]
+        return next(filter(None, parts), "")
+    item_id = text_at(item, "id")
+    is_input = "output" in item or item.get("role") in ("user", "system", "developer")
+    if is_input and _OF_CLIENT.fullmatch(item_id):
+        item_id = ""
+    return item_id or text_at(item, "approval_request_id")
 
 
 def _rest_of(item: dict[str, Any], removal: Removal) -> list[dict[str, Any]]:
@@ -77,6 +90,9 @@ def _rest_of(item: dict[str, Any], removal: Removal) -> list[dict[str, Any]]:
     kind = item.get("type") or ("message" if "role" in item else REFERENCE)
     if kind == REFERENCE or _value_of(item) not in removal.values:
         return [item]
+    if kind == "agent_message":
+        complaint = "Only the account that encrypted a subagent's task can read it."
+        raise ApiError(400, "unsupported_content", complaint, param="input")
     if kind == "message" or item.get("call_id"):
         if removal.is_translated:
             return [item]

@@ -134,6 +134,6 @@ DESCRIPTION: Final = Description(
     ),
     otel_name="mistral_ai",
     litellm=InLiteLlm(modes={"ocr": r"-ocr\b"}),
-    # mistralai.models.AssistantMessage
+    # mistralai.client.models.AssistantMessage
     message_members=("prefix",),
 )

@@ -83,6 +83,18 @@ async def test_a_second_account_gets_the_words_without_ids_searches_and_containe
     assert set(reply.headers["x-quartet-left-out"].split(", ")) == named
 
 
+async def test_a_subagent_goes_to_the_account_that_encrypted_its_task(tmp_path):
+    arguments = json.dumps({"message": "gAAAAsecret"})
+    call = {"type": "function_call", "id": "fc_a", "call_id": "1", "name": "spawn_agent", "arguments": arguments}
+    task = {"type": "agent_message", "content": [{"type": "encrypted_content", "encrypted_content": "gAAAAsecret"}]}
+    async with open_scripted(tmp_path, STATEFUL) as (house, scripted):
+        scripted.scripts["b"] = answering(response("b", call))
+        await house.http.post("/v1/responses", json={"model": "b/m", "input": HELLO})
+        assert (await house.http.post("/v1/responses", json={"model": "ab", "input": [task]})).status_code == 200
+        assert (await house.http.post("/v1/responses", json={"model": "a/m", "input": [task]})).status_code == 400
+    assert scripted.names == ["b", "b"]
+
+
 async def test_a_second_claude_gets_the_words_without_searches_citations_and_containers(tmp_path):
     blocks = [
         {"type": "compaction", "content": "So far", "encrypted_content": "secret 1"},

@@ -109,7 +109,7 @@ class Configured:
         body = overridden_body(call, target)
         codec = target.codec(api, body)
         assert codec is not None
-        outgoing = _outgoing(call, target, codec, body, False)
+        outgoing = _outgoing(call, target, codec, body, None)
         assert json.dumps(call.body) == before, "the next target needs the client's request"
         return outgoing
 
