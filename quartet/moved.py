@@ -384,6 +384,8 @@ MOVED_NAMES: Final = {
     "plugins.gateway.core.translation.turns:has_lost_thoughts": "quartet.former.gateway",
     "plugins.gateway.realtime.endpoint:PATH": "quartet.former.gateway",
     "plugins.gateway.realtime.reservations:SessionReservations.renew": "quartet.former.gateway",
+    "plugins.gateway.core.dialects.vertex_embeddings:batch_limit_of": "quartet.former.gateway",
+    "plugins.gateway.core.embeddings:BatchLimit": "quartet.former.gateway",
     "plugins.gateway.request_log.failures:SEARCHED_BYTES_MAX": "plugins.gateway.upstream.quotations",
     "plugins.gateway.request_log.routes:OPERATIONS": "quartet.former.gateway:REQUEST_LOG_OPERATIONS",
     "plugins.gateway.admin.change_warnings:value_warnings": "quartet.former.gateway",

@@ -1,8 +1,10 @@
 """The gateway's former names."""
 
+import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
@@ -12,6 +14,7 @@ from pydantic_core import to_json
 from host.api import Postgres, operations_of
 from plugins.gateway.admin.change_warnings import sentences_of
 from plugins.gateway.admin.routes import AdminRoutes
+from plugins.gateway.core.accepted import accepted_by
 from plugins.gateway.core.dialects.foreign_history import for_claude
 from plugins.gateway.core.fitting import fit
 from plugins.gateway.core.model_rules import Accepted
@@ -146,3 +149,17 @@ def stored_price_list(folder: Path) -> PriceList:
             with suppress(PriceListError):
                 lists.append(parse_list(loaded.source, loaded.content))
     return PriceList(*lists)
+
+
+@dataclass(frozen=True, slots=True)
+class BatchLimit:
+    """What one request to a model may hold."""
+
+    texts_max: int
+    bytes_max: float = math.inf
+
+
+def batch_limit_of(model: str) -> BatchLimit:
+    """The limit of an embedding model at Vertex AI. A model without a rule gets one text per request."""
+    accepted = accepted_by("vertex", model) or Accepted()
+    return BatchLimit(accepted.batch_max or 1, accepted.batch_bytes_max)

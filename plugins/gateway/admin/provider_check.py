@@ -45,10 +45,6 @@ ADVICE: Final = {
 """The reasons for a failed test, each with its message."""
 _CHECKED_BY_REQUEST: Final = "That list is public, so the test checked the key with one small request to a model."
 _UNCHECKED: Final = "That list is public, and the test could not check the key. Enter a model to check it."
-_REFUSED_TOKEN: Final = (
-    "Google refused the token. Check that the project has the Vertex AI API and billing enabled, "
-    "and that the account has the role Vertex AI User."
-)
 
 
 class ProviderTest(BaseModel):
@@ -107,12 +103,13 @@ def _document(outcome: _Passed | ApiError, provider: Provider, test: ProviderTes
         models = [provider.without_secrets(name) for name in sorted(outcome.models)[:MODELS_SHOWN]]
         return {"passed": True, "status": 200, "reason": "", "message": outcome.message, "detail": "", "models": models}
     reason = _reason_of(outcome, has_model=bool(test.model))
-    has_token = provider.vertex is not None and provider.vertex.needs_token
+    has_own_token = provider.lease is not None and provider.supplier is None
+    advice = provider.entrance.token_advice if has_own_token and reason == "wrong_key" else ""
     return {
         "passed": False,
         "status": outcome.status,
         "reason": reason,
-        "message": _REFUSED_TOKEN if has_token and reason == "wrong_key" else ADVICE[reason],
+        "message": advice or ADVICE[reason],
         "detail": provider.without_secrets(outcome.message)[:DETAIL_CHARS_MAX],
         "models": [],
     }

@@ -154,6 +154,8 @@ class Description:
     """A section in the configuration is enough to use it, without a key."""
     key_check_path: str = ""
     """A path whose GET costs nothing and needs a valid key. The provider test asks for it."""
+    token_advice: str = ""
+    """What the provider test says if it refuses the token that the gateway has fetched."""
     realtime_path: str = "/realtime"
     namespaced_models: tuple[str, ...] = ()
     """Models whose own names look like `provider/model`."""

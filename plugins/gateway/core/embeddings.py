@@ -4,11 +4,9 @@ OpenAI's API has two: lists of numbers, and base64 of 32-bit floats, little end 
 read nonsense in the other.
 """
 
-import math
 import struct
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
@@ -17,14 +15,6 @@ from plugins.gateway.core.reading import Malformed
 TRANSLATED: Final = ("model", "input", "dimensions", "encoding_format")
 """The parameters that every translation of a request for embeddings reads."""
 _ENCODINGS: Final = ("float", "base64")
-
-
-@dataclass(frozen=True, slots=True)
-class BatchLimit:
-    """What one request to a model may hold."""
-
-    texts_max: int
-    bytes_max: float = math.inf
 
 
 def encode_embeddings(data: list[Any], encoding: str) -> bool:

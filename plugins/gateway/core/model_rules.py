@@ -1,5 +1,6 @@
 """The rules that say what one model accepts. `accepted` finds a model's rules, and `fitting` applies them."""
 
+import math
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields, replace
@@ -87,6 +88,8 @@ class Accepted:
     """It may be silent for minutes before its first token."""
     batch_max: int | None = None
     """How many texts it embeds in one request."""
+    batch_bytes_max: float = math.inf
+    """How large those texts may be together."""
     apis: tuple[OpenAiApi, ...] = BOTH
     """OpenAI's APIs that it has. Requests for another API are translated into the first."""
     limited: Mapping[str, float] = field(default_factory=dict)

@@ -18,7 +18,7 @@ from plugins.gateway.upstream.calls import Call
 
 def with_client_headers(outgoing: Outgoing, call: Call, target: Target) -> Outgoing:
     """A request's headers replace configured ones of the same name, so they include the configured betas."""
-    if target.dialect == "bedrock":
+    if target.wire_format == "converse":
         return _with_betas_in_body(outgoing, call, target)
     lines = outgoing.headers
     if VERSION in lines and VERSION[0] in dict(target.provider.headers):

@@ -8,7 +8,6 @@ from typing import Any
 import trio
 from pydantic_core import from_json, to_json
 
-from plugins.gateway.core.dialects.vertex_embeddings import batch_limit_of
 from plugins.gateway.core.reading import Whole
 from plugins.gateway.core.usage import Usage, estimate_tokens
 from plugins.gateway.providers.targets import Target
@@ -20,10 +19,10 @@ _Ask = Callable[[Call, Target, Attempt], Awaitable[UpstreamResponse]]
 
 def batches_for(call: Call, target: Target) -> list[Call]:
     """`batches_of` with the target's limits."""
-    if target.provider.vertex is not None:
-        limit = batch_limit_of(target.published[1])
-        return batches_of(call, limit.texts_max, limit.bytes_max)
-    return [] if target.accepted is None else batches_of(call, target.accepted.batch_max)
+    accepted = target.accepted
+    if accepted is None or accepted.batch_max is None:
+        return []
+    return batches_of(call, accepted.batch_max, accepted.batch_bytes_max)
 
 
 def batches_of(call: Call, batch_max: int | None, bytes_max: float = math.inf) -> list[Call]:

@@ -9,7 +9,7 @@ from urllib.parse import quote
 
 from pydantic_core import from_json, to_json
 
-from plugins.gateway.core.embeddings import TRANSLATED, BatchLimit, encode_embeddings, texts_to_embed
+from plugins.gateway.core.embeddings import TRANSLATED, encode_embeddings, texts_to_embed
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import (
     Malformed,
@@ -24,14 +24,6 @@ from plugins.gateway.core.reading import (
 from plugins.gateway.core.usage import Usage, nested, usage_of_gemini
 
 BATCH_METHOD: Final = "batchEmbedContents"
-# Google, "Get text embeddings". The second limit is 20,000 tokens, and a token has at least one byte.
-_PREDICT_LIMIT: Final = BatchLimit(texts_max=250, bytes_max=20_000)
-# Google's SDK names no limit for this call. These are the Gemini API's limit on texts, and `predict`'s on tokens.
-_GEMINI_LIMIT: Final = BatchLimit(texts_max=100, bytes_max=20_000)
-
-
-def batch_limit_of(model: str) -> BatchLimit:
-    return _GEMINI_LIMIT if _is_gemini(model) else _PREDICT_LIMIT
 
 
 class EmbeddingsOverVertexCodec(WholeCodec):

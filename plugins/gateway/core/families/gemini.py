@@ -40,7 +40,8 @@ LITELLM_MODES: Final = {
     "video_generation": r"^veo-",
     "audio_speech": r"-tts\b",
     "audio_transcription": r"-transcribe\b",
-    "realtime": r"-live\b|-native-audio\b",
+    "realtime": r"-live\b|-native-audio\b|-streaming\b",
+    "decisions": r"-decision\b",
 }
 """The models that LiteLLM's model_prices_and_context_window.json lists for other APIs than chat."""
 

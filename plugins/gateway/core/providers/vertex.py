@@ -2,8 +2,9 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Description, InLiteLlm, Wording
+from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, Wording
 from plugins.gateway.core.families.gemini import LITELLM_MODES
+from plugins.gateway.core.model_rules import Accepted
 
 DESCRIPTION: Final = Description(
     dialect="vertex",
@@ -16,6 +17,22 @@ DESCRIPTION: Final = Description(
     is_known_by_address=False,
     shared_name=True,
     has_default_credentials=True,
+    token_advice=(
+        "Google refused the token. Check that the project has the Vertex AI API and billing enabled, "
+        "and that the account has the role Vertex AI User."
+    ),
+    rules=(
+        Rule(
+            models=r"gemini-.*embedding",
+            accepted=Accepted(batch_max=100, batch_bytes_max=20_000),
+            source="google-genai's batchEmbedContents names no limit. These are the Gemini API's and `predict`'s",
+        ),
+        Rule(
+            models=r"text-.*embedding",
+            accepted=Accepted(batch_max=250, batch_bytes_max=20_000),
+            source='Google, "Get text embeddings". The limit is 20,000 tokens, and a token has at least one byte',
+        ),
+    ),
     wordings=(
         Wording(meaning="refused", words=r"storage\.objects\.get", source="Its 403 for a bucket that it may not read"),
         Wording(

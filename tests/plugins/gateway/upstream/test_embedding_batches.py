@@ -159,3 +159,28 @@ async def test_a_member_that_is_left_out_does_not_shrink_the_estimate_to_one_bat
         await house.http.post("/v1/embeddings", json={"model": "a/m", "input": ["x" * 400] * 500, "user": "u"})
         await house.settled()
         assert house.gateway.telemetry.cost["a"] == pytest.approx(500 * 100 * 2000, rel=0.02)
+
+
+async def test_two_lanes_that_both_make_progress_mix_no_vectors(tmp_path):
+    first = Titan(nth=5)
+    second = Titan(nth=4, mark=2)
+    has_hedged = trio.Event()
+
+    async def answer_first(asked):
+        if len(first.embedded) == 2:
+            await has_hedged.wait()
+        await first(asked)
+
+    async def answer_second(asked):
+        has_hedged.set()
+        await second(asked)
+
+    providers = {"a": bedrock(tmp_path), "b": bedrock(tmp_path)}
+    models = {"both": {"targets": [f"a/{TITAN}", f"b/{TITAN}"], "hedge": True}}
+    async with open_scripted(tmp_path, providers, models=models, hedge={"after": 0.05}) as (house, scripted):
+        scripted.scripts |= {"a": answer_first, "b": answer_second}
+        answer = await embed(house, 20, "both")
+        assert_whole(answer, 20, mark=answer.json()["data"][0]["embedding"][1])
+        for titan in (first, second):
+            assert titan.embedded == list(range(len(titan.embedded)))
+            assert titan.embedded
