@@ -47,6 +47,7 @@ async def test_weights_spread_conversations_and_split_none(site, api):
         for _ in range(40):
             await Conversation(api).go_on(house.http)
     assert set(site.answered_by[20:]) == set(names)
+    assert site.stand_ins.refusals == []
 
 
 async def test_a_stored_conversation_stays_with_its_provider_and_moves_without_its_thoughts(site):
