@@ -354,6 +354,8 @@ MOVED_NAMES: Final = {
     "plugins.gateway.core.chat_fitting:GROQ_TOOLS_MAX": "plugins.gateway.core.providers.groq:TOOLS_MAX",
     "plugins.gateway.core.chat_fitting:MISTRAL_ID_LENGTH": "plugins.gateway.core.providers.mistral:ID_LENGTH",
     "plugins.gateway.core.dialects.forwarded_messages:FORWARDED": "quartet.former.gateway",
+    "plugins.gateway.core.translation.efforts:THINKS_UNASKED": "plugins.gateway.core.families.claude",
+    "plugins.gateway.core.translation.turns:BINDS_THOUGHTS": "plugins.gateway.core.families.claude",
     "plugins.gateway.core.translation.turns:STRICT_GEMINI": "plugins.gateway.core.families.gemini:STRICT",
     "plugins.gateway.core.usage:TICKS_PER_NANO_USD": "plugins.gateway.core.providers.xai",
     "plugins.gateway.config.providers:BedrockAccess": "plugins.gateway.config.access:Access",

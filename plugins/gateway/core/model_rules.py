@@ -31,6 +31,8 @@ Trait = Literal[
     "no_chat_tools",
     # It may ignore `stream`, and answer with JSON or text.
     "never_streams",
+    # It refuses a system message that is not the first message.
+    "one_system_message",
 ]
 """A fact about a model that its bill, its history or its route depends on."""
 

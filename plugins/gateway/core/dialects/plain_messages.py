@@ -3,16 +3,13 @@
 Claude Code loads tools in the middle of a conversation. Elsewhere, every tool that is known so far goes into `tools`.
 """
 
-import re
 from typing import Any, Final
 
 from plugins.gateway.core.dialects.foreign_history import blocks_of
+from plugins.gateway.core.families.claude import BINDS_THOUGHTS, WITHOUT_SYSTEM_TURNS
 from plugins.gateway.core.reading import members_besides
 from plugins.gateway.core.tables import without_names
-from plugins.gateway.core.translation.turns import BINDS_THOUGHTS
 
-_BEFORE_4_8: Final = re.compile(r"claude-(3|[a-z]+-4(?![-.][89]))")
-"""These models take no system messages inside a conversation."""
 _THOUGHTS: Final = ("thinking", "redacted_thinking")
 _PLAIN: Final = ("text", "tool_use", *_THOUGHTS)
 """The usual blocks, which every model takes as they are."""
@@ -99,7 +96,9 @@ def _plain(block: dict[str, Any], left_out: list[str]) -> dict[str, Any] | None:
 
 def for_older_claude(body: dict[str, Any], model: str, left_out: list[str]) -> dict[str, Any]:
     """A request that was written for a newer Claude, as this one takes it. Any other request is returned itself."""
-    if _BEFORE_4_8.search(model) and any(message.get("role") == "system" for message in body.get("messages") or ()):
+    if WITHOUT_SYSTEM_TURNS.search(model) and any(
+        message.get("role") == "system" for message in body.get("messages") or ()
+    ):
         body = plain_messages(body, left_out)
         left_out += ["messages.role" for each in body["messages"] if each["role"] == "system"]
         body["messages"] = [each | {"role": "user"} if each["role"] == "system" else each for each in body["messages"]]

@@ -10,6 +10,18 @@ from plugins.gateway.core.model_rules import SAMPLING, THREE_EFFORTS, Accepted
 
 STRICT: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|\d\d|flash(-lite)?-latest)"
 """The models with the rules of Google's page "What's new in Gemini 3.6 Flash", and the aliases that lead to them."""
+WITHOUT_PREFILL: Final = re.compile(STRICT)
+"""These models refuse a conversation that ends with their own message."""
+SECOND_GENERATION: Final = "gemini-2"
+"""These models refuse a JSON format beside tools ("Structured outputs"), and bill searches per prompt ("Pricing")."""
+WITHOUT_OWN_PARTS: Final = ("gemini-1", "gemini-2.0", "gemma")
+"""These models give no signatures, and take none ("Thought signatures")."""
+WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
+"""These models demand no signature for a call ("Thought signatures")."""
+MATCHES_BY_NAME: Final = (*WITHOUT_SIGNATURES, "gemini-3-", "gemini-3.1-")
+"""Later models mostly answer nothing if a result lacks the id of its call ("What's new in Gemini 3.5 Flash")."""
+OUTPUT_MAX: Final = {"gemini-[23]": 65_536}
+"""The output limit on each model's page, by a pattern in its name."""
 THINKING_BUDGET_MAX: Final = 24_576
 """The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
 _MODELS_KEPT_MAX: Final = 1024

@@ -1,5 +1,6 @@
 """OpenAI's GPT and o models, and its models for sound and pictures."""
 
+import re
 from typing import Final
 
 from plugins.gateway.core.descriptions import Family, Rule, TraitRule
@@ -7,6 +8,8 @@ from plugins.gateway.core.model_rules import SAMPLING, THREE_EFFORTS, Accepted
 
 REASONERS: Final = r"o\d|gpt-([5-9]|(?!35)\d\d)(?!.*chat)"
 """The models that can reason. Azure writes GPT-3.5 as `gpt-35`."""
+CACHE_MARKS: Final = re.compile(r"gpt-(5\.[6-9]|[6-9]|\d\d)")
+"""These models take explicit breakpoints for the prompt cache. The others find them (OpenAI, "Prompt caching")."""
 MAX_TOKENS_RENAMED: Final = {"max_tokens": "max_completion_tokens"}
 
 _GUIDE: Final = 'OpenAI, "Reasoning models"'

@@ -1,9 +1,34 @@
 """Amazon Bedrock."""
 
-from typing import Final
+import re
+from typing import Any, Final
 
 from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, Wording
 from plugins.gateway.core.model_rules import Accepted
+
+WITHOUT_STRICT: Final = re.compile(
+    r"claude-(3|(opus|sonnet)-4-(1-)?2025|opus-4-[78])|amazon\.nova-[a-z2]|meta\.llama|deepseek\.r1|palmyra-x[45]"
+    r"|mistral-(large|small)-24|pixtral-large|gemma-3-4b|cohere\.command-r|ai21\.jamba"
+)
+"""Models that lack structured outputs at Bedrock, or are reported to refuse a strict tool there."""
+WITHOUT_CACHE: Final = re.compile(r"\b(meta|mistral|deepseek|qwen|cohere)\.|openai\.gpt-oss")
+"""Bedrock refuses cache markers for these models."""
+WITH_RESULT_STATUS: Final = "amazon.nova"
+"""Besides Claude, only these models take the status of a tool's result (botocore, `ToolResultBlock`)."""
+
+
+def is_claude(model: str) -> bool:
+    """Whether the name of a model says that it is one of Anthropic's."""
+    # A deployment may name its model as Anthropic does.
+    return "anthropic.claude" in model or model.startswith(("claude-", "anthropic/claude-"))
+
+
+def effort_fields(model: str, effort: str) -> dict[str, Any]:
+    """The model's own fields for an effort, or none. Claude has rules of its own."""
+    if "amazon.nova-2" in model:
+        return {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
+    return {"reasoning_effort": effort} if "openai.gpt-oss" in model else {}
+
 
 DESCRIPTION: Final = Description(
     dialect="bedrock",

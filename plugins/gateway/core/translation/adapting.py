@@ -3,6 +3,7 @@
 import re
 from typing import Final
 
+from plugins.gateway.core.families import claude, gemini, llama, nova
 from plugins.gateway.core.reading import members_besides
 from plugins.gateway.core.translation import schemas
 from plugins.gateway.core.translation.conversation import (
@@ -28,14 +29,8 @@ ANSWER_TOOL: Final = "give_final_answer_as_json"
 STRICT_TOOLS_MAX: Final = 20
 OPTIONALS_MAX: Final = 24
 UNIONS_MAX: Final = 16
-_UNFORCED: Final = re.compile(r"claude-((fable|mythos)-5-[1-9]|(opus|sonnet)-5-[5-9]|[a-z]+-[6-9])(?!\d)")
-"""Models that refuse a forced tool choice."""
-_WITHOUT_SCHEMAS: Final = re.compile(r"claude-(3|(opus|sonnet)-4(-0|[-@]2025|$))")
-"""Models that have structured outputs at no provider."""
-_OUTPUT_MAX: Final = {"gemini-[23]": 65_536, "nova-2": 64_000, "nova-(pro|lite|micro)": 10_000, r"meta\.llama": 8192}
+_OUTPUT_MAX: Final = gemini.OUTPUT_MAX | nova.OUTPUT_MAX | llama.OUTPUT_MAX
 """Claude Code asks every model for 128,000 tokens."""
-_WITHOUT_CACHE: Final = re.compile(r"\b(meta|mistral|deepseek|qwen|cohere)\.|openai\.gpt-oss")
-"""Bedrock refuses cache markers for these models."""
 
 
 def adapt(conversation: Conversation, api: Api, model: str) -> None:
@@ -49,16 +44,16 @@ def adapt(conversation: Conversation, api: Api, model: str) -> None:
             _change_schema(conversation, tool, schema)
     form = conversation.format
     if api in ("messages", "converse"):
-        unable = _WITHOUT_SCHEMAS if api == "messages" else WITHOUT_STRICT
+        unable = claude.WITHOUT_SCHEMAS if api == "messages" else WITHOUT_STRICT
         _enforce_at_claude(conversation, api, is_able=not unable.search(model))
     elif api != "gemini" and conversation.has_schemas_of_claude:
         _enforce_at_openai(conversation, api)
-    elif api == "gemini" and form and conversation.tools and model.startswith("gemini-2"):
+    elif api == "gemini" and form and conversation.tools and model.startswith(gemini.SECOND_GENERATION):
         _answer_by_tool(conversation, form, api)
     elif api == "gemini" and form and form.schema:
         form.schema = schemas.for_gemini(form.schema)
     choice = conversation.tool_choice
-    if choice is not None and choice.mode == "required" and conversation.tools and _UNFORCED.search(model):
+    if choice is not None and choice.mode == "required" and conversation.tools and claude.UNFORCED.search(model):
         choice.mode = "auto"
         conversation.turns.append(Turn("system", [Text("Reply only by calling a tool.")]))
         conversation.left_out.append("tool_choice")
@@ -69,8 +64,6 @@ def _fit_limits(conversation: Conversation, model: str) -> None:
         if (conversation.settings.get("max_tokens") or 0) > most and re.search(models, model):
             conversation.settings["max_tokens"] = most
             conversation.left_out.append(conversation.name_of("max_tokens"))
-    if _WITHOUT_CACHE.search(model):
-        conversation.leave_out_cache()
 
 
 def _read_thinking(conversation: Conversation, api: Api, model: str) -> None:

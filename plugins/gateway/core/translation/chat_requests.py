@@ -1,12 +1,13 @@
 """Requests of Chat Completions: read from clients, and written for providers."""
 
-import re
 from itertools import takewhile
 from typing import Any, Final, Literal
 
 from pydantic_core import to_json
 
+from plugins.gateway.core.accepted import traits_of
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.families.gpt import CACHE_MARKS
 from plugins.gateway.core.translation.chat_order import in_order, order_in
 from plugins.gateway.core.translation.conversation import (
     Call,
@@ -42,12 +43,8 @@ _STRUCTURED: Final = frozenset(
         *("stream", "stream_options", "max_tokens", "max_completion_tokens", "web_search_options"),
     )
 )
-CACHE_MARKS: Final = re.compile(r"gpt-(5\.[6-9]|[6-9]|\d\d)")
-"""OpenAI models that take explicit prompt cache breakpoints. The others find them automatically."""
 _SEARCHES: Final = "search"
 """Models of Chat Completions that can look into the web say so in their names."""
-_ONE_SYSTEM_MESSAGE: Final = "qwen"
-"""The chat templates of these models refuse a system message that is not the first message."""
 ROLES: Final[dict[str, Role]] = {"system": "system", "developer": "system", "assistant": "assistant"}
 
 
@@ -186,7 +183,7 @@ def write_chat(conversation: Conversation, model: str, *, stream: bool) -> dict[
         "model": model,
         "messages": [message for turn in conversation.turns for message in _messages(turn, marks, left_out)],
     }
-    if _ONE_SYSTEM_MESSAGE in model.lower():
+    if "one_system_message" in traits_of(model):
         request["messages"] = _with_one_system_message(request["messages"], left_out)
     if not marks:
         conversation.leave_out_cache()

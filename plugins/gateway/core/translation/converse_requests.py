@@ -12,6 +12,9 @@ from urllib.parse import quote
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.providers.bedrock import WITH_RESULT_STATUS, WITHOUT_CACHE, effort_fields
+from plugins.gateway.core.providers.bedrock import WITHOUT_STRICT as WITHOUT_STRICT
+from plugins.gateway.core.providers.bedrock import is_claude as is_claude
 from plugins.gateway.core.translation.claude_rules import MODEL_FIELDS, settle_conversation, with_model_fields
 from plugins.gateway.core.translation.conversation import (
     Call,
@@ -44,17 +47,6 @@ CLAUDE_FIELDS: Final = ("anthropic_beta", "top_k")
 """Settings for Claude that Converse has no member for."""
 _METADATA: Final = re.compile(r"[a-zA-Z0-9\s:_@$#=/+,.-]{1,256}", re.ASCII)
 METADATA_PAIRS_MAX: Final = 16
-WITHOUT_STRICT: Final = re.compile(
-    r"claude-(3|(opus|sonnet)-4-(1-)?2025|opus-4-[78])|amazon\.nova-[a-z2]|meta\.llama|deepseek\.r1|palmyra-x[45]"
-    r"|mistral-(large|small)-24|pixtral-large|gemma-3-4b|cohere\.command-r|ai21\.jamba"
-)
-"""Models that lack structured outputs at Bedrock, or are reported to refuse a strict tool there."""
-
-
-def is_claude(model: str) -> bool:
-    """Whether the name of a model says that it is one of Anthropic's."""
-    # A deployment may name its model as Anthropic does.
-    return "anthropic.claude" in model or model.startswith(("claude-", "anthropic/claude-"))
 
 
 def path_of(model: str, operation: str) -> str:
@@ -66,12 +58,13 @@ def path_of(model: str, operation: str) -> str:
 
 def write_converse(conversation: Conversation, model: str) -> dict[str, Any]:
     """The request of Converse. Raises `ApiError` 400."""
+    if WITHOUT_CACHE.search(model):
+        conversation.leave_out_cache()
     system, turns = split_system(conversation.turns, "amazon", model, conversation.left_out)
     tools = _tools(conversation, model)
     if not tools:
         turns = [_without_tools(turn, conversation.left_out) for turn in turns]
-    elif not is_claude(model) and "amazon.nova" not in model:
-        # Only those two families take the status of a result.
+    elif not is_claude(model) and WITH_RESULT_STATUS not in model:
         for result in (part for turn in turns for part in turn.parts if isinstance(part, Result) and part.is_error):
             result.parts, result.is_error = [Text("Error:"), *result.parts], False
     settings = conversation.settings
@@ -166,13 +159,9 @@ def _reasoning_fields(conversation: Conversation, model: str) -> dict[str, Any]:
     reasoning = conversation.reasoning
     if reasoning is None:
         return {}
-    effort = THREE.get(reasoning.effort)
-    fields: dict[str, Any]
-    if effort and "amazon.nova-2" in model:
-        fields = {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
-    elif effort and "openai.gpt-oss" in model:
-        fields = {"reasoning_effort": effort}
-    else:
+    effort = THREE.get(reasoning.effort, "")
+    fields = effort_fields(model, effort) if effort else {}
+    if not fields:
         conversation.leave_out_reasoning()
         return {}
     conversation.left_out += changed_reasoning(reasoning, effort)

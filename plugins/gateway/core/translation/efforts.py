@@ -1,6 +1,5 @@
 """Converts between reasoning efforts and token budgets, for each model family."""
 
-import re
 from typing import Any, Final
 
 from plugins.gateway.core.families.claude import claude_of
@@ -11,8 +10,6 @@ THREE: Final = {"minimal": "low", "low": "low", "medium": "medium", "high": "hig
 """For models that know three of them."""
 BUDGETS: Final = {"low": 1024, "medium": 4096, "high": 16384}
 """Thinking budgets in tokens, for models that take a budget. Their minimum is 1,024."""
-THINKS_UNASKED: Final = re.compile(r"claude-(fable|mythos|[a-z]+-[5-9])|gemini-2\.5-pro")
-"""Models whose thinking the gateway does not turn off."""
 
 
 def thinks(model: str) -> bool:

@@ -6,6 +6,7 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.chat_forms import call_id_of
+from plugins.gateway.core.families.gemini import SECOND_GENERATION
 from plugins.gateway.core.finish_reasons import broken_off, overrules, untranslatable
 from plugins.gateway.core.reading import Malformed, has_content, parse_object, raise_if_error
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
@@ -74,7 +75,7 @@ class GeminiAnswers:
         if queries := (candidate.get("groundingMetadata") or {}).get("webSearchQueries"):
             # Gemini 2 charges for the prompt, and later models for each distinct query that is not empty.
             queries = set(filter(None, queries))
-            self._searches = 1 if str(document.get("modelVersion")).startswith("gemini-2") else len(queries)
+            self._searches = 1 if str(document.get("modelVersion")).startswith(SECOND_GENERATION) else len(queries)
         if (reason := candidate.get("finishReason")) and reason != "FINISH_REASON_UNSPECIFIED":
             if reason not in STOPS:
                 # The text of this event still goes out, unless another target can take over.

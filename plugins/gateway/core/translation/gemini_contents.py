@@ -3,6 +3,7 @@
 import re
 from typing import Any, Final
 
+from plugins.gateway.core.families.gemini import MATCHES_BY_NAME, WITHOUT_SIGNATURES
 from plugins.gateway.core.translation.conversation import (
     Call,
     Media,
@@ -17,16 +18,13 @@ from plugins.gateway.core.translation.conversation import (
 NO_SIGNATURE: Final = "skip_thought_signature_validator"
 """The placeholder for a missing signature, from Google's documentation ("Thought signatures")."""
 _SIGNATURE: Final = "thoughtSignature"
-_WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
-_MATCHES_BY_NAME: Final = (*_WITHOUT_SIGNATURES, "gemini-3-", "gemini-3.1-")
-"""Later models mostly answer nothing if a result lacks the id of its call ("What's new in Gemini 3.5 Flash")."""
 _OUR_ID: Final = re.compile(r"call_.{1,16}_\d+")
 """The id that the gateway gives a call that came without one."""
 
 
 def has_signatures(model: str) -> bool:
     """Whether the model is Gemini 3 or later. These demand signatures, and take the parts of Google's own tools."""
-    return not model.startswith(_WITHOUT_SIGNATURES)
+    return not model.startswith(WITHOUT_SIGNATURES)
 
 
 def contents_of(turns: list[Turn], model: str, left_out: list[str] | None = None) -> list[dict[str, Any]]:
@@ -94,7 +92,7 @@ def _result(result: Result, names: dict[str, str], model: str) -> dict[str, Any]
 
 
 def _id(call_id: str, model: str) -> dict[str, str]:
-    if model.startswith(_MATCHES_BY_NAME) and _OUR_ID.fullmatch(call_id):
+    if model.startswith(MATCHES_BY_NAME) and _OUR_ID.fullmatch(call_id):
         return {}
     return {"id": call_id}
 

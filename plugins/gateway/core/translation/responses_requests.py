@@ -6,8 +6,9 @@ from typing import Any, Final
 from pydantic_core import to_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.families.gpt import CACHE_MARKS
 from plugins.gateway.core.reading import members_besides
-from plugins.gateway.core.translation.chat_requests import CACHE_MARKS, ROLES, cache_of
+from plugins.gateway.core.translation.chat_requests import ROLES, cache_of
 from plugins.gateway.core.translation.conversation import (
     Call,
     Conversation,

@@ -1,19 +1,13 @@
 """Brings turns into the order that providers demand."""
 
-import re
 from bisect import insort
 from collections import Counter
-from typing import Final, cast
+from typing import cast
 
-from plugins.gateway.core.families import gemini
+from plugins.gateway.core.families import claude, gemini, nova
 from plugins.gateway.core.translation.conversation import Call, Part, Result, Text, Thought, Turn
 from plugins.gateway.core.translation.unwritten import ORDER, lost_parts
 from plugins.gateway.core.usage import nested
-
-BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9])(?!\d)")
-"""These models refuse their own thoughts once the instructions or the tools have changed."""
-_WITHOUT_OWN_PARTS: Final = ("gemini-1", "gemini-2.0", "gemma")
-_WITHOUT_PREFILL: Final = re.compile(rf"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)|{gemini.STRICT}")
 
 
 def paired(turns: list[Turn], left_out: list[str] | None = None) -> list[Turn]:
@@ -61,7 +55,7 @@ def split_system(
     system: list[Text] = []
     kept: list[Turn] = []
     changes = (at for at, turn in enumerate(turns) if turn.role == "system")
-    changed_at = max(changes, default=0) if BINDS_THOUGHTS.search(model) else 0
+    changed_at = max(changes, default=0) if claude.BINDS_THOUGHTS.search(model) else 0
     unpaired = _unpaired_own_calls(turns[changed_at:])
     for at, turn in enumerate(turns):
         if not turn.parts:
@@ -84,10 +78,14 @@ def split_system(
     if (system and not kept) or (kept and kept[0].role == "assistant" and maker == "amazon"):
         kept.insert(0, Turn("user", [Text("Begin.")]))
         left_out.append(ORDER)
-    if kept and kept[-1].role == "assistant" and _WITHOUT_PREFILL.search(model):
+    if kept and kept[-1].role == "assistant" and _refuses_prefill(model):
         kept.append(Turn("user", [Text("Continue.")]))
         left_out.append(ORDER)
     return system, kept
+
+
+def _refuses_prefill(model: str) -> bool:
+    return bool(claude.WITHOUT_PREFILL.search(model) or gemini.WITHOUT_PREFILL.search(model))
 
 
 def _is_of_another_family(part: Thought, model: str) -> bool:
@@ -95,8 +93,8 @@ def _is_of_another_family(part: Thought, model: str) -> bool:
     if part.own is None:
         return False
     if part.maker == "amazon":
-        return "nova" not in model
-    return part.maker == "google" and model.startswith(_WITHOUT_OWN_PARTS)
+        return nova.NAME not in model
+    return part.maker == "google" and model.startswith(gemini.WITHOUT_OWN_PARTS)
 
 
 def _unpaired_own_calls(turns: list[Turn]) -> set[str]:

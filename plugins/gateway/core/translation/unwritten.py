@@ -6,6 +6,7 @@ Writers and a model's rules use the names of Chat Completions. `in_words_of_clie
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
+from plugins.gateway.core.families.claude import THINKS_UNASKED
 from plugins.gateway.core.translation.conversation import (
     Api,
     Call,
@@ -18,7 +19,6 @@ from plugins.gateway.core.translation.conversation import (
     Thought,
     Turn,
 )
-from plugins.gateway.core.translation.efforts import THINKS_UNASKED
 
 ORDER: Final = "messages.order"
 """The gateway has moved a message, or has inserted one."""
