@@ -37,7 +37,7 @@ def adapt(conversation: Conversation, api: Api, model: str) -> None:
     """Change a conversation in place. Raises `ApiError` 400."""
     conversation.turns = paired(conversation.turns, conversation.left_out)
     _rename_tools(conversation)
-    _fit_limits(conversation, model)
+    _fit_limit(conversation, model)
     _read_thinking(conversation, api, model)
     for tool in conversation.tools:
         if tool.schema and (schema := schemas.as_object(tool.schema)) is not tool.schema:
@@ -59,9 +59,10 @@ def adapt(conversation: Conversation, api: Api, model: str) -> None:
         conversation.left_out.append("tool_choice")
 
 
-def _fit_limits(conversation: Conversation, model: str) -> None:
-    for models, most in _OUTPUT_MAX.items():
-        if (conversation.settings.get("max_tokens") or 0) > most and re.search(models, model):
+def _fit_limit(conversation: Conversation, model: str) -> None:
+    tokens = conversation.settings.get("max_tokens")
+    for models, most in _OUTPUT_MAX.items() if tokens else ():
+        if tokens > most and re.search(models, model):
             conversation.settings["max_tokens"] = most
             conversation.left_out.append(conversation.name_of("max_tokens"))
 
@@ -90,8 +91,11 @@ def _read_thinking(conversation: Conversation, api: Api, model: str) -> None:
 
 def _rename_tools(conversation: Conversation) -> None:
     calls: list[Tool | Call] = [part for turn in conversation.turns for part in turn.parts if isinstance(part, Call)]
+    if not calls and not conversation.tools:
+        return
+    portable = {name: portable_name(name) for name in {named.name for named in calls + conversation.tools}}
     for named in calls + conversation.tools:
-        if (name := portable_name(named.name)) != named.name:
+        if (name := portable[named.name]) != named.name:
             conversation.aliases[name], named.name = named.name, name
             conversation.left_out.append("tools.name")
     if choice := conversation.tool_choice:

@@ -102,6 +102,8 @@ def _unpaired_own_calls(turns: list[Turn]) -> set[str]:
 
     Claude refuses these. But a search that it began beside a client's tool runs once that tool has answered.
     """
+    if not any(type(part) is Thought and part.own for turn in turns for part in turn.parts):
+        return set()
     counts: Counter[str] = Counter()
     waiting: set[str] = set()
     for turn in turns:
