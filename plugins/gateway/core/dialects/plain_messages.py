@@ -73,7 +73,8 @@ def _change_tools(change: dict[str, Any], tools: dict[str, Any], removed: set[st
 
 
 def _plain_blocks(blocks: list[dict[str, Any]], left_out: list[str]) -> list[dict[str, Any]]:
-    return [own for block in blocks if (own := block if block.get("type") in _PLAIN else _plain(block, left_out))]
+    made = [block if block.get("type") in _PLAIN else _plain(block, left_out) for block in blocks]
+    return [block for block in made if block]
 
 
 def _plain(block: dict[str, Any], left_out: list[str]) -> dict[str, Any] | None:

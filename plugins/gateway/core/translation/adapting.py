@@ -61,7 +61,9 @@ def adapt(conversation: Conversation, api: Api, model: str) -> None:
 
 def _fit_limit(conversation: Conversation, model: str) -> None:
     tokens = conversation.settings.get("max_tokens")
-    for models, most in _OUTPUT_MAX.items() if tokens else ():
+    if not tokens:
+        return
+    for models, most in _OUTPUT_MAX.items():
         if tokens > most and re.search(models, model):
             conversation.settings["max_tokens"] = most
             conversation.left_out.append(conversation.name_of("max_tokens"))
