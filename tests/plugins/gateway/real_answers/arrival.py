@@ -48,6 +48,9 @@ _SAME_WORDS = (
 )
 _DEFAULTS = {
     "n": 1,
+    "modalities": "text",
+    "function_call": "none",
+    "service_tier": "default",
     "detail": "auto",
     "parallel_tool_calls": True,
     "presence_penalty": 0,
@@ -206,7 +209,7 @@ class _Got:
         if name == "is_error":
             return self._any("status", "error") or any(map(self._is_error, self._objects))
         if name == "service_tier":
-            return self._any("type", value) or (value == "default" and self._any(name, "standard", "standard_only"))
+            return self._any("type", value) or value == "standard_only"
         if name in ("format", "media_type"):
             return value.rpartition("/")[2] in self._text or value == "text/plain"
         if name == "filename":
