@@ -19,7 +19,7 @@ def request_for(
         return make_request(codec, body, raw, deployment, stream=stream)
     outgoing = make_request(codec, body, raw, model, stream=stream)
     if outgoing.path.startswith(("/model/", "/models/")):
-        # Bedrock and Gemini have the model in the path. Gemini repeats it in the parts of some requests.
+        # Converse and Gemini have the model in the path. Gemini repeats it in the parts of some requests.
         _, kind, rest = outgoing.path.split("/", 2)
         outgoing.path = f"/{kind}/{quote(deployment, safe='')}{rest.removeprefix(quote(model, safe=''))}"
         old, new = (normal_form({"model": f"models/{name}"})[1:-1] for name in (model, deployment))

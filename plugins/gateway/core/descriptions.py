@@ -40,6 +40,15 @@ class TraitRule:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class OutputLimit:
+    """The most tokens that a translated request asks of the models whose names contain the pattern `models`."""
+
+    models: str
+    tokens: int
+    source: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Wording:
     """A pattern in the code, the type or the message of an error, and what it means."""
 
@@ -106,7 +115,16 @@ class InLiteLlm:
     """Its prefixes there, besides the name that it has here."""
     without_address: tuple[str, ...] = ()
     """The prefixes for which LiteLLM has no default address."""
+    means_any_server: bool = False
+    """Beside another address, its prefix stands for any server with its API."""
+    keeps_prefix: bool = False
+    """The imported provider gets LiteLLM's prefix as its name, by which apps with a wildcard go on asking."""
     needs_key: bool = True
+    ignores_key: bool = False
+    placeholder_key: str = ""
+    """What its guide tells users to enter where a client demands a key."""
+    organization_header: str = ""
+    sends_thinking_budget: bool = True
     needs_v1: bool = False
     """LiteLLM's `api_base` lacks the `/v1` that the gateway needs."""
     surplus_path: str = r"/(chat/completions|messages)$"
@@ -197,6 +215,8 @@ class Description:
     capacity_words: str = ""
     """The words which say the same with status 503."""
     usage: UsageForm | None = None
+    false_signature: str = ""
+    """A pattern for the beginning of what it puts in the place of a signature. Other providers would refuse that."""
 
     # What others call it.
     otel_name: str = ""
@@ -213,6 +233,7 @@ class Family:
     rules: tuple[Rule, ...] = ()
     """The first rule that matches counts. It sees a model's own name in lower case, without a provider's prefix."""
     traits: tuple[TraitRule, ...] = ()
+    output_limits: tuple[OutputLimit, ...] = ()
 
 
 def first_match(rules: Iterable[Rule], model: str) -> Rule | None:

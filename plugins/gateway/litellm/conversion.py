@@ -23,7 +23,7 @@ _DIFFERENCES: Final = (
     "The gateway asks the fallbacks before it retries a target, and retries only errors that may pass.",
     "Errors have OpenAI's statuses: 404 for an unknown name, 429 at a budget, 502 for a provider's 401, 504 for 408.",
     "A request's own retries, time limits and extra_headers are ignored. mock_response, guardrails or api_key get 400.",
-    "no-log, turn_off_message_logging, cache.ttl and cache.namespace are ignored. OpenRouter's `models` gets 403.",
+    "no-log, turn_off_message_logging, cache.ttl and cache.namespace are ignored. `models` in a request gets 403.",
     "Apps must ask for a model_name, not for a deployment's model or id. A request may take two hours in all.",
     "A failing target is paused even if it is the only one. A request above a parallel limit waits for its turn.",
     "Each key has its own cache, also for long conversations.",

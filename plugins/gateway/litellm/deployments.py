@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.dialects.table import dialect_of
+from plugins.gateway.core.providers import described
 from plugins.gateway.litellm.modes import check_mode
 from plugins.gateway.litellm.parameters import Parameters
 from plugins.gateway.litellm.prices import price_of
@@ -86,7 +87,7 @@ class Deployments:
     def _named_target(self, model: Model, connection: dict[str, Any], given: Table, info: Table) -> dict[str, Any]:
         is_foreign = _is_foreign(model, connection)
         base_model = _base_model(model, given, info)
-        if is_foreign and not base_model and model.name.startswith(KNOWN["openai"].prefixes):
+        if is_foreign and not base_model and model.name.startswith(KNOWN[model.kind].prefixes):
             base_model = model.name
         published = replace(model, name=base_model or model.name)
         seller = "" if is_foreign and not base_model else model.kind
@@ -132,26 +133,27 @@ class Deployments:
 
     def _add_provider(self, model: Model, connection: dict[str, Any]) -> _Provider:
         kind = _FOREIGN if _is_foreign(model, connection) else model.kind
-        if kind == "vertex":
-            # Apps that use a wildcard go on asking for vertex_ai/MODEL.
+        if model.in_litellm.keeps_prefix:
             kind = model.prefix
         name = unused(kind, self.providers, "-")
         settings: dict[str, Any] = {}
         if kind in KNOWN and name != kind:
             settings["like"] = kind
-            if kind != "bedrock":
+            if "{region}" not in KNOWN[kind].base_url:
                 settings["base_url"] = KNOWN[kind].base_url
         self.providers[name] = settings | connection
         return _Provider(name)
 
 
 def _at_maker(model: Model) -> Model:
-    """A model at Vertex AI takes its parameters as in its maker's own API."""
-    return replace(model, kind=dialect_of("vertex", model.name)) if model.kind == "vertex" else model
+    """At a cloud that speaks each maker's dialect, a model takes its parameters as in its maker's own API."""
+    kind = described(model.kind).dialect
+    dialect = dialect_of(kind, model.name)
+    return model if dialect == kind else replace(model, kind=dialect)
 
 
 def _is_foreign(model: Model, connection: dict[str, Any]) -> bool:
-    return model.kind == "openai" and connection.get("base_url") not in (None, KNOWN["openai"].base_url)
+    return model.in_litellm.means_any_server and connection.get("base_url") not in (None, KNOWN[model.kind].base_url)
 
 
 def _base_model(model: Model, given: Table, info: Table) -> str:
@@ -161,5 +163,6 @@ def _base_model(model: Model, given: Table, info: Table) -> str:
         if REFERENCE.search(written):
             table.block("base_model", "write the model's name itself")
         elif written:
-            base_model = written.removeprefix(f"{model.prefix if model.kind == 'vertex' else model.kind}/")
+            prefix = model.prefix if model.in_litellm.keeps_prefix else model.kind
+            base_model = written.removeprefix(f"{prefix}/")
     return base_model

@@ -46,7 +46,7 @@ class Groups:
         self._members: dict[str, list[_Member]] = {}
         self._fallbacks: dict[str, list[str]] = {_ANY: []}
 
-        # Wildcards go first, because "groq/*" works only if its provider gets the name groq.
+        # Wildcards go first, because "NAME/*" works only if its provider gets that name.
         for entry in sorted(root.tables("model_list"), key=lambda each: _ANY not in str(each.get("model_name"))):
             self._add_deployment(entry.unshared())
         # LiteLLM finds fallbacks by the router's alias itself, but by the name that model_alias_map gives.

@@ -12,8 +12,9 @@ from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.destination import Destination
 from plugins.gateway.core.dialects.table import codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.families import gemini
 from plugins.gateway.core.overrides import COMMON, Overrides, common_name, overridden_request
-from plugins.gateway.core.providers import described
+from plugins.gateway.core.providers import described, wire_format_of
 from plugins.gateway.core.reading import Codec, Outgoing, make_request
 from plugins.gateway.core.tables import merged
 from plugins.gateway.core.translation.claude_rules import MODEL_FIELDS
@@ -48,8 +49,6 @@ _HELLO: Final[Mapping[str, _Members]] = {
 }
 _OF_OTHER_SERVERS: Final = ("min_p", "repetition_penalty", "chat_template_kwargs", "provider")
 """Some servers of Chat Completions have these. No client API does, so the gateway sends them as written."""
-_OF_OLLAMA: Final = (*COMMON, "seed", "stop", "frequency_penalty", "presence_penalty", "response_format", "dimensions")
-"""LiteLLM uses Ollama's own API. Its OpenAI API, which the gateway uses, ignores other parameters."""
 _BUDGETS: Final = {"minimal": 1024, "low": 1024, "medium": 2048, "high": 4096, "xhigh": 8192, "max": 16384}
 """LiteLLM's thinking budget for each effort. The gateway's own are up to four times as high."""
 _TOKENS_AFTER_THINKING: Final = 4096
@@ -68,6 +67,8 @@ class Parameters:
         self._model = model
         self._seller = seller
         self._dialect = dialect_of(KNOWN[model.kind].dialect, model.name) if model.kind in KNOWN else "openai"
+        self._wire_format = wire_format_of(self._dialect)
+        self._only_parameters = model.in_litellm.parameters
         self._destination = Destination(self._dialect, seller, model.name)
         self._accepted = accepted_by(seller, model.name)
         self._apis = self._accepted.apis if self._accepted else BOTH
@@ -102,16 +103,17 @@ class Parameters:
 
     def _extra(self, extra: Table, name: str) -> _Members:
         """A member of `extra_body`, which is in the provider's form already."""
-        if name in _TYPES and (common_name(name) in COMMON or self._model.kind in ("bedrock", "ollama")):
+        is_limited = self._only_parameters is not None
+        if name in _TYPES and (common_name(name) in COMMON or self._wire_format == "converse" or is_limited):
             return self._checked(extra, name)
-        if name in NOT_OVERRIDDEN or common_name(name) in COMMON or self._model.kind == "ollama":
+        if name in NOT_OVERRIDDEN or common_name(name) in COMMON or is_limited:
             extra.block(name, _DOES_NOT_ARRIVE)
             return {}
         if not may_print(name, extra[name]):
             extra.block(name, "its value may be a secret, or TOML cannot hold it; add it to the overrides by hand")
             return {}
         member = {name: extra[name]}
-        return {MODEL_FIELDS: member} if self._dialect == "bedrock" else member
+        return {MODEL_FIELDS: member} if self._wire_format == "converse" else member
 
     def _checked(self, table: Table, name: str) -> _Members:
         """The overrides for a parameter of Chat Completions. Empty, with a finding, if it would not arrive."""
@@ -130,8 +132,7 @@ class Parameters:
             return {"thinking": {"type": "enabled", "budget_tokens": _BUDGETS[value]}}
         if name == "safety_settings" and self._dialect == "gemini":
             return {"safetySettings": value}
-        if name == "thinking" and self._model.kind == "deepseek":
-            # LiteLLM sends DeepSeek no budget.
+        if name == "thinking" and not self._model.in_litellm.sends_thinking_budget:
             value = {"type": value["type"]}
         arrives = self._arrives(name, value)
         if not arrives and (name in _HINTS or (name == "n" and value == 1)):
@@ -144,8 +145,9 @@ class Parameters:
 
     def _takes_as_budget(self, effort: str) -> bool:
         if self._dialect == "gemini":
-            return self._model.name.startswith("gemini-2.5") and effort in ("low", "medium", "high")
-        return self._dialect in ("anthropic", "bedrock") and has_budget(self._model.name) and effort in _BUDGETS
+            thinking = gemini.thinking_of(self._model.name)
+            return thinking is not None and not thinking.levels and effort in ("low", "medium", "high")
+        return self._wire_format in ("anthropic", "converse") and has_budget(self._model.name) and effort in _BUDGETS
 
     def _arrives_through_every_api(self, table: Table, name: str, value: Any) -> bool:
         """Some providers get Messages or Responses as they are. Where that would lose a parameter, choose Chat."""
@@ -164,11 +166,13 @@ class Parameters:
 
     def _arrives(self, name: str, value: Any) -> bool:
         """Whether the model gets a parameter in a request of the API that the parameter comes from."""
-        if name == "safety_settings" or (self._model.kind == "ollama" and name not in _OF_OLLAMA):
+        if name == "safety_settings":
+            return False
+        if self._only_parameters is not None and name not in (*COMMON, *self._only_parameters):
             return False
         if name == "guardrailConfig":
             # Claude gets Messages through InvokeModel, which has only the model's own fields.
-            return self._dialect == "bedrock" and not self._destination.is_claude_by_converse
+            return self._wire_format == "converse" and not self._destination.is_claude_by_converse
         if name in _OF_OTHER_SERVERS and (self._dialect != "openai" or "chat" not in self._apis):
             return False
         return self._changes_request("embeddings" if name == "dimensions" else "chat", {name: value})
@@ -192,7 +196,7 @@ class Parameters:
 
     def _leave_room_after_thinking(self) -> None:
         """Keep LiteLLM's limit, which is lower than the gateway's."""
-        if self._dialect not in ("anthropic", "bedrock"):
+        if self._wire_format not in ("anthropic", "converse"):
             return
         members = merged(self._defaults, self._forced)
         budget = nested(members, "thinking", "budget_tokens")

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from plugins.gateway.config.google import A_LOCATION, A_PROJECT, LOCATION, PROJECT
+from plugins.gateway.core.vertex import UNSERVED, is_served
 from plugins.gateway.litellm.secrecy import variable_in
 from plugins.gateway.litellm.source import Table
 
@@ -21,6 +22,18 @@ _ORIGIN: Final = re.compile(r"https?://[^/]+(/v1(beta1)?)?/?")
 class _Entry:
     table: Table
     key: str
+
+
+def is_meant(model: str, given: Table) -> bool:
+    """Whether LiteLLM sends a model without a prefix to Vertex AI."""
+    return model.startswith("gemini-") and any(key.startswith("vertex_") for key in given)
+
+
+def refusal_of(model: str) -> str:
+    """Why the gateway cannot serve this model or wildcard there, or ""."""
+    if is_served(model) or model in ("*", "gemini*", "claude*"):
+        return ""
+    return f"{UNSERVED}, so other deployments there are left out"
 
 
 def check_address(given: Table) -> None:

@@ -34,8 +34,7 @@ def issuers_at(provider: Provider, model: str) -> tuple[Issuer, ...]:
         shared += [provider.supplier, provider.name]
     if provider.signer is not None:
         shared.append(_revealed(provider.signer.access_key_id))
-    if provider.vertex is not None:
-        shared += [provider.vertex.place, _revealed(provider.vertex.service_account)]
+    shared += provider.token_owner
     return tuple(Issuer(server, _digest_of(shared, _revealed(account.key)), model) for account in provider.accounts)
 
 

@@ -115,6 +115,14 @@ class Provider:
         """Whether its Responses may compact a conversation, and take tools in input items."""
         return self.described.has_all_of_responses or not self.known_as
 
+    @property
+    def token_owner(self) -> tuple[object, ...]:
+        """Where and as whom it asks with tokens that it fetches itself. This has secrets, so only hash it."""
+        if self.vertex is None:
+            return ()
+        account = self.vertex.service_account
+        return self.vertex.place, account.reveal() if account is not None else ""
+
     def price_factor(self, model: str) -> Decimal:
         """What a token of this model costs here, relative to the price lists."""
         return Decimal(1) if self.vertex is None else self.vertex.place.price_factor(model)

@@ -231,7 +231,7 @@ def _estimate(call: Call, cut: Unused) -> Usage:
     """The usage of an attempt without a final report. `cut.seconds` is the time in which no output arrived."""
     target, reported = cut.target, cut.reported
     # Messages streams report one token at their start, and the rest at their end.
-    is_messages = target.dialect in ("anthropic", "bedrock") or (
+    is_messages = target.wire_format in ("anthropic", "converse") or (
         call.endpoint == "messages" and target.provider.described.messages_codec is not None
     )
     if reported is not None and reported.output_tokens and not is_messages:

@@ -13,6 +13,7 @@ from plugins.gateway.core.dialects.bedrock_errors import error_of_answer
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.provider_errors import lacks_capacity, retry_delay_s, without_list
+from plugins.gateway.core.providers import wire_format_of
 from plugins.gateway.core.reading import Malformed, object_in
 from plugins.gateway.core.retry import parse_retry_after
 from plugins.gateway.providers.provider import Provider
@@ -36,7 +37,7 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
     content = without_list(content)
     status = reply.status
     code, message, kind, param = error_of(content)
-    if provider.dialect == "bedrock":
+    if wire_format_of(provider.dialect) == "converse":
         said = error_of_answer(status, reply.header(b"x-amzn-errortype") or b"", content)
         status, code, message = said.status, said.code, said.message
     if not message and status in (401, 403):

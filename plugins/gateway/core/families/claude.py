@@ -16,17 +16,17 @@ MAX_TOKENS: Final = 16_384
 """The limit for a client that sends none. Messages demand a limit, and Converse may stop at 4,096 without one."""
 MAX_TOKENS_OF_CLAUDE_3: Final = 4096
 """The most that its first models take."""
-UNFORCED: Final = re.compile(r"claude-((fable|mythos)-5-[1-9]|(opus|sonnet)-5-[5-9]|[a-z]+-[6-9])(?!\d)")
+UNFORCED: Final = re.compile(r"claude-((fable|mythos)-5-[1-9]|(opus|sonnet)-5-[5-9]|[a-z]+-([6-9]|1\d))(?!\d)")
 """These models refuse a forced tool choice."""
 WITHOUT_SCHEMAS: Final = re.compile(r"claude-(3|(opus|sonnet)-4(-0|[-@]2025|$))")
 """These models have structured outputs at no provider. The source is the page "Structured outputs"."""
-WITHOUT_PREFILL: Final = re.compile(r"claude-[a-z]+-(4-[6-9]|[5-9])(?!\d)")
+WITHOUT_PREFILL: Final = re.compile(r"claude-[a-z]+-(4-[6-9]|[5-9]|1\d)(?!\d)")
 """These models refuse a conversation that ends with their own message."""
 WITHOUT_SYSTEM_TURNS: Final = re.compile(r"claude-(3|[a-z]+-4(?![-.][89]))")
 """These models take no system messages inside a conversation."""
-BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9])(?!\d)")
+BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9]|1\d)(?!\d)")
 """These models refuse their own thoughts once the instructions or the tools have changed."""
-THINKS_UNASKED: Final = re.compile(r"claude-(fable|mythos|[a-z]+-[5-9])")
+THINKS_UNASKED: Final = re.compile(r"claude-(fable|mythos|[a-z]+-([5-9]|1\d\b))")
 """These models think if a request has no `thinking`."""
 _MODELS_KEPT_MAX: Final = 1024
 

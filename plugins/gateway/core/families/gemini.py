@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Final
 
-from plugins.gateway.core.descriptions import Family, Rule, TraitRule
+from plugins.gateway.core.descriptions import Family, OutputLimit, Rule, TraitRule
 from plugins.gateway.core.model_rules import SAMPLING, THREE_EFFORTS, Accepted
 
 STRICT: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|\d\d|flash(-lite)?-latest)"
@@ -20,8 +20,6 @@ WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
 """These models demand no signature for a call ("Thought signatures")."""
 MATCHES_BY_NAME: Final = (*WITHOUT_SIGNATURES, "gemini-3-", "gemini-3.1-")
 """Later models mostly answer nothing if a result lacks the id of its call ("What's new in Gemini 3.5 Flash")."""
-OUTPUT_MAX: Final = {"gemini-[23]": 65_536}
-"""The output limit on each model's page, by a pattern in its name."""
 THINKING_BUDGET_MAX: Final = 24_576
 """The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
 _MODELS_KEPT_MAX: Final = 1024
@@ -70,6 +68,7 @@ FAMILY: Final = Family(
     traits=(
         TraitRule(models=r"gemini-([3-9]|\d\d)", trait="demands_signatures", source='Google, "Thought signatures"'),
     ),
+    output_limits=(OutputLimit(models="gemini-[23]", tokens=65_536, source="Google's page of each model"),),
 )
 
 

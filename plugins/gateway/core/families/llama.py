@@ -2,9 +2,8 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Family
+from plugins.gateway.core.descriptions import Family, OutputLimit
 
-OUTPUT_MAX: Final = {r"meta\.llama": 8192}
-"""The output limit that Amazon documents for them, by a pattern in the model's name."""
-
-FAMILY: Final = Family()
+FAMILY: Final = Family(
+    output_limits=(OutputLimit(models=r"meta\.llama", tokens=8192, source="Amazon's documentation of these models"),),
+)

@@ -4,6 +4,7 @@ import re
 from typing import Any, Final
 
 from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, Wording
+from plugins.gateway.core.families import nova
 from plugins.gateway.core.model_rules import Accepted
 
 WITHOUT_STRICT: Final = re.compile(
@@ -25,7 +26,7 @@ def is_claude(model: str) -> bool:
 
 def effort_fields(model: str, effort: str) -> dict[str, Any]:
     """The model's own fields for an effort, or none. Claude has rules of its own."""
-    if "amazon.nova-2" in model:
+    if nova.THINKING.search(model):
         return {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
     return {"reasoning_effort": effort} if "openai.gpt-oss" in model else {}
 

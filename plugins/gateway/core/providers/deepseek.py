@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from plugins.gateway.core.chat_fitting import calls_in
-from plugins.gateway.core.descriptions import Address, ChatVariant, Description, Rule, UsageForm, Wording
+from plugins.gateway.core.descriptions import Address, ChatVariant, Description, InLiteLlm, Rule, UsageForm, Wording
 from plugins.gateway.core.dialects.foreign_history import blocks_of
 from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCodec
 from plugins.gateway.core.dialects.plain_messages import plain_messages
@@ -88,6 +88,8 @@ DESCRIPTION: Final = Description(
         Wording(meaning="not_found", words=r"model not exist", source="Its 400"),
     ),
     usage=UsageForm(cached=("prompt_cache_hit_tokens",), free=("prompt_cache_miss_tokens",), source="Recorded answers"),
+    false_signature=r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$",
+    litellm=InLiteLlm(sends_thinking_budget=False),
     # DeepSeek, "Create chat completion". `reasoning_member` renames the second.
     message_members=("reasoning_content", "reasoning", "prefix"),
 )

@@ -32,6 +32,7 @@ DESCRIPTION: Final = Description(
     litellm=InLiteLlm(
         names=("ollama_chat",),
         needs_key=False,
+        placeholder_key="ollama",
         needs_v1=True,
         # LiteLLM uses Ollama's own API. Its OpenAI API, which the gateway uses, ignores other parameters.
         parameters=("seed", "stop", "frequency_penalty", "presence_penalty", "response_format", "dimensions"),

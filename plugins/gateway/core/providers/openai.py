@@ -133,6 +133,8 @@ DESCRIPTION: Final = Description(
     litellm=InLiteLlm(
         names=("text-completion-openai", "custom_openai", "openai_like", "litellm_proxy"),
         without_address=("litellm_proxy", "openai_like"),
+        means_any_server=True,
+        organization_header="OpenAI-Organization",
         modes={"video_generation": r"^sora(-|$)"},
     ),
     # openai.types.chat.ChatCompletionAssistantMessageParam

@@ -56,6 +56,7 @@ DESCRIPTION: Final = Description(
     ),
     capacity_words="routing requirements",
     usage=UsageForm(costs={"cost": _cost_of}, source="Recorded answers"),
+    false_signature=r"openrouter\.",
     # OpenRouter, "Reasoning tokens"
     message_members=("reasoning", "reasoning_content"),
     signs_calls=True,

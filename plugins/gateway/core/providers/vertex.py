@@ -43,5 +43,5 @@ DESCRIPTION: Final = Description(
     ),
     otel_name="gcp.vertex_ai",
     price_list_name="google",
-    litellm=InLiteLlm(names=("vertex_ai", "vertex_ai_beta"), modes=LITELLM_MODES),
+    litellm=InLiteLlm(names=("vertex_ai", "vertex_ai_beta"), keeps_prefix=True, ignores_key=True, modes=LITELLM_MODES),
 )

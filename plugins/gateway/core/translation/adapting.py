@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from plugins.gateway.core.families import claude, gemini, llama, nova
+from plugins.gateway.core.families import claude, gemini, output_limits
 from plugins.gateway.core.reading import members_besides
 from plugins.gateway.core.translation import schemas
 from plugins.gateway.core.translation.conversation import (
@@ -29,8 +29,6 @@ ANSWER_TOOL: Final = "give_final_answer_as_json"
 STRICT_TOOLS_MAX: Final = 20
 OPTIONALS_MAX: Final = 24
 UNIONS_MAX: Final = 16
-_OUTPUT_MAX: Final = gemini.OUTPUT_MAX | nova.OUTPUT_MAX | llama.OUTPUT_MAX
-"""Claude Code asks every model for 128,000 tokens."""
 
 
 def adapt(conversation: Conversation, api: Api, model: str) -> None:
@@ -63,9 +61,10 @@ def _fit_limit(conversation: Conversation, model: str) -> None:
     tokens = conversation.settings.get("max_tokens")
     if not tokens:
         return
-    for models, most in _OUTPUT_MAX.items():
-        if tokens > most and re.search(models, model):
-            conversation.settings["max_tokens"] = most
+    # Claude Code asks every model for 128,000 tokens.
+    for limit in output_limits():
+        if tokens > limit.tokens and re.search(limit.models, model):
+            conversation.settings["max_tokens"] = limit.tokens
             conversation.left_out.append(conversation.name_of("max_tokens"))
 
 

@@ -7,11 +7,13 @@ that an error can say what the client said.
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from functools import cache
 from typing import Any, Final, Literal
 
 from pydantic_core import from_json
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.providers import descriptions
 from plugins.gateway.core.translation import own_parts
 
 Api = Literal["chat", "responses", "messages", "gemini", "converse"]
@@ -295,9 +297,12 @@ def unpack_signature(text: str, thought: str, maker: str) -> Thought:
     found = tag.removesuffix("-redacted")
     if colon and found in MAKERS:
         return Thought(thought, signature, found, is_redacted=tag != found)
-    return Thought(thought, "" if _NO_SIGNATURE.match(text) else text, maker)
+    return Thought(thought, "" if _false_signatures().match(text) else text, maker)
 
 
-_NO_SIGNATURE: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$|openrouter\.")
-"""What DeepSeek and OpenRouter put in the place of a signature. Other providers would refuse it."""
+@cache
+def _false_signatures() -> re.Pattern[str]:
+    return re.compile("|".join(each.false_signature for each in descriptions().values() if each.false_signature))
+
+
 MAKERS: Final = frozenset(("anthropic", "google", "openai", "amazon"))

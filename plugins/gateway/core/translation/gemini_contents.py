@@ -35,7 +35,7 @@ def contents_of(turns: list[Turn], model: str, left_out: list[str] | None = None
     for turn in turns:
         names |= {part.id: part.name for part in turn.parts if isinstance(part, Call)}
         role = "model" if turn.role == "assistant" else "user"
-        # Vertex AI refuses a text or a picture after a result in the same content.
+        # Google's cloud refuses a text or a picture after a result in the same content.
         results = [_result(part, names, model) for part in turn.parts if isinstance(part, Result)]
         for parts in filter(None, (results, _other_parts(turn, model, left_out))):
             contents.append({"role": role, "parts": parts})
