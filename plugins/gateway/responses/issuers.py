@@ -4,8 +4,10 @@ A record has a digest of the value, and no content. A value without a record has
 with it. So no request fails or waits long because the records are unavailable.
 """
 
+import sys
 import time
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from hashlib import sha256
 from pathlib import Path
@@ -61,8 +63,8 @@ class Issuers:
 
     def __init__(self, postgres: "Postgres | None", file: Path | None) -> None:
         self._table = IdTable(postgres, file, _TABLE)
-        # A long conversation looks up hundreds of values with each request, and an `LRUCache` takes ten times as long.
-        self._known: dict[str, tuple[str, ...]] = {}
+        # Each request of a long conversation looks up hundreds of values, so this is a plain table by Python's own hash.
+        self._known: dict[int, tuple[str, ...]] = {}
         self._fresh_members: TTLCache[str, bool] = TTLCache(MEMBERS_MAX, MEMBERS_FRESH_S)
         self._noted_members: TTLCache[tuple[str, frozenset[str]], bool] = TTLCache(MEMBERS_MAX, _MEMBER_RENEWED_S)
         self._next = _Batch()
@@ -72,10 +74,9 @@ class Issuers:
     def note(self, issuer: str, values: Iterable[str]) -> None:
         """Record that an answer had these values. This process knows it at once."""
         for value in values:
-            digest = _digest_of(value)
-            self._remember(digest, issuer)
+            self._remember(value, issuer)
             if len(self._next.records) < IN_MEMORY_MAX:
-                self._next.records.add(digest + issuer)
+                self._next.records.add(_digest_of(value) + issuer)
         self._next.has_records.set()
         self._newest = self._next
 
@@ -99,19 +100,21 @@ class Issuers:
         # No request waits again until a write has succeeded.
         self._is_failing = True
 
-    async def of(self, values: Collection[str]) -> list[tuple[str, ...]]:
-        """The known issuers of each value. A value has several only where providers repeat one another."""
-        digests = list(map(_digest_of, values))
-        await self._read([digest for digest in digests if digest not in self._known])
-        return [self._known.get(digest, ()) for digest in digests]
+    async def of(self, values: Sequence[str]) -> list[tuple[str, ...] | None]:
+        """The issuers of each value, or None. A value has several only where providers repeat one another."""
+        found = list(map(self._known.get, map(hash, values)))
+        if None not in found:
+            return found
+        await self._read([value for value, issuers in zip(values, found, strict=True) if issuers is None])
+        return list(map(self._known.get, map(hash, values)))
 
     async def of_members(self, names: Collection[str]) -> dict[str, tuple[str, ...]]:
         """The known writers of each member."""
-        digests = {name: _digest_of(_value_of_member(name)) for name in names}
-        stale = [digest for digest in digests.values() if digest not in self._fresh_members]
-        await self._read(stale)
-        self._fresh_members.update(dict.fromkeys(stale, True))
-        return {name: self._known.get(digest, ()) for name, digest in digests.items()}
+        stale = [name for name in names if name not in self._fresh_members]
+        if stale:
+            await self._read(list(map(_value_of_member, stale)))
+            self._fresh_members.update(dict.fromkeys(stale, True))
+        return {name: self._known.get(hash(_value_of_member(name)), ()) for name in names}
 
     async def run(self) -> None:
         """Write the records until cancelled, and then those that are left."""
@@ -146,27 +149,24 @@ class Issuers:
             batch.is_done.set()
         self._is_failing = False
 
-    async def _read(self, digests: list[str]) -> None:
-        if not digests or self._is_failing or not self._table.exists:
+    async def _read(self, values: list[str]) -> None:
+        if self._is_failing or not self._table.exists:
             return
+        by_digest = {_digest_of(value): value for value in values}
         query = f"SELECT digest, issuer FROM gateway.issuers WHERE digest IN {IDS}"
-        with trio.move_on_after(WAIT_S_MAX):
-            try:
-                rows = await self._table.run(query, ids=digests)
-            except FAILURES:
-                return
-            for digest, issuer in rows:
-                self._remember(digest, issuer)
+        with trio.move_on_after(WAIT_S_MAX), suppress(*FAILURES):
+            for digest, issuer in await self._table.run(query, ids=by_digest):
+                self._remember(by_digest[digest], issuer)
 
-    def _remember(self, digest: str, issuer: str) -> None:
-        known = self._known.get(digest, ())
+    def _remember(self, value: str, issuer: str) -> None:
+        known = self._known.get(hash(value), ())
         if issuer in known:
             return
         if len(self._known) >= IN_MEMORY_MAX:
             # The conversations that go on read their records again.
             newer = list(self._known.items())[IN_MEMORY_MAX // 2 :]
             self._known = dict(newer)
-        self._known[digest] = (*known, issuer)
+        self._known[hash(value)] = (*known, sys.intern(issuer))
 
 
 def _digest_of(value: str) -> str:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import NamedTuple
 
 from plugins.gateway.core.issued.members import REASONING
@@ -32,12 +33,18 @@ class Origins:
 
 async def origins_of(carried: Carried, issuers: Issuers) -> Origins:
     """Ask the records. It raises nothing, because an issuer may always be unknown."""
-    found = dict(zip(carried.values, await issuers.of(carried.values), strict=True))
-    by_names: defaultdict[tuple[str, ...], list[str]] = defaultdict(list)
-    for value, names in found.items():
+    found = await issuers.of(carried.values)
+    by_names: defaultdict[tuple[str, ...] | None, list[str]] = defaultdict(list)
+    for value, names in zip(carried.values, found, strict=True):
         by_names[names].append(value)
-    issued = [Issued(tuple(map(issuer_named, names)), values) for names, values in by_names.items()]
-    newest_first = reversed(carried.values + carried.vital)
-    home = next((found[value] for value in newest_first if found[value]), ())
+    issued = [Issued(_issuers_named(names), values) for names, values in by_names.items()]
+    if carried.vital:
+        found += await issuers.of(carried.vital)
+    home = next(filter(None, reversed(found)), None)
     writers = await issuers.of_members(carried.members.union(REASONING)) if carried.members else {}
-    return Origins(issued, carried.of_gateway, carried.members, writers, tuple(map(issuer_named, home)))
+    return Origins(issued, carried.of_gateway, carried.members, writers, _issuers_named(home))
+
+
+@lru_cache(maxsize=1024)
+def _issuers_named(names: tuple[str, ...] | None) -> tuple[Issuer, ...]:
+    return tuple(map(issuer_named, names or ()))
