@@ -127,8 +127,10 @@ def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
             if "type" not in item and "output" not in item and type(item.get("content")) is str:
                 continue
             kind = item.get("type")
-            if isinstance(kind, str) and kind in _MEDIA:
+            if type(kind) is str and kind in _MEDIA:
                 found.append(item)
+            if "content" not in item and "output" not in item:
+                continue
             for inner in (item.get("content"), item.get("output")):
                 if type(inner) is list:
                     below += inner

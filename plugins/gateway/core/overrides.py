@@ -160,6 +160,11 @@ class Overrides:
         reasoning.override(self.forced, self.defaults, self.removed)
         return reasoning.body
 
+    def changed_in(self, given: Mapping[str, Any], made: Mapping[str, Any]) -> tuple[str, ...]:
+        """The names of the client's values that the overrides replace or remove. `of_client` has made `made`."""
+        sent = self.with_own(made)
+        return tuple(name for name, value in given.items() if not _has_arrived(value, sent.get(name)))
+
     def of_provider(self, content: bytes) -> bytes:
         """The outgoing JSON with each parameter but the `COMMON` ones changed as it is written."""
         if COMMON.issuperset((*self.forced, *self.defaults, *self.removed)):
@@ -174,6 +179,13 @@ class Overrides:
             kept = without_member(kept, (MODEL_FIELDS, name))
         kept = merged(without_names(self.defaults, COMMON), kept)
         return merged(kept, without_names(self.forced, COMMON))
+
+
+def _has_arrived(given: Any, sent: Any) -> bool:
+    """A table may have gained members."""
+    if isinstance(given, dict) and isinstance(sent, dict):
+        return all(_has_arrived(value, sent.get(name)) for name, value in given.items())
+    return given is None or given is sent or bool(given == sent)
 
 
 class ReasoningRequest:
@@ -286,7 +298,10 @@ class _Draft:
         self.after_codec.append(override)
 
     def put_instructions(self, name: str, override: Overrides) -> None:
-        if override.forced or override.removed or not has_instructions(self.endpoint, self.body):
+        is_given = has_instructions(self.endpoint, self.body)
+        if is_given and (override.forced or override.removed):
+            self.left_out.append(name)
+        if override.forced or override.removed or not is_given:
             self.body = with_instructions(self.endpoint, self.body, override.values[name])
 
     def leave_out(self, name: str, override: Overrides) -> None:

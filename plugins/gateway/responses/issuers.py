@@ -63,7 +63,7 @@ class Issuers:
 
     def __init__(self, postgres: "Postgres | None", file: Path | None) -> None:
         self._table = IdTable(postgres, file, _TABLE)
-        # Each request of a long conversation looks up hundreds of values, so this is a plain table by Python's own hash.
+        # Each request of a long conversation looks up hundreds of values, so this is a plain table by Python's hash.
         self._known: dict[int, tuple[str, ...]] = {}
         self._fresh_members: TTLCache[str, bool] = TTLCache(MEMBERS_MAX, MEMBERS_FRESH_S)
         self._noted_members: TTLCache[tuple[str, frozenset[str]], bool] = TTLCache(MEMBERS_MAX, _MEMBER_RENEWED_S)

@@ -38,7 +38,7 @@ from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
 from plugins.gateway.upstream.client_headers import with_client_headers
 from plugins.gateway.upstream.embedding_batches import batches_for, embed_in_batches
 from plugins.gateway.upstream.issuing import issuing_of
-from plugins.gateway.upstream.overriding import overridden_body, overrides_of
+from plugins.gateway.upstream.overriding import overridden_body, overridden_names, overrides_of
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response, first_way
@@ -71,6 +71,7 @@ class Upstreams:
             return await embed_in_batches(call, batches, attempt, self.attempt)
         body = overridden_body(call, target)
         if body is not call.body:
+            attempt.overridden = overridden_names(call, target, body)
             # A relayed call is not copied, because `_ask` sets its `expects_events`.
             call = call if call.endpoint in RELAYED else replace(call, body=body, raw=b"")
         if call.state is not None:
@@ -89,9 +90,9 @@ class Upstreams:
     def _ask(
         self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
     ) -> Awaitable[UpstreamResponse]:
-        ask = partial(self._ask_without, attempt, call, target, codec, body)
         if call.origins is None:
-            return ask(None)
+            return self._ask_without(attempt, call, target, codec, body, None)
+        ask = partial(self._ask_without, attempt, call, target, codec, body)
         return ask_with_own_state(call, target, attempt.account, ask, partial(_outgoing, call, target, codec, body))
 
     def _ask_without(
@@ -148,6 +149,8 @@ class Upstreams:
                 headers = (*headers, *target.signature(outgoing.path, outgoing.content))
             reply = await self._transport.call(template, outgoing.content, timer, headers)
             opened = UpstreamResponse(target, reply, began_ns, reader=reader, left_out=outgoing.left_out)
+            if attempt.overridden:
+                opened.left_out = tuple(dict.fromkeys((*attempt.overridden, *outgoing.left_out)))
             if not 200 <= reply.status < 300:
                 raise AttemptFailed(await read_failure(target.provider, reply), reply.status)
             opened.issuing = issuing_of(call, attempt, seed, outgoing.path)

@@ -131,6 +131,8 @@ class Attempt:
     account: int = 0
     is_beaten: bool = False
     is_stopped: bool = False
+    overridden: tuple[str, ...] = ()
+    """The client's parameters that the target's overrides have changed."""
     has_progressed: bool = False
     """It has finished batches that no later attempt must repeat."""
 

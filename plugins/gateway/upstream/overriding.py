@@ -22,3 +22,9 @@ def overridden_body(call: Call, target: Target) -> dict[str, Any]:
     """The client's request as it goes to a target: `call.body` itself if the target has no overrides."""
     overrides = overrides_of(call, target)
     return call.body if overrides is None else overrides.of_client(call.endpoint, call.body)
+
+
+def overridden_names(call: Call, target: Target, body: dict[str, Any]) -> tuple[str, ...]:
+    """The names of the client's values that the target does not get. `body` is the `overridden_body`."""
+    overrides = overrides_of(call, target)
+    return () if overrides is None else overrides.changed_in(call.body, body)

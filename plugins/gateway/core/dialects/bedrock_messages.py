@@ -3,6 +3,7 @@
 The streams of InvokeModel carry the very events of Messages, each as base64 in an event "chunk".
 """
 
+import re
 from base64 import b64decode
 from typing import Any, Final
 
@@ -23,6 +24,7 @@ _ELSEWHERE: Final = ("model", "stream")
 """The members that Bedrock takes from the URL path."""
 _OF_BETAS: Final = ("context_management", "thread")
 """Clients send these with a beta header. Bedrock takes no such header, and refuses them without the beta."""
+_EDITS_CONTEXT: Final = re.compile(r"context-management-|compact-")
 
 
 class MessagesOverBedrockCodec:
@@ -44,6 +46,9 @@ class MessagesOverBedrockCodec:
         if not own.get("anthropic_beta"):
             left_out += [name for name in own if name in _OF_BETAS]
             own = without_names(plain_messages(own, left_out, model), _OF_BETAS)
+        elif "context_management" in own and not _EDITS_CONTEXT.search(str(own["anthropic_beta"])):
+            left_out.append("context_management")
+            own = without_names(own, ("context_management",))
         if any(str(tool.get("type")).startswith("web_search_") for tool in own.get("tools") or ()):
             raise unsupported("tools.web_search", "converse")
         own = for_claude(own, left_out)

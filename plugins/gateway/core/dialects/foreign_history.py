@@ -9,10 +9,11 @@ from typing import Any, Final
 
 from plugins.gateway.core.tables import without_member
 from plugins.gateway.core.translation.chat_order import MEMBER
-from plugins.gateway.core.translation.conversation import unpack_signature
+from plugins.gateway.core.translation.conversation import is_bare_signature, unpack_signature
 from plugins.gateway.core.usage import nested
 
 _NOT_OF_IDS: Final = re.compile(r"[^a-zA-Z0-9_-]")
+_ID: Final = re.compile(r"[a-zA-Z0-9_-]*")
 _OUR_ITEM: Final = re.compile(r"rs_[0-9a-f]{24}_\d+")
 """The id that the gateway gives a translated reasoning item."""
 _ORDER: Final = ("extra_content", MEMBER)
@@ -46,9 +47,24 @@ def for_claude(body: dict[str, Any], left_out: list[str] | None = None) -> dict[
 def for_chat(body: dict[str, Any]) -> dict[str, Any]:
     """A Chat Completions request without the member in which the gateway keeps a turn. The same object without one."""
     messages = body.get("messages")
-    if not isinstance(messages, list) or not any(map(_has_order, messages)):
+    if not isinstance(messages, list) or not _has_extra_content(messages) or not any(map(_has_order, messages)):
         return body
     return body | {"messages": [_without_order(message) for message in messages]}
+
+
+def _has_extra_content(messages: list[Any]) -> bool:
+    """Few conversations have this member, and this loop finds that out without a call for each message."""
+    for message in messages:
+        if type(message) is not dict:
+            continue
+        if "extra_content" in message:
+            return True
+        if "tool_calls" not in message or type(message["tool_calls"]) is not list:
+            continue
+        for call in message["tool_calls"]:
+            if type(call) is dict and "extra_content" in call:
+                return True
+    return False
 
 
 def _has_order(holder: Any) -> bool:
@@ -88,14 +104,17 @@ def _own_block(block: dict[str, Any]) -> dict[str, Any] | None:
     """The block as Claude takes it, or None if it has to go."""
     kind = block.get("type")
     if kind in ("thinking", "redacted_thinking"):
-        thought = unpack_signature(block.get("signature") or block.get("data") or "", "", "anthropic")
+        signature = block.get("signature") or block.get("data") or ""
+        if is_bare_signature(signature):
+            return block
+        thought = unpack_signature(signature, "", "anthropic")
         return block if thought.signature and thought.maker == "anthropic" and thought.own is None else None
     if kind == "text":
         if not block.get("text", "").strip():
             return None
         if any(citation.get("encrypted_index") == "" for citation in block.get("citations") or ()):
             return {name: value for name, value in block.items() if name != "citations"}
-    elif kind in _IDS and _NOT_OF_IDS.search(block[_IDS[kind]]):
+    elif kind in _IDS and not _ID.fullmatch(block[_IDS[kind]]):
         return block | {_IDS[kind]: tool_id(block[_IDS[kind]])}
     return block
 

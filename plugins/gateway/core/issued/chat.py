@@ -35,8 +35,9 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
             continue
         if not OF_MESSAGES.issuperset(message):
             _add(carried, message, OF_MESSAGES)
-        for call in objects_in(message.get("tool_calls")):
-            if not OF_CALLS.issuperset(call):
+        calls = message.get("tool_calls")
+        for call in calls if type(calls) is list else ():
+            if type(call) is dict and not OF_CALLS.issuperset(call):
                 _add(carried, call, OF_CALLS)
     return carried
 

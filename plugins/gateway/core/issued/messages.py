@@ -34,11 +34,15 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
     """The values in a request."""
     carried = Carried()
     for message in objects_in(body.get("messages")):
-        if message.get("role") != "assistant":
+        blocks = message.get("content")
+        if type(blocks) is not list or message.get("role") != "assistant":
             continue
-        for block in objects_in(message.get("content")):
-            carried.add(_value_of(block))
-            if block.get("type") == "thinking":
+        for block in blocks:
+            if type(block) is not dict or block.get("type") == "tool_use":
+                continue
+            if value := _value_of(block):
+                carried.values.append(value)
+            if "thinking" in block:
                 carried.members.add("reasoning_content")
     if "container" in body or "thread" in body:
         carried.add(_container_of(body), is_vital=True)
@@ -79,10 +83,10 @@ def _value_of(block: dict[str, Any]) -> str:
     kind = block.get("type")
     if kind == "text":
         return _first_index(block["citations"]) if "citations" in block else ""
-    if kind == "tool_use" or type(kind) is not str:
-        return ""
     if kind == "thinking":
         return text_at(block, "signature")
+    if type(kind) is not str:
+        return ""
     if kind == "redacted_thinking":
         return text_at(block, "data")
     if kind == "compaction":

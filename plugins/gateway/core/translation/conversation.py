@@ -288,6 +288,11 @@ def pack_signature(thought: Thought) -> str:
     )
 
 
+def is_bare_signature(text: str) -> bool:
+    """Whether `unpack_signature` would give this text to the vendor of the client's API, as it is."""
+    return bool(text) and ":" not in text and not _false_signatures().match(text)
+
+
 def unpack_signature(text: str, thought: str, maker: str) -> Thought:
     """The inverse of `pack_signature`. Other text is a signature from `maker`, the client API's vendor."""
     if text.startswith(own_parts.MARK):

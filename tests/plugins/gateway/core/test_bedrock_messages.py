@@ -104,3 +104,13 @@ def test_exceptions_and_events_of_tomorrow() -> None:
     with pytest.raises(UpstreamError) as raised:
         read(reader, EventStreamDecoder(), failed)
     assert raised.value.status == 408
+
+
+@pytest.mark.parametrize(
+    ("beta", "is_sent"), [("context-1m-2025-08-07", False), ("context-management-2025-06-27", True)]
+)
+def test_context_management_goes_only_with_its_own_beta(beta, is_sent):
+    body = {"messages": [], "max_tokens": 9, "anthropic_beta": [beta], "context_management": {"edits": []}}
+    outgoing = codec("messages").request(body, b"", CLAUDE, stream=False)
+    assert (b'"context_management"' in outgoing.content) == is_sent
+    assert ("context_management" in outgoing.left_out) != is_sent

@@ -36,6 +36,14 @@ async def test_overrides_reach_the_provider_from_every_client_api(tmp_path: Path
         assert providers.asked[-1].body.keys() == {"model", "messages"}
 
 
+async def test_the_client_is_told_which_of_its_values_an_override_has_changed(tmp_path):
+    async with open_scripted(tmp_path, providers={"a": {"overrides": {"m": OWN}}}) as (house, _):
+        changed = await house.chat("hello", "a/m", temperature=1, max_tokens=99, top_p=1, options={"think": True})
+        kept = await house.chat("hello", "a/m", max_tokens=7, options={"seed": 1})
+    assert changed.headers["x-quartet-left-out"] == "temperature, max_tokens, options"
+    assert "x-quartet-left-out" not in kept.headers
+
+
 async def test_each_target_gets_its_own_overrides_and_they_decide_about_the_cache(tmp_path: Path) -> None:
     async def refuse(asked: Asked) -> None:
         await asked.error(400, "not here")

@@ -1,10 +1,13 @@
 """A split request for embeddings keeps its finished batches, and is billed once for each."""
 
+import json
 from dataclasses import dataclass, field
 
 import pytest
 import trio
 
+from plugins.gateway.core.reading import Whole
+from plugins.gateway.upstream.embedding_batches import joined_embeddings
 from tests.plugins.gateway.scripted import bedrock, open_scripted
 
 
@@ -184,3 +187,9 @@ async def test_two_lanes_that_both_make_progress_mix_no_vectors(tmp_path):
         for titan in (first, second):
             assert titan.embedded == list(range(len(titan.embedded)))
             assert titan.embedded
+
+
+def test_joined_vectors_follow_the_indexes_of_each_batch():
+    batch = Whole(b'{"data":[{"index":1,"embedding":[1]},{"index":0,"embedding":[0]}]}', None)
+    data = json.loads(joined_embeddings([batch, batch]).body)["data"]
+    assert [(item["index"], item["embedding"]) for item in data] == [(0, [0]), (1, [1]), (2, [0]), (3, [1])]
