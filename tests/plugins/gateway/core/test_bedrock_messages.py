@@ -111,6 +111,6 @@ def test_exceptions_and_events_of_tomorrow() -> None:
 )
 def test_context_management_goes_only_with_its_own_beta(beta, is_sent):
     body = {"messages": [], "max_tokens": 9, "anthropic_beta": [beta], "context_management": {"edits": []}}
-    outgoing = codec("messages").request(body, b"", CLAUDE, stream=False)
+    outgoing = codec("bedrock").request(body, b"", CLAUDE, stream=False)
     assert (b'"context_management"' in outgoing.content) == is_sent
     assert ("context_management" in outgoing.left_out) != is_sent
