@@ -39,11 +39,8 @@ def accepted_by(provider: str, model: str) -> Accepted | None:
     if not description.has_own_engine and not (own and own.replaces_family):
         name = _MAKER.sub("", model.lower(), count=1)
         family = first_match((rule for each in families() for rule in each.rules), name)
-    layers = (
-        family.accepted if family else None,
-        description.accepted,
-        own.accepted if own else None,
-        Accepted(variant=provider) if description.chat_variant else None,
-    )
-    given = [layer for layer in layers if layer is not None]
+    layers = [family and family.accepted, description.accepted, own and own.accepted]
+    if description.chat_variant is not None:
+        layers.append(Accepted(variant=provider))
+    given = [layer for layer in layers if isinstance(layer, Accepted)]
     return reduce(Accepted.plus, given) if given else None

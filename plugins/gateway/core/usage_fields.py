@@ -50,12 +50,15 @@ class OpenAiMembers:
 @cache
 def openai_members() -> OpenAiMembers:
     forms = [each.usage for each in descriptions().values() if each.usage is not None]
-    added = [name for form in forms for name in (*form.cached, *form.seconds, *form.free, *form.costs)]
+    cached = [name for form in forms for name in form.cached]
+    seconds = [name for form in forms for name in form.seconds]
+    free = [name for form in forms for name in form.free]
+    costs = {name: read for form in forms for name, read in form.costs.items()}
     return OpenAiMembers(
-        known=OPENAI.union(added),
-        cached=("cached_tokens", *(name for form in forms for name in form.cached)),
-        seconds=("seconds", *(name for form in forms for name in form.seconds)),
-        costs={name: read for form in forms for name, read in form.costs.items()},
+        known=OPENAI.union(cached, seconds, free, costs),
+        cached=("cached_tokens", *cached),
+        seconds=("seconds", *seconds),
+        costs=costs,
         chunk_members=tuple(form.chunk_member for form in forms if form.chunk_member),
     )
 

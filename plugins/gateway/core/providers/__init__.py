@@ -36,8 +36,7 @@ def wire_format_of(dialect: str) -> str:
 def model_choices() -> ModelChoices:
     """The `model_choices` of all providers together."""
     choices = [each.model_choices for each in descriptions().values()]
-    return ModelChoices(
-        tools=tuple(name for each in choices for name in each.tools),
-        tool_prefixes=tuple(name for each in choices for name in each.tool_prefixes),
-        plain_plugins=tuple(name for each in choices for name in each.plain_plugins),
-    )
+    tools = tuple(name for each in choices for name in each.tools)
+    prefixes = tuple(name for each in choices for name in each.tool_prefixes)
+    plugins = tuple(name for each in choices for name in each.plain_plugins)
+    return ModelChoices(tools=tools, tool_prefixes=prefixes, plain_plugins=plugins)

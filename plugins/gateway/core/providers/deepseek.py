@@ -31,7 +31,8 @@ class _MessagesCodec(ForwardedMessagesCodec):
         thinks = (body.get("thinking") or {}).get("type") != "disabled"
         if thinks and (body.get("tool_choice") or {}).get("type") in ("any", "tool"):
             left_out.append("thinking")
-            body["thinking"], thinks = {"type": "disabled"}, False
+            body["thinking"] = {"type": "disabled"}
+            thinks = False
         for message in body["messages"]:
             if message["role"] == "system":
                 message["role"] = "user"
