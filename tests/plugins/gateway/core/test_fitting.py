@@ -136,7 +136,9 @@ def test_claude_on_bedrock_gets_no_hint_whose_beta_is_missing() -> None:
     claude = "bedrock/eu.anthropic.claude-sonnet-5"
     edits: dict[str, Any] = {"context_management": {"edits": []}}
     assert ask(claude, "messages", **edits)[1] == ("context_management",)
-    assert "context_management" in ask(claude, "messages", anthropic_beta=["a"], **edits)[0]
+    assert "context_management" not in ask(claude, "messages", anthropic_beta=["a"], **edits)[0]
+    betas = ["context-management-2025-06-27"]
+    assert "context_management" in ask(claude, "messages", anthropic_beta=betas, **edits)[0]
 
 
 def test_claude_on_bedrock_gets_the_effort_of_a_message_only_with_a_beta() -> None:
