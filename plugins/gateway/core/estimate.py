@@ -124,18 +124,12 @@ def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
         for item in level:
             if type(item) is not dict:
                 continue
-            if "type" not in item and "output" not in item and type(item.get("content")) is str:
-                continue
-            kind = item.get("type")
-            if type(kind) is str and kind in _MEDIA:
+            if "type" in item and type(kind := item["type"]) is str and kind in _MEDIA:
                 found.append(item)
-            if "content" not in item and "output" not in item:
-                continue
-            for inner in (item.get("content"), item.get("output")):
-                if type(inner) is list:
-                    below += inner
-                elif type(inner) is dict:
-                    below.append(inner)
+            if "content" in item and type(inner := item["content"]) is not str:
+                below += inner if type(inner) is list else (inner,)
+            if "output" in item and type(inner := item["output"]) is not str:
+                below += inner if type(inner) is list else (inner,)
         level = below
     return found
 

@@ -4,6 +4,7 @@ A place is a path of member names, in which `*` stands for every element of a li
 """
 
 from collections.abc import Iterator, Mapping
+from functools import cache
 from typing import Any, Final
 
 Places = Mapping[str, tuple[str, ...]]
@@ -95,7 +96,9 @@ def files_in(body: Mapping[str, Any]) -> dict[str, str]:
 
 def ids_at(places: Places, endpoint: str, document: Any) -> dict[str, str]:
     """The texts at these places, each with the name of the top-level member that holds it."""
-    paths = [place.split(".") for place in places.get(api_of(endpoint), ())]
+    if not isinstance(document, dict):
+        return {}
+    paths = [path for path in _paths_of(places.get(api_of(endpoint), ())) if path[0] in document]
     return {found: path[0] for path in paths for found in _texts_at(document, path)}
 
 
@@ -107,6 +110,11 @@ def made_in(endpoint: str, document: Any) -> list[str]:
     return [*ids_at(MADE, endpoint, document), *_texts_at(written, ["*", "file_id"])]
 
 
+@cache
+def _paths_of(places: tuple[str, ...]) -> list[list[str]]:
+    return [place.split(".") for place in places]
+
+
 def _texts_at(document: Any, path: list[str]) -> Iterator[str]:
     return (value for value in _values_at(document, path) if isinstance(value, str) and value)
 
@@ -114,6 +122,8 @@ def _texts_at(document: Any, path: list[str]) -> Iterator[str]:
 def _values_at(document: Any, path: list[str]) -> list[Any]:
     values = [document]
     for name in path:
+        if not values:
+            break
         if name == "*":
             values = [each for value in values if isinstance(value, list) for each in value]
         else:

@@ -88,29 +88,23 @@ class Target:
     issuers: tuple[Issuer, ...] = field(init=False, repr=False)
     """Its names in the records of issued state, one for each of the provider's accounts."""
     needs_signed_calls: bool = field(init=False, repr=False)
+    name: str = field(init=False, repr=False)
+    dialect: Dialect = field(init=False, repr=False)
+    """The dialect of its conversations. At a cloud, that may depend on the model."""
+    traits: frozenset[Trait] = field(init=False, repr=False)
 
     def __post_init__(self) -> None:
         self.published = published_as(self.provider, self.model)
-        self.issuers = issuers_at(self.provider, self.published[1])
+        seller, model = self.published
+        self.name = f"{self.provider.name}/{self.model}"
+        self.dialect = dialect_of(self.provider.dialect, model)
+        self.traits = traits_of(model, seller)
+        self.issuers = issuers_at(self.provider, model)
         self.meaning = _digest_of(self.name, self.provider.meaning, *self.published)
-        self.needs_signed_calls = "demands_signatures" in self.traits and not described(self.published[0]).signs_calls
+        self.needs_signed_calls = "demands_signatures" in self.traits and not described(seller).signs_calls
         self.wire_format = wire_format_of(self.dialect)
         if self.tariff == Tariff():
             self.tariff = Tariff(self.price)
-
-    @property
-    def name(self) -> str:
-        return f"{self.provider.name}/{self.model}"
-
-    @property
-    def dialect(self) -> Dialect:
-        """The dialect of its conversations. At a cloud, that may depend on the model."""
-        return dialect_of(self.provider.dialect, self.published[1])
-
-    @property
-    def traits(self) -> frozenset[Trait]:
-        seller, model = self.published
-        return traits_of(model, seller)
 
     @property
     def is_healthy(self) -> bool:

@@ -68,6 +68,8 @@ class Owners:
             await self._run("DELETE FROM gateway.owners WHERE expires_at < %s", time.time())
 
     async def _run(self, query: str, *values: Any, ids: Collection[str] | None = None) -> Sequence[Any]:
+        if ids is not None and not ids:
+            return []
         with unavailable():
             return await self._table.run(query, *values, ids=ids)
 

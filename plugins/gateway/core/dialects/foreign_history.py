@@ -31,7 +31,8 @@ def for_claude(body: dict[str, Any], left_out: list[str] | None = None) -> dict[
     The names of the changes are added to `left_out`.
     """
     messages = body.get("messages") or ()
-    changed = [block for message in messages for block in blocks_of(message) if _own_block(block) is not block]
+    lists = [blocks for message in messages if type(blocks := message.get("content")) is list]
+    changed = [block for blocks in lists for block in blocks if _own_block(block) is not block]
     if not changed:
         return body
     if left_out is not None:

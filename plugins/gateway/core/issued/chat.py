@@ -30,8 +30,8 @@ def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[
 def carried_by(body: Mapping[str, Any]) -> Carried:
     """The values and the further members in a request."""
     carried = Carried()
-    for message in objects_in(body.get("messages")):
-        if message.get("role") != "assistant":
+    for message in body["messages"]:
+        if type(message) is not dict or message.get("role") != "assistant":
             continue
         if not OF_MESSAGES.issuperset(message):
             _add(carried, message, OF_MESSAGES)

@@ -18,7 +18,7 @@ def may_issue(data: bytes, request: Mapping[str, Any]) -> bool:
 
 def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[str]:
     """The values in an answer, or in one event of it. Some are empty."""
-    for message in objects_in([document, document.get("message")]):
+    for message in objects_in([document.get("message", document)]):
         yield from map(_value_of, objects_in(message.get("content")))
         yield text_at(message.get("container"), "id")
         if "thread" in request:
