@@ -53,7 +53,7 @@ OTHER_MODELS: Final = (
 )
 TRAITS: Final = (
     TraitRule(
-        models=r"gpt-([6-9]|1\d)",
+        models=r"gpt-(5\.[6-9]|[6-9]|1\d)",
         trait="no_chat_tools",
         source='Its 400 "Function tools with reasoning_effort are not supported"',
     ),

@@ -163,3 +163,8 @@ def test_the_guides_examples_add_a_provider_and_a_family_with_one_file_each(tmp_
         """https://api.acme.example/v1 {"messages":[],"max_tokens":8192} ['max_tokens', 'user']""",
         "quota True",
     ], run.stderr
+
+
+@pytest.mark.parametrize(("model", "has_trait"), [("gpt-5.2", False), ("gpt-5.6-luna", True), ("gpt-7", True)])
+def test_the_newer_gpts_take_tools_only_in_responses(model, has_trait):
+    assert ("no_chat_tools" in traits_of(model, "openai")) == has_trait
