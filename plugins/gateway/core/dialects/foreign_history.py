@@ -7,6 +7,7 @@ verify reasoning, and refuse the whole request if it is not their own.
 import re
 from typing import Any, Final
 
+from plugins.gateway.core.plain_chat import has_only_usual_members
 from plugins.gateway.core.tables import without_member
 from plugins.gateway.core.translation.chat_order import MEMBER
 from plugins.gateway.core.translation.conversation import is_bare_signature, unpack_signature
@@ -48,24 +49,9 @@ def for_claude(body: dict[str, Any], left_out: list[str] | None = None) -> dict[
 def for_chat(body: dict[str, Any]) -> dict[str, Any]:
     """A Chat Completions request without the member in which the gateway keeps a turn. The same object without one."""
     messages = body.get("messages")
-    if not isinstance(messages, list) or not _has_extra_content(messages) or not any(map(_has_order, messages)):
+    if not isinstance(messages, list) or has_only_usual_members(messages) or not any(map(_has_order, messages)):
         return body
     return body | {"messages": [_without_order(message) for message in messages]}
-
-
-def _has_extra_content(messages: list[Any]) -> bool:
-    """Few conversations have this member, and this loop finds that out without a call for each message."""
-    for message in messages:
-        if type(message) is not dict:
-            continue
-        if "extra_content" in message:
-            return True
-        if "tool_calls" not in message or type(message["tool_calls"]) is not list:
-            continue
-        for call in message["tool_calls"]:
-            if type(call) is dict and "extra_content" in call:
-                return True
-    return False
 
 
 def _has_order(holder: Any) -> bool:

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.issued.members import OF_CALLS, OF_MESSAGES, is_further
 from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, without
+from plugins.gateway.core.plain_chat import has_only_usual_members
 from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE
 
 _MARKS: Final = (b"signature", b"encrypted", b"redacted", b'"audio"')
@@ -30,14 +31,15 @@ def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[
 def carried_by(body: Mapping[str, Any]) -> Carried:
     """The values and the further members in a request."""
     carried = Carried()
-    for message in body["messages"]:
-        if type(message) is not dict or message.get("role") != "assistant":
+    if has_only_usual_members(body["messages"]):
+        return carried
+    for message in objects_in(body["messages"]):
+        if message.get("role") != "assistant":
             continue
         if not OF_MESSAGES.issuperset(message):
             _add(carried, message, OF_MESSAGES)
-        calls = message.get("tool_calls")
-        for call in calls if type(calls) is list else ():
-            if type(call) is dict and not OF_CALLS.issuperset(call):
+        for call in objects_in(message.get("tool_calls")):
+            if not OF_CALLS.issuperset(call):
                 _add(carried, call, OF_CALLS)
     return carried
 
