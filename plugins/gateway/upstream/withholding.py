@@ -25,7 +25,7 @@ from plugins.gateway.upstream.calls import AttemptFailed, Call
 from plugins.gateway.upstream.response import UpstreamResponse
 
 _Standing = Literal["own", "doubtful", "foreign"]
-_REFUSALS: Final = ("client_error", "invalid", "not_found")
+_REFUSALS: Final = ("client_error", "invalid", "not_found", "unsupported")
 """The causes of failures that state in the request may explain."""
 
 
@@ -120,7 +120,9 @@ async def ask_with_own_state(
 
 def _after_refusal(state: _Sorted, failed: AttemptFailed) -> Withheld | None:
     """What a second request lacks. None if the failure has nothing to do with state."""
-    failure, foreign, doubtful = failed.failure, state.foreign, state.doubtful
+    failure = failed.failure
+    foreign = state.foreign
+    doubtful = state.doubtful
     if not failure.status or failure.cause not in _REFUSALS:
         return None
     # A server that demands the thoughts of earlier turns names their member.

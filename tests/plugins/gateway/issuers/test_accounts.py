@@ -178,3 +178,12 @@ async def test_an_unlisted_server_that_demands_thoughts_gets_them(site):
         site.stand_ins.down = {"xai"}
         await conversation.go_on(house.http)
     assert "I will look." in json.dumps(site.stand_ins.turns[1].body)
+
+
+async def test_a_member_from_an_unseen_answer_is_left_out_after_a_refusal(site):
+    async with site.gateway("unlisted") as house:
+        conversation = Conversation("chat")
+        said = {"role": "assistant", "content": "At noon.", "reasoning_content": "Hm."}
+        conversation.turns += [said, {"role": "user", "content": "And tomorrow?"}]
+        assert "messages.reasoning_content" in await conversation.go_on(house.http)
+    assert len(site.stand_ins.refusals) == 1
