@@ -130,7 +130,7 @@ def _of_chat(service, body):
         for holder in (message, *calls):
             # Clients that assemble a stream keep the index of each call.
             for name in holder.keys() - _USUAL - {"index", *service.writes, *service.takes}:
-                yield f"the member {name} is unsupported"
+                yield f"property '{name}' is unsupported"
         if calls and service.like == "deepseek" and "reasoning_content" not in message:
             yield "reasoning_content must be passed back"
         if calls and "extra_content" in service.writes and "extra_content" not in calls[0]:

@@ -158,7 +158,7 @@ async def test_a_server_gets_its_own_members_back_and_the_clients_too(site):
         assert site.stand_ins.turns[-1].body["messages"][1].keys() >= {"reasoning", "trace"}
         conversation.turns[1]["partial"] = True
         await conversation.ask(house.http)
-    assert "the member partial is unsupported" in site.stand_ins.refusals[0]
+    assert "'partial' is unsupported" in site.stand_ins.refusals[0]
 
 
 async def test_thoughts_reach_a_server_under_the_name_that_it_writes(site):

@@ -55,6 +55,7 @@ class Anyone:
     """A target with a name."""
 
     provider = Provider("anyone", "openai", "")
+    wire_format = "openai"
 
 
 async def open_response(parts: list[bytes], reader: ChatReader) -> UpstreamResponse:
