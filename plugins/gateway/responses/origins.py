@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple
 
-from plugins.gateway.core.issued.members import REASONING
 from plugins.gateway.core.issued.values import Carried
+from plugins.gateway.core.model_rules import REASONING
 from plugins.gateway.providers.identity import Issuer, issuer_named
 from plugins.gateway.responses.issuers import Issuers
 

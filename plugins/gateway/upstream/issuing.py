@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from typing import Final
 
 from plugins.gateway.core.issued.apis import PLACES, Places
-from plugins.gateway.core.issued.members import CHAT_PATH, OF_CALLS, OF_GATEWAY, OF_MESSAGES
+from plugins.gateway.core.issued.members import CHAT_PATH, OF_GATEWAY
+from plugins.gateway.core.plain_chat import USUAL
 from plugins.gateway.core.reading import Seed, object_in
 from plugins.gateway.providers.identity import Issuer
 from plugins.gateway.responses.issuers import Issuers
 from plugins.gateway.upstream.calls import Attempt, Call
 
 _GATEWAY: Final = "gateway"
-_USUAL: Final = OF_MESSAGES | OF_CALLS
 
 
 @dataclass(slots=True)
@@ -46,7 +46,7 @@ class Issuing:
         if self.path != CHAT_PATH:
             if self.call.endpoint == "chat":
                 self.has_news |= self.issuers.note_members(_GATEWAY, OF_GATEWAY)
-        elif names := self.seed.members - _USUAL:
+        elif names := self.seed.members - USUAL:
             self.has_news |= self.issuers.note_members(self.issuer.server, frozenset(names))
         if not self.has_news:
             return False

@@ -12,8 +12,9 @@ from plugins.gateway.clock import now_ms
 from plugins.gateway.core.accepted import is_claude
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.issued.apis import PLACES
-from plugins.gateway.core.issued.members import CHAT_PATH, OF_ANSWERS, REASONING, remove_members
+from plugins.gateway.core.issued.members import CHAT_PATH, FROM_ANSWERS, remove_members
 from plugins.gateway.core.issued.values import Carried, Removal
+from plugins.gateway.core.model_rules import REASONING
 from plugins.gateway.core.needs import Need
 from plugins.gateway.core.providers import described
 from plugins.gateway.core.reading import Codec, Outgoing, reading_client_input
@@ -157,7 +158,7 @@ def _sort(call: Call, origins: Origins, target: Target, account: int) -> _Sorted
         # In other APIs than Chat Completions, the gateway itself would write the member.
         if origins.writers[name] or call.endpoint != "chat":
             foreign.members.add(name)
-        elif name in OF_ANSWERS:
+        elif name in FROM_ANSWERS:
             doubtful.members.add(name)
     return _Sorted(foreign, doubtful)
 

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from plugins.gateway.core.issued.members import OF_CALLS, OF_MESSAGES, is_further
+from plugins.gateway.core.issued.members import is_further
 from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, without
-from plugins.gateway.core.plain_chat import has_only_usual_members
+from plugins.gateway.core.plain_chat import OF_CALLS, OF_MESSAGES, has_only_usual_members
 from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE
 
 _MARKS: Final = (b"signature", b"encrypted", b"redacted", b'"audio"')

@@ -9,22 +9,15 @@ from typing import Any, Final
 import orjson
 
 from plugins.gateway.core.issued.values import objects_in
+from plugins.gateway.core.model_rules import CACHE_MARKERS, OF_ANSWERS, REASONING
 from plugins.gateway.core.reading import Outgoing
 from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE
 from plugins.gateway.core.usage import nested
 
 CHAT_PATH: Final = "/chat/completions"
-OF_MESSAGES: Final = frozenset(("role", "content", "name", "tool_calls"))
-OF_CALLS: Final = frozenset(("id", "type", "function", "custom"))
-REASONING: Final = ("reasoning_content", "reasoning")
 OF_GATEWAY: Final = frozenset(("reasoning_content", "annotations", "refusal"))
 """The members of an answer that the gateway has translated."""
-OF_ANSWERS: Final = frozenset(
-    (
-        *(*OF_GATEWAY, *REASONING, "reasoning_details", "extra_content", "executed_tools", "thinking_blocks"),
-        *("provider_specific_fields", "audio", "function_call", "index", "parsed", "parsed_arguments"),
-    )
-)
+FROM_ANSWERS: Final = frozenset((*OF_ANSWERS, *REASONING, "thinking_blocks", "function_call")).difference(CACHE_MARKERS)
 """The members that come from an answer, even if the gateway has not seen that answer."""
 _OF_CONVERSATION: Final = ("refusal", "audio", "function_call")
 """These say what the assistant did, unless they are null."""
