@@ -59,7 +59,10 @@ def api_of(endpoint: str) -> str:
 def touches_state(endpoint: str, body: Mapping[str, Any]) -> bool:
     """Whether a request can use or create state at a provider, apart from files."""
     if endpoint == "chat":
-        return "audio" in body or any(type(each) is dict and "audio" in each for each in body["messages"])
+        for each in body["messages"]:
+            if type(each) is dict and "audio" in each:
+                return True
+        return "audio" in body
     api = api_of(endpoint)
     if api != "messages":
         return api == "responses"

@@ -132,10 +132,11 @@ class Admission(Accounts):
             if not route.is_simulated:
                 self.check_spender(scope, headers)
             return route
-        members = [each for each in route.members if not each.allowed_as or key.may_use(each.allowed_as)]
-        if len(members) < len(route.members):
-            route = replace(route, members=tuple(members), cost_bounds={})
-        if not members or not key.may_use(name, route.name):
+        if route.has_restricted_members:
+            members = [each for each in route.members if not each.allowed_as or key.may_use(each.allowed_as)]
+            if len(members) < len(route.members):
+                route = replace(route, members=tuple(members), cost_bounds={})
+        if not route.members or not key.may_use(name, route.name):
             message = f"This key may not use the model {name[:200]!r}"
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:

@@ -242,6 +242,11 @@ class Route:
         return any(member.all_lacks if has_choice else member.lacks for member in self.members)
 
     @cached_property
+    def has_restricted_members(self) -> bool:
+        """Whether some keys may have to skip a member."""
+        return any(member.allowed_as for member in self.members)
+
+    @cached_property
     def is_simulated(self) -> bool:
         """Whether no request can reach a real provider."""
         return all(target.provider.is_simulated for target in self._all())

@@ -7,7 +7,7 @@ An attempt lasts until the first token of a stream, or the last byte of any othe
 import math
 import time
 from codecs import BOM_UTF8
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from dataclasses import replace
 from functools import lru_cache, partial
 from secrets import token_hex
@@ -48,6 +48,7 @@ from plugins.gateway.upstream.withholding import Withheld, ask_with_own_state, h
 
 ANSWER_BYTES_MAX: Final = 64 * 2**20
 """One answer, or one event of a stream: images come as base64 in one piece."""
+_Send = Callable[[Withheld | None], Awaitable[UpstreamResponse]]
 
 
 class Upstreams:
@@ -90,23 +91,12 @@ class Upstreams:
     def _ask(
         self, attempt: Attempt, call: Call, target: Target, codec: Codec, body: dict[str, Any]
     ) -> Awaitable[UpstreamResponse]:
+        ask: _Send = partial(self._send, attempt, call, target, codec, body)
+        if target.provider.vertex is not None:
+            ask = partial(_ask_vertex, ask, call, target)
         if call.origins is None:
-            return self._ask_without(attempt, call, target, codec, body, None)
-        ask = partial(self._ask_without, attempt, call, target, codec, body)
+            return ask(None)
         return ask_with_own_state(call, target, attempt.account, ask, partial(_outgoing, call, target, codec, body))
-
-    def _ask_without(
-        self,
-        attempt: Attempt,
-        call: Call,
-        target: Target,
-        codec: Codec,
-        body: dict[str, Any],
-        withheld: Withheld | None,
-    ) -> Awaitable[UpstreamResponse]:
-        if target.provider.vertex is None:
-            return self._send(attempt, call, target, codec, body, withheld)
-        return ask_vertex(partial(self._send, attempt, call, target, codec, body, withheld), call, target)
 
     async def _send(
         self,
@@ -185,6 +175,10 @@ class Upstreams:
                 is_retried = before_s in (call.client_timeout_s, timeout_s)
                 raise AttemptFailed(silent if is_retried else replace(silent, verdict="fallback")) from None
             raise AttemptFailed(failure_of(target.provider, error)) from None
+
+
+async def _ask_vertex(send: _Send, call: Call, target: Target, withheld: Withheld | None) -> UpstreamResponse:
+    return await ask_vertex(partial(send, withheld), call, target)
 
 
 def rehearse(call: Call, target: Target) -> None:

@@ -185,6 +185,8 @@ def bill_unused(telemetry: Telemetry, call: Call) -> None:
 
 def cost_so_far(call: Call) -> int:
     """What the call's finished attempts have cost, whether they are billed yet or not."""
+    if not call.unused:
+        return call.cost_nano_usd
     return call.cost_nano_usd + sum([_charge_of_unused(call, unused)[1] for unused in call.unused])
 
 

@@ -46,8 +46,8 @@ class Issuing:
         if self.path != CHAT_PATH:
             if self.call.endpoint == "chat":
                 self.has_news |= self.issuers.note_members(_GATEWAY, OF_GATEWAY)
-        elif names := self.seed.members - USUAL:
-            self.has_news |= self.issuers.note_members(self.issuer.server, frozenset(names))
+        elif not self.seed.members <= USUAL:
+            self.has_news |= self.issuers.note_members(self.issuer.server, frozenset(self.seed.members - USUAL))
         if not self.has_news:
             return False
         self.has_news = False

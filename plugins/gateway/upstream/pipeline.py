@@ -88,7 +88,13 @@ class Pipeline:
                 self.standbys.note_attempts(call, opened.target if opened else None)
 
     def _search(self, call: Call) -> Search:
+        self.retry_budget.deposit()
         route = call.route
+        if len(route.members) == 1 and not route.depends_on_needs:
+            # There is nothing to plan.
+            only = route.members[0].target
+            if only.codec(call.endpoint) is not None:
+                return Search(call, (only,), self._means)
         is_troubled = len(route.members) > 1 and not all(member.target.is_healthy for member in route.members)
         needs = needs_of(call.body) if route.depends_on_needs else frozenset()
         targets = plan(
@@ -106,7 +112,6 @@ class Pipeline:
         if call.is_repeat:
             # The client may have given up on a hung target, before that one was overdue.
             targets = sorted(targets, key=lambda target: target.breaker.failures > 0)
-        self.retry_budget.deposit()
         if len(targets) == 1 or self.nursery is None:
             return Search(call, targets, self._means)
         return Race(call, targets, self._means, self.nursery)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from plugins.gateway.core.issued.members import is_further
-from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, without
+from plugins.gateway.core.issued.values import NOTHING, Carried, Removal, objects_in, text_at, without
 from plugins.gateway.core.plain_chat import OF_CALLS, OF_MESSAGES, has_only_usual_members
 from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE
 
@@ -30,9 +30,9 @@ def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[
 
 def carried_by(body: Mapping[str, Any]) -> Carried:
     """The values and the further members in a request."""
-    carried = Carried()
     if has_only_usual_members(body["messages"]):
-        return carried
+        return NOTHING
+    carried = Carried()
     for message in objects_in(body["messages"]):
         if message.get("role") != "assistant":
             continue

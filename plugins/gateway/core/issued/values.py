@@ -2,7 +2,7 @@
 
 from collections.abc import Container
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Final
 
 
 @dataclass(slots=True)
@@ -24,6 +24,10 @@ class Carried:
             self.values.append(value)
         if value and is_vital:
             self.vital.append(value)
+
+
+NOTHING: Final = Carried()
+"""Shared by all requests that plainly carry nothing. Never add to it."""
 
 
 @dataclass(slots=True)
