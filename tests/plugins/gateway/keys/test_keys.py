@@ -10,6 +10,7 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.usage import Price, Usage, usage_of_anthropic, usage_of_gemini, usage_of_openai
 from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.providers.targets import Member, Route
 from plugins.gateway.simulated.faults import Fault
 from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.keys.kit import ask, code, make
@@ -147,7 +148,7 @@ def test_identify_compares_digests_and_never_keeps_the_key(tmp_path: Path) -> No
     admission = Admission({}, lambda scope: None, tmp_path / "mark")
     assert admission.identify({}).is_open
     key = Key("k", b"d", models=("gpt-*",))
-    route: Any = type("R", (), {"name": "mine/llama", "members": [type("M", (), {"allowed_as": ""})]})
+    route = Route("mine/llama", (Member(None),))
     with pytest.raises(ApiError, match="may not") as refused:
         admission.check(key, "llama", route, {}, {})
     assert refused.value.status == 403
