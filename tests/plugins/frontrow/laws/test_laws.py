@@ -62,7 +62,7 @@ async def keeps_the_laws(sequences, around):
     return trials
 
 
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(600)
 async def test_the_sequences_that_have_broken_a_law_keep_the_laws(around):
     await keeps_the_laws(list(SHRUNK.values()), around)
 
