@@ -117,12 +117,17 @@ from host.hookspecs import hookimpl as hookimpl
 from host.hookspecs import plugin_hookspec as _plugin_hookspec
 
 if TYPE_CHECKING:
+    from host.base.tls.contexts import tls_context as tls_context
+    from host.base.tls.failures import HandshakeLog as HandshakeLog
+    from host.base.tls.failures import handshake_failure as handshake_failure
+    from host.base.tls.renewal import MutualTls as MutualTls
     from host.http.client.body import Reply as Reply
     from host.http.client.clocks import Clocks as Clocks
     from host.http.client.clocks import Timer as Timer
     from host.http.client.clocks import clock_of as clock_of
     from host.http.client.pool import PoolLimits as PoolLimits
     from host.http.client.request import RequestTemplate as RequestTemplate
+    from host.http.client.tls import https_context as https_context
     from host.http.client.transport import TrioTransport as TrioTransport
     from host.http.client.transport import open_client as open_client
     from host.http.guards.client_limiter import ClientLimiter as ClientLimiter
@@ -158,7 +163,9 @@ _LATE = {
     "Clocks": ".http.client.clocks",
     "ClientLimiter": ".http.guards.client_limiter",
     "GuessLimiter": ".http.guards.guess_limiter",
+    "HandshakeLog": ".base.tls.failures",
     "KeptDocument": ".http.pages.cached_document",
+    "MutualTls": ".base.tls.renewal",
     "PoolLimits": ".http.client.pool",
     "Postgres": ".services.postgres",
     "PubSubMessage": ".services.redis.pubsub",
@@ -171,6 +178,8 @@ _LATE = {
     "Turns": ".http.guards.turns",
     "client_in": ".http.guards.client_limiter",
     "clock_of": ".http.client.clocks",
+    "handshake_failure": ".base.tls.failures",
+    "https_context": ".http.client.tls",
     "is_redis_installed": ".services.embedded.binaries",
     "open_client": ".http.client.transport",
     "run_embedded_redis": ".services.embedded.redis",
@@ -178,6 +187,7 @@ _LATE = {
     "UnaryCall": ".http.server.native.http2_unary",
     "read_authority": ".http.server.client_certificates",
     "serve": ".http.server.serve",
+    "tls_context": ".base.tls.contexts",
 }
 
 hookspec = _plugin_hookspec

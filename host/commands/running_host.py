@@ -1,9 +1,9 @@
 """Connects commands to the running host, as its administrator."""
 
-import ssl
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Any
 
+from host.base.tls.contexts import tls_context
 from host.config.settings import Settings
 from host.http.server.engine import EVERY_ADDRESS
 
@@ -21,10 +21,7 @@ def open_host_client(settings: Settings, **options: Any) -> "httpx.AsyncClient":
         options.setdefault("headers", {"authorization": f"Bearer {token.reveal()}"})
     if server.certfile is not None:
         # It names the site, and this machine is asked: so the very certificate is expected, whatever it names.
-        context = ssl.create_default_context(cafile=server.certfile)
-        context.check_hostname = False
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-        options["verify"] = context
+        options["verify"] = tls_context(checks="authority", authority=server.certfile)
     scheme = "http" if server.certfile is None else "https"
     if server.host.startswith("unix:"):
         return open_client(base_url=f"{scheme}://localhost", uds=server.host.removeprefix("unix:"), **options)

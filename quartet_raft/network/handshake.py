@@ -20,6 +20,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from quartet_raft.core.identity import Founder, Founders, Group, is_same_group
 from quartet_raft.digests import Digest
+from quartet_raft.network.tls import tls_failure
 from quartet_raft.network.wire import Frames, WireError, framed
 
 MAGIC: Final = b"QRAFT2"
@@ -207,14 +208,15 @@ async def call(stream: trio.abc.Stream, greeting: Greeting, secret: bytes) -> We
         OldPeer: the other side speaks the first release's protocol.
         Refused: it gives a reason why not.
         WireError: it does not know the secret, belongs to another group, or speaks something else.
-        trio.BrokenResourceError, trio.EndOfChannel: the connection broke.
+        trio.BrokenResourceError, trio.EndOfChannel: the connection broke. A `TlsFailed` says why.
     """
     frames = Frames()
     try:
         await stream.send_all(encode_record(greeting.model_copy(update={"version": VERSION})))
         payloads = await next_payload(stream, frames)
-    except (trio.EndOfChannel, trio.BrokenResourceError):
-        raise OldPeer("the other side ended the connection at the greeting") from None
+    except (trio.EndOfChannel, trio.BrokenResourceError) as error:
+        # Since TLS 1.3, a caller learns only now that its certificate is refused.
+        raise tls_failure(error, "client") or OldPeer("the other side ended the connection at the greeting") from None
     challenge = decode_record(payloads[0], Challenge)
     if not hmac.compare_digest(challenge.proof, proof_of(secret, "answerer", greeting.nonce, challenge.nonce)):
         raise WireError("the other side has another secret: all nodes need the same --secret-file")

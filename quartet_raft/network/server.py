@@ -20,6 +20,7 @@ from quartet_raft.network.handshake import (
     encode_record,
     next_payload,
 )
+from quartet_raft.network.tls import Answerer
 from quartet_raft.network.transport import TcpTransport, receive_some
 from quartet_raft.network.wire import (
     Frames,
@@ -82,7 +83,7 @@ class Server:
         self._number = number
         self._log = log
         self._secret = secret
-        self._tls = tls
+        self._answerer = None if tls is None else Answerer(tls, log)
         self._complaints: dict[str, float] = {}
         self._connections: dict[trio.CancelScope, int] = {}
         """Each with the member that calls as a peer, or 0."""
@@ -108,11 +109,11 @@ class Server:
             scope.cancel(reason="all callers must identify themselves again")
 
     async def _serve(self, stream: trio.abc.Stream, scope: trio.CancelScope) -> None:
-        if self._tls is not None:
-            stream = trio.SSLStream(stream, self._tls, server_side=True, https_compatible=True)
         frames = Frames()
         try:
             with trio.fail_after(HELLO_TIMEOUT_S):
+                if self._answerer is not None:
+                    stream = await self._answerer.shake_hands(stream)
                 payloads = await next_payload(stream, frames)
                 kind, sender, greeting = await self._greeted(stream, frames, payloads.pop(0))
             runner = self._host.runner
@@ -123,11 +124,8 @@ class Server:
                 await _ClientConnection(runner, stream, self._host.transport).serve(frames, payloads)
         except* (WireError, Malformed) as errors:
             self._complain(str(errors.exceptions[0]))
-        except* (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError) as errors:
-            cause = errors.exceptions[0].__cause__
-            has_left = isinstance(cause, ssl.SSLEOFError | ssl.SSLSyscallError | ssl.SSLZeroReturnError)
-            if isinstance(cause, ssl.SSLError) and not has_left:
-                self._complain(f"TLS failed ({cause}): every node needs a certificate signed by the same --tls-ca")
+        except* (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError):
+            pass
 
     async def _greeted(
         self, stream: trio.abc.Stream, frames: Frames, payload: bytes
@@ -150,7 +148,7 @@ class Server:
 
     def _accept_legacy_client(self, payload: bytes) -> None:
         hello = decode_hello(payload)
-        if self._secret or self._tls is not None:
+        if self._secret or self._answerer is not None:
             raise WireError("a node or client of the first release cannot connect where a secret or TLS is asked for")
         if hello.to != self._number:
             raise WireError(f"node {hello.sender} looks for node {hello.to}, this is node {self._number}")

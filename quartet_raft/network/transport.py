@@ -21,6 +21,7 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.core.messages import AppendEntries, InstallSnapshot, Message
 from quartet_raft.network.directory import parse_address
 from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call
+from quartet_raft.network.tls import TlsFailed, shake_hands
 from quartet_raft.network.wire import WireError, framed
 
 BUFFER_BYTES_MAX: Final = 16 * 1024 * 1024
@@ -73,13 +74,11 @@ async def connect(address: str, tls: ssl.SSLContext | None) -> trio.abc.Stream:
     with trio.fail_after(CONNECT_TIMEOUT_S):
         stream: trio.abc.Stream = await trio.open_tcp_stream(*where)
         if tls is not None:
-            encrypted = trio.SSLStream(stream, tls, server_hostname=where.host, https_compatible=True)
             try:
-                await encrypted.do_handshake()
+                return await shake_hands(stream, tls, where.host)
             except BaseException:
                 await trio.aclose_forcefully(stream)
                 raise
-            stream = encrypted
     return stream
 
 
@@ -241,6 +240,9 @@ class TcpTransport:
         """Connect, and send until the connection ends. Says whether there was one."""
         try:
             stream = await connect(peer.address, self._tls)
+        except TlsFailed as error:
+            self._complain(number, peer, error)
+            return False
         except BROKEN:
             return False
         try:
@@ -251,7 +253,7 @@ class TcpTransport:
         except OldPeer:
             # A node that is dying also hangs up, so this is no reason for a complaint.
             return False
-        except WireError as error:
+        except (WireError, TlsFailed) as error:
             self._complain(number, peer, error)
             return False
         except BROKEN:
@@ -269,7 +271,7 @@ class TcpTransport:
         self._welcomed(number, welcome)
         peer.is_connected = True
 
-    def _complain(self, number: int, peer: _Peer, error: WireError) -> None:
+    def _complain(self, number: int, peer: _Peer, error: WireError | TlsFailed) -> None:
         """Say once, until it changes, why a node is not talked to."""
         if isinstance(error, Refused) and error.welcome.is_removed:
             self._removed(str(error))

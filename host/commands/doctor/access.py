@@ -8,11 +8,12 @@ from pathlib import Path
 from typing import Final
 
 from host.base.errors import HostError
+from host.base.tls.renewal import chain_expiry
 from host.commands.doctor import enabled_plugins, front_door
 from host.commands.doctor.findings import Finding
 from host.config.settings import Settings
 from host.http.guards.administrator import UNGUESSABLE_CHARS
-from host.http.server.certificates import TLS, chain_expiry
+from host.http.server.certificates import TLS
 from host.http.server.engine import bind
 
 # Those who renew certificates do so a month before the end: what is left with less was forgotten.

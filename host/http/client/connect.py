@@ -9,6 +9,7 @@ import httpx
 import trio
 
 from host.http.client.plain_wire import LOST, PlainWire, reason_of
+from host.http.client.tls import https_context
 from host.http.client.watched_tls_wire import WatchedTlsWire
 from host.http.watched_socket import SocketWatch
 
@@ -115,7 +116,7 @@ class Connector:
     def _tls_context(self) -> ssl.SSLContext:
         # Made when first needed: loading the roots takes tens of milliseconds, and most clients here stay on loopback.
         if self._context is None:
-            self._context = httpx.create_ssl_context(verify=self.verify, cert=self.cert, trust_env=self.trust_env)
+            self._context = https_context(self.verify, self.cert, trust_env=self.trust_env)
         # Each time, as a context given by the caller may serve a transport that offers HTTP/2 too.
         self._context.set_alpn_protocols(["http/1.1"])
         return self._context

@@ -28,6 +28,7 @@ from host.http.client.connect import Connect, Connector, Origin, SocketOption
 from host.http.client.connection import Connection
 from host.http.client.pool import Pool, PoolLimits
 from host.http.client.request import EncodedRequest, RequestTemplate, encode, origin_of
+from host.http.client.tls import https_context
 from host.http.watched_socket import SocketWatch
 
 __all__ = ["DEFAULT_CLOCKS", "ClientStatistics", "Clocks", "PoolLimits", "TrioTransport", "clock_of", "open_client"]
@@ -221,6 +222,17 @@ class TrioTransport(httpx.AsyncBaseTransport):
         await connection.open(self._connector, timer)
 
 
+def _with_context(given: str | httpx.Proxy, trust_env: bool) -> httpx.Proxy:
+    """httpx would build its own context for the connection to an https:// proxy."""
+    proxy = given if isinstance(given, httpx.Proxy) else httpx.Proxy(given)
+    if proxy.url.scheme != "https" or proxy.ssl_context is not None:
+        return proxy
+    # As in httpx, the operating system's authorities count for a proxy, too.
+    context = https_context(trust_env=trust_env)
+    context.load_default_certs()
+    return httpx.Proxy(proxy.url, ssl_context=context, auth=proxy.auth, headers=proxy.headers)
+
+
 def open_client(
     *,
     limits: PoolLimits | None = None,
@@ -245,11 +257,12 @@ def open_client(
     `httpx.AsyncClient`. A `timeout` given there or to a request tightens `clocks`.
     """
     limits = limits or PoolLimits()
+    if proxy is not None:
+        proxy = _with_context(proxy, trust_env)
 
     def others(**more: Any) -> httpx.AsyncHTTPTransport:
         return httpx.AsyncHTTPTransport(
-            verify=verify,
-            cert=cert,
+            verify=https_context(verify, cert, trust_env=trust_env),
             trust_env=trust_env,
             local_address=local_address,
             limits=httpx.Limits(

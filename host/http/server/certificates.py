@@ -11,18 +11,11 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import structlog
-import trio
-
 from host.base.errors import HostError
+from host.base.tls.contexts import tls_context
+from host.base.tls.failures import HandshakeLog
+from host.base.tls.renewal import Renewal, chain_expiry, note_expiry
 from host.http.server.client_certificates import CheckingListener, read_authority
-
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
-
-# How often the files are looked at.
-LOOK_S = 10.0
-# With TLS 1.2, HTTP/2 takes no others (RFC 9113 §9.2.2); those of TLS 1.3 are all good.
-_CIPHERS = "ECDHE+AESGCM:ECDHE+CHACHA20"
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +26,7 @@ class TLS:
     `expiries` is kept up to date by the engine that serves them. It has, for each `certfile`, the earliest expiry in
     the chain that clients get now, in Unix seconds.
     With `client_ca`, every client must show a certificate of an authority in that file, whichever name it asks for.
+    `expiries` then has that file too.
     """
 
     certfile: Path
@@ -40,7 +34,7 @@ class TLS:
     keyfile_password: str | None = None
     others: tuple["TLS", ...] = ()
     client_ca: Path | None = field(default=None, kw_only=True)
-    expiries: dict[Path, float] = field(default_factory=dict, init=False, compare=False, repr=False)
+    expiries: dict[Path, float] = field(default_factory=dict, kw_only=True, compare=False, repr=False)
 
     def check(self) -> None:
         """Raise `HostError` when some of the files cannot be read or do not belong together."""
@@ -54,30 +48,24 @@ class Certificates:
     def __init__(self, tls: TLS, protocols: Sequence[str]) -> None:
         self._tls = tls
         self._protocols = protocols
-        self._seen = self._signature()
-        self.context = _load(tls, protocols, ssl.SSLContext if tls.client_ca is None else CheckingListener)
+        files = [path for one in (tls, *tls.others) for path in (one.certfile, one.keyfile)]
+        if tls.client_ca is not None:
+            files.append(tls.client_ca)
+        self._renewal = Renewal(files, self._load_all)
+        self._load_all()
+        self.context = _load(tls, protocols) if tls.client_ca is None else CheckingListener(ssl.PROTOCOL_TLS_SERVER)
         """For every handshake of a listener. `protocols` are offered by ALPN, the most wanted first."""
         self.context.sni_callback = self._choose
-        self._default, self._by_name = self._load_all()
+        self.refusals = HandshakeLog(is_per_address=tls.client_ca is not None)
+        """The listener notes its failed handshakes here."""
 
     def renew(self) -> None:
         """Use files that have changed. If they cannot be used, log it once and keep the old certificates."""
-        signature = self._signature()
-        if signature == self._seen:
-            return
-        self._seen = signature
-        try:
-            self._default, self._by_name = self._load_all()
-            log.info("renewed certificates are used from now on", names=sorted(self._by_name))
-        except HostError as error:
-            # A program that renews writes one file after the other.
-            log.warning("the certificates have changed and cannot be used; the old ones still are", reason=str(error))
+        self._renewal.renew()
 
     async def run_renewals(self) -> None:
         """Look for renewed files, for ever."""
-        while True:
-            await trio.sleep(LOOK_S)
-            self.renew()
+        await self._renewal.run()
 
     def _choose(self, connection: ssl.SSLObject | ssl.SSLSocket, name: str | None, _: ssl.SSLContext) -> None:
         """OpenSSL's to call, in every handshake."""
@@ -85,44 +73,39 @@ class Certificates:
         found = self._by_name.get(name) or self._by_name.get(f"*.{name.partition('.')[2]}")
         connection.context = found or self._default
 
-    def _load_all(self) -> tuple[ssl.SSLContext, dict[str, ssl.SSLContext]]:
+    def _load_all(self) -> None:
         by_name: dict[str, ssl.SSLContext] = {}
         expiries: dict[Path, float] = {}
         authority = None if self._tls.client_ca is None else read_authority(self._tls.client_ca)
         for one in (self._tls, *self._tls.others):
-            context = _load(one, self._protocols)
-            if authority is not None:
-                context.load_verify_locations(cadata=authority)
+            context = _load(one, self._protocols, authority)
             for name in _names(one.certfile):
                 by_name.setdefault(name, context)
             expiries[one.certfile] = chain_expiry(one.certfile)
             if one is self._tls:
                 default = context
         self._tls.expiries.update(expiries)
-        return default, by_name
-
-    def _signature(self) -> list[tuple[int, ...]]:
-        """A signature per file that changes with its content; a missing file has none."""
-        paths = [path for one in (self._tls, *self._tls.others) for path in (one.certfile, one.keyfile)]
         if self._tls.client_ca is not None:
-            paths.append(self._tls.client_ca)
-        return [_stamp(path) for path in paths]
+            note_expiry(self._tls.expiries, self._tls.client_ca)
+        self._default = default
+        self._by_name = by_name
 
 
-def _load(tls: TLS, protocols: Iterable[str], kind: type[ssl.SSLContext] = ssl.SSLContext) -> ssl.SSLContext:
-    context = kind(ssl.PROTOCOL_TLS_SERVER)
-    context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.options |= ssl.OP_NO_RENEGOTIATION
-    context.set_ciphers(_CIPHERS)
-    context.set_alpn_protocols(list(protocols))
+def _load(tls: TLS, protocols: Iterable[str], authority: str | None = None) -> ssl.SSLContext:
     try:
-        # A function, since without a password OpenSSL would ask the terminal.
-        context.load_cert_chain(tls.certfile, tls.keyfile, lambda: tls.keyfile_password or "")
+        return tls_context(
+            "server",
+            checks="nothing" if authority is None else "authority",
+            authority_pem=authority,
+            certfile=tls.certfile,
+            keyfile=tls.keyfile,
+            password=tls.keyfile_password,
+            protocols=protocols,
+        )
     except (OSError, ValueError) as error:
         raise HostError(
             f"the certificate {tls.certfile} cannot be used: {error} — check server.certfile, keyfile"
         ) from error
-    return context
 
 
 def _names(certfile: Path) -> list[str]:
@@ -138,27 +121,3 @@ def _names(certfile: Path) -> list[str]:
     except (OSError, ValueError) as error:
         raise HostError(f"the names of the certificate {certfile} cannot be read: {error}") from error
     return [name.lower() for name in names]
-
-
-def chain_expiry(certfile: Path) -> float:
-    """The earliest expiry in the chain, in Unix seconds. Raises `HostError` when the file cannot be read."""
-    from cryptography import x509
-
-    try:
-        text = certfile.read_bytes()
-        try:
-            chain = x509.load_pem_x509_certificates(text)
-        except ValueError:
-            # OpenSSL serves some intermediate certificates that this stricter parser refuses.
-            chain = [x509.load_pem_x509_certificate(text)]
-    except (OSError, ValueError) as error:
-        raise HostError(f"the dates of the certificate {certfile} cannot be read: {error}") from error
-    return min(certificate.not_valid_after_utc for certificate in chain).timestamp()
-
-
-def _stamp(path: Path) -> tuple[int, ...]:
-    try:
-        found = path.stat()
-    except OSError:
-        return ()
-    return found.st_mtime_ns, found.st_ctime_ns, found.st_size, found.st_ino

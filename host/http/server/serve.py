@@ -29,6 +29,7 @@ async def serve(
     certfile: Path | None = None,
     keyfile: Path | None = None,
     client_ca: Path | None = None,
+    expiries: dict[Path, float] | None = None,
     connections_max: int | None = None,
     grpc: bool = False,
     unary: UnaryRouter | None = None,
@@ -45,6 +46,7 @@ async def serve(
     With `certfile`, it speaks TLS and picks up renewed files. `keyfile` has the private key, unless `certfile` has it.
     Raises HostError if they cannot be used. With `client_ca` too, the handshake refuses each client without a
     certificate of an authority in that file. The log names each refused address and reason once.
+    `expiries` gets the earliest expiry in each of these two files, in Unix seconds, also after a renewal.
 
     `connections_max` replaces the default limit on open connections.
 
@@ -60,7 +62,8 @@ async def serve(
     """
     if client_ca is not None and certfile is None:
         raise HostError("client_ca needs TLS: give certfile too")
-    tls = None if certfile is None else TLS(certfile, keyfile or certfile, client_ca=client_ca)
+    expiries = {} if expiries is None else expiries
+    tls = None if certfile is None else TLS(certfile, keyfile or certfile, client_ca=client_ca, expiries=expiries)
     engine = NativeEngine(tls=tls, serves_grpc=grpc, is_ready=is_ready, unary=unary)
     limits = Limits(http2_streams_max=_GRPC_STREAMS_MAX) if grpc else Limits()
     if connections_max is not None:

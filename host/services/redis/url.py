@@ -16,6 +16,7 @@ from typing import Final
 from urllib.parse import SplitResult, parse_qs, quote, unquote, urlsplit
 
 from host.base.errors import HostError
+from host.base.tls.contexts import Checks, tls_context
 
 PORT_DEFAULT = 6379
 SENTINEL_PORT_DEFAULT: Final = 26379
@@ -87,13 +88,8 @@ class RedisAddress:
         Raises:
             OSError: a file cannot be read, or is no PEM (`ssl.SSLError` is an OSError).
         """
-        context = ssl.create_default_context(cafile=self.ca_certs)
-        if not self.verifies_peer:
-            context.check_hostname = False
-            context.verify_mode = ssl.CERT_NONE
-        if self.certfile is not None:
-            context.load_cert_chain(self.certfile, self.keyfile)
-        return context
+        checks: Checks = "name" if self.verifies_peer else "nothing"
+        return tls_context(checks=checks, authority=self.ca_certs, certfile=self.certfile, keyfile=self.keyfile)
 
 
 def parse_redis_url(url: str) -> RedisAddress:

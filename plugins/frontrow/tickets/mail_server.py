@@ -1,12 +1,12 @@
 """Hands one e-mail to the mail server. It blocks, so call it in a thread."""
 
 import smtplib
-import ssl
 from base64 import b64encode
 from contextlib import closing, suppress
 from email.message import EmailMessage
 from typing import Any, Final
 
+from host.api import tls_context
 from plugins.frontrow.settings import Settings
 
 STEP_S_MAX: Final = 300.0
@@ -52,7 +52,7 @@ def deliver(written: EmailMessage, settings: Settings, tries: int = 1, receipt_s
     """
     host, _, port = settings.mail_server.rpartition(":")
     timeout_s = min(settings.mail_timeout * 2 ** min(tries - 1, 20), STEP_S_MAX)
-    tls: dict[str, Any] = {"context": ssl.create_default_context()} if settings.mail_security == "tls" else {}
+    tls: dict[str, Any] = {"context": tls_context()} if settings.mail_security == "tls" else {}
     try:
         server = (_TlsClient if tls else _Client)(host.strip("[]"), int(port), timeout=timeout_s, **tls)
     except (ValueError, OverflowError) as error:
@@ -60,7 +60,7 @@ def deliver(written: EmailMessage, settings: Settings, tries: int = 1, receipt_s
     server.receipt_s = receipt_s
     with closing(server):
         if settings.mail_security == "starttls":
-            server.starttls(context=ssl.create_default_context())
+            server.starttls(context=tls_context())
         if settings.mail_username and settings.mail_password is not None:
             server.sign_in(settings.mail_username, settings.mail_password.reveal())
         server.ehlo_or_helo_if_needed()

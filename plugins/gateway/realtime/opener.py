@@ -5,12 +5,11 @@ from functools import cache
 from typing import Final
 from urllib.parse import urlencode, urlsplit
 
-import httpx
 import trio
 from trio_websocket import ConnectionRejected, HandshakeError, WebSocketConnection, wrap_client_stream
 from wsproto.utilities import LocalProtocolError
 
-from host.api import first_error
+from host.api import first_error, https_context
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock, failure_of_connection
 from plugins.gateway.core.list_headers import merged
@@ -41,7 +40,7 @@ class SessionOpener:
         self._connect = connect
         self._connect_s = connect_s
         self._on_failure = on_failure
-        self._tls = cache(httpx.create_ssl_context)
+        self._tls = cache(https_context)
 
     async def open(
         self,

@@ -1,7 +1,6 @@
 """`quartet raft backup`, `restore` and `import`."""
 
 import os
-import ssl
 import sys
 import tempfile
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
@@ -12,7 +11,7 @@ from typing import Final
 import httpx
 import trio
 
-from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder
+from host.api import Command, HostError, PluginContext, print_result, sync_file, sync_folder, tls_context
 from plugins.raft.process.client_tls import explain_handshake, explain_refusal, is_https, show_certificate
 from plugins.raft.process.command import peers_of, url_of, users_of
 from plugins.raft.process.member_commands import (
@@ -162,7 +161,8 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
     from plugins.raft.process.etcd.copying import import_etcd, is_quartet_node  # only this command needs it
 
     url = given.url if "://" in given.url else f"{'https' if given.cacert or given.cert else 'http'}://{given.url}"
-    trust, login = given.cacert or ssl.create_default_context(), next(iter(given.users_file.items()), None)
+    trust = given.cacert or tls_context(logs_failures=False)
+    login = next(iter(given.users_file.items()), None)
     if not show_certificate(trust, given, url):
         return 2
     try:

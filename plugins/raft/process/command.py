@@ -4,7 +4,6 @@ import gc
 import json
 import os
 import signal
-import ssl
 import sys
 import threading
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
@@ -28,6 +27,7 @@ STOP_TIMEOUT_S: Final = 5.0
 """How long a node waits for its disk after a signal. It has acknowledged only what is durable, so it may leave."""
 
 if TYPE_CHECKING:
+    from host.api import MutualTls
     from plugins.raft.process.client_port import ClientPort
     from plugins.raft.process.node import NodeOptions, NodeProcess
     from quartet_raft.core.store import Limits
@@ -161,34 +161,28 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.epilog = _EXAMPLE
 
 
-def _tls(given: Namespace) -> tuple[ssl.SSLContext | None, ssl.SSLContext | None]:
-    """The contexts for answering and for calling. Raises ValueError, OSError."""
+def _peer_tls(given: Namespace) -> "MutualTls | None":
+    """The TLS between nodes, if any. Raises ValueError, HostError."""
+    from host.api import MutualTls  # only a node needs it
+
     files = (given.tls_cert, given.tls_key, given.tls_ca)
     if not any(files):
-        return None, None
+        return None
     if not all(files):
         raise ValueError("--tls-cert, --tls-key and --tls-ca come together")
-    contexts = []
-    for purpose in (ssl.Purpose.CLIENT_AUTH, ssl.Purpose.SERVER_AUTH):
-        context = ssl.create_default_context(purpose, cafile=given.tls_ca)
-        context.load_cert_chain(given.tls_cert, given.tls_key)
-        # Each side must have a certificate of the group's own authority; addresses may change, and are not in it.
-        context.check_hostname = False
-        context.verify_mode = ssl.CERT_REQUIRED
-        contexts.append(context)
-    return contexts[0], contexts[1]
+    return MutualTls(given.tls_cert, given.tls_key, given.tls_ca)
 
 
 def _client_port(given: Namespace) -> "ClientPort":
     """The options of the client port. Raises ValueError, OSError."""
-    from plugins.raft.process.client_port import ClientPort  # as above
+    from host.api import tls_context  # as above
+    from plugins.raft.process.client_port import ClientPort
     from plugins.raft.process.login import TOKEN_TTL_S
 
     if bool(given.http_cert) != bool(given.http_key):
         raise ValueError("they come together")
     if given.http_cert:
-        # A function, because without a password OpenSSL would ask the terminal.
-        ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(given.http_cert, given.http_key, lambda: "")
+        tls_context("server", certfile=given.http_cert, keyfile=given.http_key)
     token_ttl_s = given.token_ttl_s or TOKEN_TTL_S
     return ClientPort(
         given.http_cert, given.http_key, given.users_file, token_ttl_s, given.http_client_ca, given.probes_http
@@ -233,10 +227,10 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         http_url = f"{'https' if arguments.http_cert else 'http'}://{http_url}"
     if http_url and not http_url.lower().startswith(("http://", "https://")):
         problems.append(f"--http-url {http_url} must begin with http:// or https://")
-    tls_server = tls_client = None
+    peer_tls = None
     try:
-        tls_server, tls_client = _tls(arguments)
-    except (ValueError, OSError) as error:
+        peer_tls = _peer_tls(arguments)
+    except (ValueError, HostError) as error:
         problems.append(f"TLS cannot be used: {error}")
     try:
         port = _client_port(arguments)
@@ -259,20 +253,24 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         listen=arguments.listen,
         http_url=http_url,
         secret=arguments.secret_file,
-        tls_server=tls_server,
-        tls_client=tls_client,
+        tls_server=peer_tls.server if peer_tls else None,
+        tls_client=peer_tls.client if peer_tls else None,
         snapshot_bytes=arguments.snapshot_bytes or SNAPSHOT_BYTES,
     )
-    if (port.users or port.client_ca) and not options.secret and tls_server is None:
+    if (port.users or port.client_ca) and not options.secret and peer_tls is None:
         needed = "a login" if port.users else "a certificate"
         ctx.log.warning(f"clients need {needed}, but the peer port is open to anybody: set --secret-file")
     usual = Limits()
     limits = Limits(arguments.quota_bytes or usual.quota_bytes, arguments.history_bytes or usual.history_bytes)
-    return await run_node(options, ctx, port, limits)
+    return await run_node(options, ctx, port, limits, peer_tls)
 
 
 async def run_node(
-    options: "NodeOptions", ctx: PluginContext, port: "ClientPort | None" = None, limits: "Limits | None" = None
+    options: "NodeOptions",
+    ctx: PluginContext,
+    port: "ClientPort | None" = None,
+    limits: "Limits | None" = None,
+    peer_tls: "MutualTls | None" = None,
 ) -> int:
     """Run a node until a signal arrives. On a fatal error, report the reason and exit with code 1.
 
@@ -281,7 +279,7 @@ async def run_node(
     from plugins.raft.process.node import NodeProcess  # as above
     from quartet_raft.network.folder import NodeRemoved
 
-    process = NodeProcess(options, ctx.log.warning, port, limits)
+    process = NodeProcess(options, ctx.log.warning, port, limits, peer_tls)
     gc.set_threshold(*GC_THRESHOLDS)
     gc.freeze()  # Later collections skip the program's own objects, which are most of all.
     failure: BaseException | None = None

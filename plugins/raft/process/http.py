@@ -166,14 +166,14 @@ def make_app(
     return router
 
 
-def waiting_app(number: int, reason: Callable[[], str] = str) -> Router:
+def waiting_app(number: int, reason: Callable[[], str] = str, collectors: Sequence[Collector] = ()) -> Router:
     """The app of a node that does not run yet: it waits for others, or reads its disk. `reason` may say more."""
     router = Router()
 
     def problem() -> str:
         return f"node {number} has not started yet" + (f": {why}" if (why := reason()) else "")
 
-    add_waiting_probes(router, number, problem)
+    add_waiting_probes(router, number, problem, collectors)
 
     @router.get("/status")
     async def status(request: Request) -> Response:

@@ -11,7 +11,7 @@ from typing import Any, Final
 import httpx
 import trio
 
-from host.api import Command, PluginContext, open_client, print_result
+from host.api import Command, PluginContext, https_context, open_client, print_result, tls_context
 from plugins.raft.process.client_tls import explain_refusal, show_certificate
 from plugins.raft.process.command import address, secret_of, url_of, users_of
 from quartet_raft.core.store.history import BUMP
@@ -34,9 +34,9 @@ def number(text: str) -> int:
 
 
 def authority_of(text: str) -> ssl.SSLContext:
-    """A context that trusts the certificates in a file."""
+    """A context that trusts the certificates in a file. It logs no failure, because the command prints it."""
     try:
-        return ssl.create_default_context(cafile=text)
+        return tls_context(authority=text, logs_failures=False)
     except OSError as error:
         raise ArgumentTypeError(f"{text} cannot be used as a certificate authority: {error}") from None
 
@@ -54,9 +54,7 @@ def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> No
 
 def load_certificate(given: Namespace) -> bool:
     """Make `open_node_client` show `--cert`. Returns False after it has printed an error."""
-    if not given.cert and not given.key:
-        return True
-    given.http_ca = given.http_ca or httpx.create_ssl_context()
+    given.http_ca = given.http_ca or https_context(logs_failures=False)
     return show_certificate(given.http_ca, given, given.url)
 
 

@@ -1,8 +1,9 @@
 """`/metrics` of one node, for Prometheus."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
 
-from prometheus_client import CollectorRegistry, generate_latest
+from prometheus_client import CollectorRegistry, ProcessCollector, generate_latest
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
@@ -89,6 +90,26 @@ class _Node(Collector):
         yield behind
 
 
+class CertificateExpiries(Collector):
+    """When the certificates in use expire. The metric has the name of the host's, so one alert covers both."""
+
+    def __init__(self, of_peer_port: Mapping[Path, float]) -> None:
+        self._of_peer_port = of_peer_port
+        self.of_client_port: dict[Path, float] = {}
+
+    def collect(self) -> Iterable[Metric]:
+        """Provide the metrics for the registry."""
+        earliest = dict(self._of_peer_port)
+        for file, expiry_s in self.of_client_port.items():
+            # Both ports may use one file, and each loads it in its own time.
+            earliest[file] = min(expiry_s, earliest.get(file, expiry_s))
+        text = "The earliest expiry in a file of certificates that the node uses, in Unix time"
+        expiry = GaugeMetricFamily("quartet_certificate_expiry_timestamp_seconds", text, labels=["certfile"])
+        for file, expiry_s in earliest.items():
+            expiry.add_metric([str(file)], expiry_s)
+        yield expiry
+
+
 def add_metrics(
     router: Router,
     runner: NodeRunner,
@@ -98,11 +119,7 @@ def add_metrics(
     collectors: Sequence[Collector] = (),
 ) -> None:
     """Add `GET /metrics`, with the node's own metrics and those of `collectors`."""
-    registry = CollectorRegistry()
-    registry.register(_Node(runner, store, transport, health))
-    for collector in collectors:
-        registry.register(collector)
-    _add_route(router, registry)
+    _add_route(router, [_Node(runner, store, transport, health), *collectors])
 
 
 class _WaitingNode(Collector):
@@ -114,14 +131,18 @@ class _WaitingNode(Collector):
             yield GaugeMetricFamily(name, "1 while the node knows a leader", 0)
 
 
-def add_waiting_metrics(router: Router) -> None:
+def add_waiting_metrics(router: Router, collectors: Sequence[Collector] = ()) -> None:
     """Add `GET /metrics` of a node that does not run yet, so that the alerts for a missing leader fire."""
+    _add_route(router, [_WaitingNode(), *collectors])
+
+
+def _add_route(router: Router, collectors: Sequence[Collector]) -> None:
     registry = CollectorRegistry()
-    registry.register(_WaitingNode())
-    _add_route(router, registry)
+    # `etcdctl check datascale` reads `process_resident_memory_bytes`. These metrics need Linux's /proc.
+    ProcessCollector(registry=registry)
+    for collector in collectors:
+        registry.register(collector)
 
-
-def _add_route(router: Router, registry: CollectorRegistry) -> None:
     @router.get("/metrics")
     async def metrics(request: Request) -> Response:
         return Response(200, generate_latest(registry), [(b"content-type", CONTENT_TYPE)])

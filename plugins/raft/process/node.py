@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import trio
 
-from host.api import ASGIApp, ClientDisconnected, HttpProblem, Receive, Scope, Send, send_problem, serve
+from host.api import ASGIApp, ClientDisconnected, HttpProblem, MutualTls, Receive, Scope, Send, send_problem, serve
 from plugins.raft.process.client_port import PROBE_CONNECTIONS_MAX, ClientPort, behind_login, only_probes
 from plugins.raft.process.etcd.errors import EtcdError
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
@@ -20,6 +20,7 @@ from plugins.raft.process.etcd.room import Room, hold_body
 from plugins.raft.process.gate import CALL_GRACE_S, Gate
 from plugins.raft.process.http import listen, make_app, waiting_app
 from plugins.raft.process.login import Login
+from plugins.raft.process.metrics import CertificateExpiries
 from plugins.raft.process.store_client import StoreClient
 from plugins.raft.process.store_routes import BODY_BYTES_MAX
 from plugins.raft.process.upkeep import run_upkeep
@@ -45,7 +46,11 @@ class NodeProcess(Replica):
         log: Callable[[str], None],
         port: ClientPort | None = None,
         limits: Limits | None = None,
+        peer_tls: MutualTls | None = None,
     ) -> None:
+        """`peer_tls` is the source of the contexts in `options`. The node renews it, and reports its expiries."""
+        self._peer_tls = peer_tls
+        self._expiries = CertificateExpiries(peer_tls.expiries if peer_tls else {})
         self._port = port or ClientPort()
         self._limits = limits or Limits()
         self._store = Store()
@@ -53,7 +58,7 @@ class NodeProcess(Replica):
         super().__init__(options, self._store, log)
         self.machine = ReceiptSessions(self._store)
         self._store.index = self._feed.index = lambda: self.machine.applied_index
-        self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for)
+        self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for, [self._expiries])
         self._gateway: ASGIApp = serve_starting
         self._drained: trio.Event | None = None
         self._gate = Gate(
@@ -74,6 +79,8 @@ class NodeProcess(Replica):
     async def _listen(self, nursery: trio.Nursery) -> dict[str, Any]:
         """As a replica does, and for HTTP."""
         options = self.options
+        if self._peer_tls is not None:
+            nursery.start_soon(self._peer_tls.run_renewals)
         http = listen(options.http) if options.http is not None else None
         if options.http is not None and http is not None and not self.http_url:
             # A wildcard is no address that a client could be sent to; the one by which peers reach this node is.
@@ -109,6 +116,7 @@ class NodeProcess(Replica):
             certfile=self._port.cert,
             keyfile=self._port.key,
             client_ca=self._port.client_ca,
+            expiries=self._expiries.of_client_port,
             grpc=True,
             unary=lambda scope: (
                 route_unary(self._gateway.service, scope) if isinstance(self._gateway, Gateway) else None
@@ -142,7 +150,7 @@ class NodeProcess(Replica):
             self.transport,
             options,
             self.health,
-            [etcd_metrics],
+            [etcd_metrics, self._expiries],
         )
         limited = partial(_serve_within, gateway.service.requests, gateway.service.answers, app)
         self._app = limited if login is None else behind_login(limited, login)

@@ -52,9 +52,11 @@ def add_probes(
         return json_response(document, headers=query.headers)
 
 
-def add_waiting_probes(router: Router, number: int, problem: Callable[[], str]) -> None:
+def add_waiting_probes(
+    router: Router, number: int, problem: Callable[[], str], collectors: Sequence[Collector] = ()
+) -> None:
     """Add `/livez`, `/readyz` and `/metrics` of a node that does not run yet. `problem` says why."""
-    add_waiting_metrics(router)
+    add_waiting_metrics(router, collectors)
     _add_liveness(router, number)
 
     @router.get("/readyz")

@@ -16,7 +16,7 @@ from tests.host.loader.kit import running
 
 
 async def test_the_metric_follows_the_chain_that_is_served(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("host.http.server.certificates.LOOK_S", 0.01)
+    monkeypatch.setattr("host.base.tls.renewal.LOOK_S", 0.01)
     root, context = trustme.CA(), ssl.create_default_context()
     root.configure_trust(context)
     intermediate = root.create_child_ca()

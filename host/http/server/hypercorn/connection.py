@@ -37,6 +37,7 @@ from hypercorn.trio.worker_context import WorkerContext
 from hypercorn.typing import ConnectionState, LifespanState
 from hypercorn.utils import parse_socket_addr
 
+from host.base.tls.failures import HandshakeLog
 from host.descriptors import ASGIApp
 from host.http.server.hypercorn.apps import SEND_PART_BYTES, Apps, AppSend, Streams
 from host.http.server.limits import KIB, Limits
@@ -80,6 +81,7 @@ class ServerState:
     context: WorkerContext = field(default_factory=lambda: WorkerContext(None))
     counts: Counts = field(default_factory=Counts)
     connections: "set[Connection]" = field(default_factory=set)
+    tls_refusals: HandshakeLog | None = field(default=None, kw_only=True)
 
 
 class Connection:
@@ -196,7 +198,9 @@ class Connection:
         with trio.move_on_after(self.limits.tls_handshake_s):
             try:
                 await self._stream.do_handshake()
-            except (trio.BrokenResourceError, trio.ClosedResourceError):
+            except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
+                if self.server_state.tls_refusals is not None:
+                    self.server_state.tls_refusals.note(peer_of(self._stream) or "unknown", error)
                 return None
             return self._stream.selected_alpn_protocol() or "http/1.1"
         return None
@@ -340,6 +344,15 @@ class Connection:
         if stream_id in inner.stream_buffers:
             await inner.stream_buffers[stream_id].close()
         await inner._flush()
+
+
+def peer_of(stream: AnyStream) -> str:
+    """The client's IP address; "" if it has none or is gone."""
+    try:
+        name = _socket_of(stream).getpeername()
+    except OSError:
+        return ""
+    return str(name[0]) if isinstance(name, tuple) else ""
 
 
 def _socket_of(stream: AnyStream) -> trio.socket.SocketType:

@@ -20,7 +20,7 @@ from host.descriptors import ASGIApp
 from host.http.server.accept_balance import AcceptBalance
 from host.http.server.certificates import TLS, Certificates
 from host.http.server.engine import FULL_ANSWER, EngineStatistics
-from host.http.server.hypercorn.connection import AnyStream, Connection, ServerState
+from host.http.server.hypercorn.connection import AnyStream, Connection, ServerState, peer_of
 from host.http.server.limits import ConnectionGate, Limits
 from host.http.server.stalls import LOOKS
 
@@ -48,6 +48,7 @@ class HypercornEngine:
         listeners = [_listener(sock, None if certificates is None else certificates.context) for sock in sockets]
         async with trio.open_nursery() as guard:
             if certificates is not None:
+                server_state.tls_refusals = certificates.refusals
                 guard.start_soon(certificates.run_renewals)
             guard.start_soon(self._abort_all_when_cancelled, server_state)
             guard.start_soon(_run_stall_clocks, server_state)
@@ -95,7 +96,7 @@ class HypercornEngine:
         assert self._gate is not None
         assert self._server_state is not None
         gate, server_state = self._gate, self._server_state
-        peer = _peer(stream)
+        peer = peer_of(stream)
         if not gate.enter(peer):
             await _refuse(stream)
             return
@@ -155,15 +156,6 @@ class _ServerConfig(Config):
 def _listener(sock: socket.socket, tls: SSLContext | None) -> trio.SocketListener | trio.SSLListener[trio.SocketStream]:
     listener = trio.SocketListener(trio.socket.from_stdlib_socket(sock))
     return listener if tls is None else trio.SSLListener(listener, tls, https_compatible=True)
-
-
-def _peer(stream: AnyStream) -> str:
-    plain = stream.transport_stream if isinstance(stream, trio.SSLStream) else stream
-    try:
-        name = plain.socket.getpeername()
-    except OSError:
-        return ""
-    return str(name[0]) if isinstance(name, tuple) else ""
 
 
 async def _refuse(stream: AnyStream) -> None:

@@ -35,7 +35,10 @@ class Connection:
         self.server_state = server_state
         self.scope = trio.CancelScope()
         stall_s, context = server_state.limits.write_stall_s, server_state.tls_context
-        self.wire = Wire(sock, self._lost, stall_s) if context is None else TlsWire(sock, self._lost, stall_s, context)
+        if context is None:
+            self.wire = Wire(sock, self._lost, stall_s)
+        else:
+            self.wire = TlsWire(sock, self._lost, stall_s, context, server_state.tls_refusals)
         self.deadline = math.inf
         self.client = client
         # Copying a dictionary costs less than building one.

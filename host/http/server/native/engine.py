@@ -71,6 +71,7 @@ class NativeEngine:
             server_state.is_ready = self._is_ready
             if certificates is not None:
                 server_state.tls_context = certificates.context
+                server_state.tls_refusals = certificates.refusals
                 nursery.start_soon(certificates.run_renewals)
             server_state.note_time()
             nursery.start_soon(run_clocks, server_state, self._connections)

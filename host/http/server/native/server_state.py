@@ -13,6 +13,7 @@ import trio
 
 from host.asgi import ClientDisconnected
 from host.base.redaction import redact_path
+from host.base.tls.failures import HandshakeLog
 from host.descriptors import ASGIApp, Receive, Scope, Send
 from host.http.server.engine import AnswerAborted
 from host.http.server.limits import Limits
@@ -35,6 +36,7 @@ class ServerState:
     nursery: trio.Nursery
     # Of the listeners; None without TLS.
     tls_context: ssl.SSLContext | None = None
+    tls_refusals: HandshakeLog | None = field(default=None, kw_only=True)
     counts: Counter[str] = field(default_factory=Counter)
     header_lines: HeaderLines = field(default_factory=HeaderLines)
     # A drain first makes every answer the last of its connection, then closes the idle connections.

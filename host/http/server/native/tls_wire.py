@@ -12,7 +12,7 @@ from contextlib import suppress
 
 import trio
 
-from host.http.server.client_certificates import CheckingListener
+from host.base.tls.failures import HandshakeLog
 from host.http.server.limits import KIB
 from host.http.server.native.wire import Wire
 from host.http.watched_socket import RECEIVE_BYTES_MAX
@@ -32,12 +32,17 @@ class TlsWire(Wire):
     scheme = "https"
 
     def __init__(
-        self, sock: socket.socket, on_lost: Callable[[], None], write_stall_s: float, context: ssl.SSLContext
+        self,
+        sock: socket.socket,
+        on_lost: Callable[[], None],
+        write_stall_s: float,
+        context: ssl.SSLContext,
+        refusals: HandshakeLog | None = None,
     ) -> None:
         super().__init__(sock, on_lost, write_stall_s)
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
-        self._refusals = context.refusals if isinstance(context, CheckingListener) else None
+        self._refusals = refusals
         # The first in line is what was encrypted already.
         self._is_first_encrypted = False
         # We said that nothing more comes; what the peer still sends is not decrypted any more.

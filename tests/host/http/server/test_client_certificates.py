@@ -13,8 +13,9 @@ import trustme
 from structlog.testing import capture_logs
 
 from host.base.errors import HostError
+from host.base.tls.failures import FORGET_S, REFUSALS_MAX, HandshakeLog
 from host.http.server.certificates import TLS
-from host.http.server.client_certificates import FORGET_S, REFUSALS_MAX, Refusals, read_authority
+from host.http.server.client_certificates import read_authority
 from host.http.server.serve import serve
 from tests.host.http.serving import CERTIFICATE, GET, Server, every_engine, hello, serving
 
@@ -80,7 +81,7 @@ async def test_only_valid_certificates_of_the_authority_are_served(
 async def test_no_session_outlives_its_authority(
     version: ssl.TLSVersion, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("host.http.server.certificates.LOOK_S", 0.01)
+    monkeypatch.setattr("host.base.tls.renewal.LOOK_S", 0.01)
     old, new = trustme.CA(), trustme.CA()
     old_client, new_client = (Client(authority.issue_cert("client"), version) for authority in (old, new))
     async with serving(hello, engine_name="native", tls=trusting(tmp_path / "ca.pem", old)) as server:
@@ -97,7 +98,7 @@ async def test_no_session_outlives_its_authority(
 async def test_half_written_renewal_is_logged_and_changes_nothing(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("host.http.server.certificates.LOOK_S", 0.01)
+    monkeypatch.setattr("host.base.tls.renewal.LOOK_S", 0.01)
     old, new, file = trustme.CA(), trustme.CA(), tmp_path / "ca.pem"
     async with serving(hello, engine_name="native", tls=trusting(file, old)) as server:
         with capture_logs() as lines, trio.fail_after(30):
@@ -144,7 +145,7 @@ async def test_authority_without_tls_is_refused(tmp_path: Path) -> None:
 
 def test_refusals_are_logged_once_and_up_to_a_limit() -> None:
     now_s = 0.0
-    refusals = Refusals(lambda: now_s)
+    refusals = HandshakeLog(lambda: now_s)
     error = ssl.SSLError()
     error.reason = "PEER_DID_NOT_RETURN_A_CERTIFICATE"
     with capture_logs() as lines:

@@ -70,7 +70,7 @@ async def test_a_client_gets_the_certificate_of_the_name_it_asks_for(engine_name
 async def test_renewed_certificates_are_taken_up_without_a_restart(
     engine_name: str, authority: Authority, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("host.http.server.certificates.LOOK_S", 0.01)
+    monkeypatch.setattr("host.base.tls.renewal.LOOK_S", 0.01)
     tls, client = authority.issue("localhost", into="site"), authority.client()
     async with serving(hello, engine_name=engine_name, tls=tls) as server:
         before = await serial_for(server, client, "localhost")
@@ -156,7 +156,7 @@ def resume(port: int, context: ssl.SSLContext, session: ssl.SSLSession | None) -
 async def test_a_client_resumes_its_session_across_a_renewal(
     engine_name: str, version: ssl.TLSVersion, authority: Authority, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("host.http.server.certificates.LOOK_S", 0.01)
+    monkeypatch.setattr("host.base.tls.renewal.LOOK_S", 0.01)
     tls, client = authority.issue("localhost", into="site"), authority.client()
     client.maximum_version = version
     async with serving(hello, engine_name=engine_name, tls=tls) as server:
