@@ -1,4 +1,4 @@
-"""Serves the site's own scripts without JSDoc comments and comment lines.
+"""Serves the site's own scripts without JSDoc comments and comment lines, and its style sheets without comments.
 
 These comments make up more than a quarter of the compressed bytes. Line numbers stay, for stack traces. The
 pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
@@ -12,12 +12,18 @@ from typing import Final
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
 _JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
 _COMMENTS: Final = re.compile(rb"^ *// [^\n]*|" + _JSDOC.pattern, re.DOTALL | re.MULTILINE)
+_STYLE_COMMENTS: Final = re.compile(rb"/\*\s.*?\*/", re.DOTALL)
 
 
 def as_served(real_path: str, content: bytes) -> bytes:
     """The content of a file as browsers get it. Files of other plugins stay as they are."""
-    if not (real_path.startswith(_WEB) and real_path.endswith(".js")):
+    if not (real_path.startswith(_WEB) and real_path.endswith((".js", ".css"))):
         return content
-    # Browsers replace a service worker if one byte differs. In Chromium, a page that opens meanwhile can hang.
-    comments = _JSDOC if real_path.endswith("service-worker.js") else _COMMENTS
+    if real_path.endswith(".css"):
+        comments = _STYLE_COMMENTS
+    elif real_path.endswith("service-worker.js"):
+        # Browsers replace a service worker if one byte differs. In Chromium, a page that opens meanwhile can hang.
+        comments = _JSDOC
+    else:
+        comments = _COMMENTS
     return comments.sub(lambda comment: b"\n" * comment[0].count(b"\n"), content)

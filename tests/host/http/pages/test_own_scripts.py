@@ -15,9 +15,13 @@ WEB = ROOT / "web"
 ESBUILD = ROOT / "node_modules" / ".bin" / "esbuild"
 
 
+def scripts_and_styles(folder):
+    return sorted([*folder.rglob("*.js"), *folder.rglob("*.css")])
+
+
 def programs(source, out):
-    """Each script as esbuild prints it without comments and spaces."""
-    scripts = sorted(source.rglob("*.js"))
+    """Each script and style sheet as esbuild prints it without comments and spaces."""
+    scripts = scripts_and_styles(source)
     options = ["--minify-whitespace", "--legal-comments=none", "--tsconfig-raw={}", "--log-level=error"]
     subprocess.run([ESBUILD, *scripts, *options, f"--outbase={source}", f"--outdir={out}"], check=True, timeout=60)
     return {script.relative_to(source): (out / script.relative_to(source)).read_text() for script in scripts}
@@ -26,7 +30,7 @@ def programs(source, out):
 def test_every_served_script_parses_to_the_same_program_on_the_same_lines(tmp_path):
     if not ESBUILD.exists():
         missing("esbuild is not installed: run npm ci")
-    for script in WEB.rglob("*.js"):
+    for script in scripts_and_styles(WEB):
         served = tmp_path / "served" / script.relative_to(WEB)
         served.parent.mkdir(parents=True, exist_ok=True)
         served.write_bytes(as_served(str(script), script.read_bytes()))
