@@ -411,6 +411,7 @@ MOVED_NAMES: Final = {
     "plugins.liveboard.rooms.registry:NEW_ROOMS": "plugins.liveboard.access.visitor_limits",
     "plugins.liveboard.rooms.room:COMMIT_AT": "quartet.former.liveboard",
     "plugins.liveboard.service:DOWN": "quartet.former.liveboard",
+    "plugins.liveboard.service:EXPIRE_INTERVAL_S UNUSED_SITE_S": "plugins.liveboard.rooms.expiry",
     "plugins.liveboard.storage.board_log:BoardLog.frame_for_version_1": "quartet.former.liveboard",
     "plugins.liveboard.storage.history:History.aged_sites": "quartet.former.liveboard",
     "plugins.liveboard.storage.store:Store.claim_site": "quartet.former.liveboard",

@@ -18,7 +18,6 @@ from host.api import (
     next_tick,
     run_polling,
 )
-from plugins.liveboard.access.demo_boards import LIFE_TTLS
 from plugins.liveboard.access.passwords import BoardPasswords
 from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.api.admin_routes import Administration
@@ -28,6 +27,7 @@ from plugins.liveboard.api.pdf_routes import PdfRoutes
 from plugins.liveboard.api.revival_routes import RevivalRoutes
 from plugins.liveboard.api.room_routes import RoomRoutes
 from plugins.liveboard.api.session import WebSocketHandler
+from plugins.liveboard.rooms.expiry import Expiry
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.settings import Settings
 from plugins.liveboard.storage.shared_demos import REPORT_INTERVAL_S, SharedDemos
@@ -36,10 +36,6 @@ from plugins.liveboard.storage.store import Store
 COUNTS_INTERVAL_S: Final = 1.0
 LAST_COUNTS_S: Final = 2.0
 """How long the last counts may take to be added when the plugin stops."""
-EXPIRE_INTERVAL_S: Final = 3600.0
-"""How often a host marks its open rooms as used and deletes expired ones; at least four times per time to live."""
-UNUSED_SITE_S: Final = 3600.0
-"""How long the site of a page that never drew stays in the database."""
 TOTALS: Final = {
     "saved": "saved",
     "relayed": "relayed",
@@ -67,6 +63,7 @@ class Liveboard:
         self.store = Store(ctx.postgres)
         self.rooms = Rooms(self.store, ctx.redis, self.settings, ctx.log, Visitors(ctx.is_admin))
         self.storage = self.rooms.storage
+        self.expiry = Expiry(self.rooms, ctx.postgres, ctx.log)
         passwords = BoardPasswords(ctx.postgres, self.rooms.visitors)
         self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
         demos = SharedDemos(ctx.postgres, self.settings)
@@ -96,13 +93,11 @@ class Liveboard:
 
     async def serve(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Serve the rooms until cancelled; ask all clients to reconnect when the plugin drains."""
-        expire_s = min(EXPIRE_INTERVAL_S, self.settings.room_ttl / 4, self.settings.demo_ttl / 4)
-        outage = SideJob(self.ctx.log, "expired rooms could not be deleted")
         async with trio.open_nursery() as nursery:
             await nursery.start(self.rooms.run)
+            await nursery.start(self.expiry.run)
             nursery.start_soon(self._leave_when_draining)
             nursery.start_soon(self._keep_counts)
-            nursery.start_soon(run_polling, self._expire, expire_s, outage)
             nursery.start_soon(self.faults.run)
             nursery.start_soon(self._simulator.run)
             nursery.start_soon(self._pdf_routes.renderer.run)
@@ -202,12 +197,3 @@ class Liveboard:
         except OutcomeUnknown:
             # Added perhaps: a number to beat is rather too small than too large.
             pass
-
-    async def _expire(self) -> None:
-        settings = self.settings
-        if expired := await self.store.expire(settings.room_ttl, list(self.rooms.open)):
-            self.ctx.log.info("rooms that nobody used were deleted", rooms=len(expired))
-        if settings.demo:
-            await self.store.expire_demos(settings.demo_ttl, LIFE_TTLS * settings.demo_ttl)
-        # Connected sites are marked as seen once per `compact_interval`.
-        await self.store.usage.forget_unused_sites(max(UNUSED_SITE_S, 2 * settings.compact_interval))

@@ -9,6 +9,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 from host.api import Duration, Remark, Retention, Size, Surroundings, without_effect
 
 _ORIGIN: Final = re.compile(r"https?://(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)*(:\d{1,5})?", re.ASCII)
+_DISPOSABLE_TTL_S: Final = 30 * 86_400.0
 _SHARES: Final = {
     "kept_rooms_max": "rooms_max",
     "visitor_rooms_max": "rooms_max",
@@ -48,8 +49,8 @@ class Settings(BaseModel):
     rooms_max: int = Field(
         10_000, ge=1, description="The most rooms that may exist. Visitors' landing boards are counted apart."
     )
-    room_ttl: Retention = Field(
-        30 * 86_400.0, gt=0, description="The host deletes a room that nobody has opened for this long."
+    room_ttl: Retention | None = Field(
+        None, gt=0, description="The host deletes a room that nobody has opened for this long. Unset, drawings stay."
     )
     kept_rooms_max: int = Field(
         1000, ge=0, description="The most rooms that owners may keep from expiring, and at most half of rooms_max."
@@ -142,6 +143,11 @@ class Settings(BaseModel):
     )
 
     @property
+    def disposable_ttl_s(self) -> float:
+        """The longest time to live of a demo board, and of a board on which nobody ever drew."""
+        return self.room_ttl or _DISPOSABLE_TTL_S
+
+    @property
     def shares_demo(self) -> bool:
         """Whether the visitors of /liveboard meet on a demo board."""
         return self.demo and self.demo_boards == "shared"
@@ -151,8 +157,8 @@ def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark
     """The settings of a demo that is off, and the limits that a lower one overrules."""
     if not settings.demo:
         yield from without_effect(settings, "demo_boards demo_ttl crash_interval", "with demo = false")
-    elif settings.demo_ttl > settings.room_ttl:
-        yield from without_effect(settings, "demo_ttl", "beyond room_ttl")
+    elif settings.demo_ttl > settings.disposable_ttl_s:
+        yield from without_effect(settings, "demo_ttl", "beyond room_ttl, or beyond 30 days without room_ttl")
     for share, whole in _SHARES.items():
         if getattr(settings, share) > max(1, getattr(settings, whole) // 2):
             yield from without_effect(settings, share, f"above half of {whole}")

@@ -59,7 +59,7 @@ def database(postgres_server_url: str) -> Iterator[str]:
 @pytest.fixture(scope="module")
 def host_url(database: str, redis_server_url: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """A host that compacts all the time. Tests make deletions old in its database."""
-    plugins = {"liveboard": {"compact_interval": "200ms"}}
+    plugins = {"liveboard": {"compact_interval": "200ms", "room_ttl": "30d"}}
     data_dir = tmp_path_factory.mktemp("host")
     with host_process(plugins, postgres_url=database, redis_url=redis_server_url, data_dir=data_dir) as host:
         yield host.url

@@ -10,11 +10,12 @@ CREATE TABLE liveboard.archive (
     CONSTRAINT archive_room_fkey FOREIGN KEY (room) REFERENCES liveboard.rooms(id) ON DELETE CASCADE
 );
 
--- Migrations: 0003_owners.sql
+-- Migrations: 0003_owners.sql, 0013_uptime.sql
 CREATE TABLE liveboard.ended_rooms (
     id text NOT NULL,
     ending text NOT NULL,
     ended_at timestamp with time zone NOT NULL DEFAULT now(),
+    is_reusable boolean NOT NULL DEFAULT false,
     CONSTRAINT ended_rooms_pkey PRIMARY KEY (id),
     CONSTRAINT ended_rooms_ending_check CHECK (ending = ANY (ARRAY['deleted'::text, 'expired'::text]))
 );
@@ -74,7 +75,7 @@ CREATE TABLE liveboard.pseudonym_key (
     key bytea NOT NULL
 );
 
--- Migrations: 0001_boards.sql, 0003_owners.sql, 0004_shares.sql, 0007_history.sql, 0010_classes.sql
+-- Migrations: 0001_boards.sql, 0003_owners.sql, 0004_shares.sql, 0007_history.sql, 0010_classes.sql, 0013_uptime.sql
 CREATE TABLE liveboard.rooms (
     id text NOT NULL,
     title text NOT NULL,
@@ -103,6 +104,7 @@ CREATE TABLE liveboard.rooms (
     frozen boolean NOT NULL DEFAULT false,
     gatherings bigint NOT NULL DEFAULT 0,
     gathered_view bigint[] NOT NULL DEFAULT '{0,0,0,0}'::bigint[],
+    idle_since timestamp with time zone,
     CONSTRAINT rooms_pkey PRIMARY KEY (id),
     CONSTRAINT rooms_access_check CHECK (access = ANY (ARRAY['open'::text, 'link'::text])),
     CONSTRAINT rooms_id_check CHECK (id ~ '^[a-z0-9][a-z0-9-]{0,63}$'::text),
@@ -149,6 +151,12 @@ CREATE TABLE liveboard.totals (
     name text NOT NULL,
     value bigint NOT NULL,
     CONSTRAINT totals_pkey PRIMARY KEY (name)
+);
+
+-- Migrations: 0013_uptime.sql
+CREATE TABLE liveboard.uptime (
+    seen_at timestamp with time zone NOT NULL,
+    written_by xid
 );
 
 CREATE OR REPLACE FUNCTION liveboard.pseudonym(address text)

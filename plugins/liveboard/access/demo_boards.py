@@ -24,7 +24,7 @@ def wants_demo(name: str, scope: Scope, settings: Settings) -> bool:
 
 
 def is_demo(row: RoomRow, settings: Settings) -> bool:
-    """Whether visitors may break this board. A lobby from before demo boards existed counts, but keeps `room_ttl`."""
+    """Whether visitors may break this board. A lobby from before demo boards existed counts, but has no `demo_ttl`."""
     return settings.demo and (row.demo or row.id == LOBBY)
 
 

@@ -7,6 +7,7 @@ from typing import Any, Final
 from host.api import HttpProblem, Operation, Request, Response, json_response
 from plugins.liveboard.access import permissions
 from plugins.liveboard.api.models import LookupRequest, RulesRequest
+from plugins.liveboard.rooms.expiry import expires_at
 from plugins.liveboard.rooms.purge import purge
 from plugins.liveboard.rooms.registry import NoRoom, Rooms
 from plugins.liveboard.rooms.room import Room
@@ -56,10 +57,12 @@ class OwnerRoutes:
         "POST",
         "/api/liveboard/rooms/{room}/links/{link}",
         "Revoke the edit, view or owner link, disconnect its clients, and get a new link. To stay the owner when the "
-        "answer is lost, choose the next owner key: 32 random hex digits in the header x-liveboard-next-key.",
+        "answer is lost, choose the next owner key: 32 random hex digits in the header x-liveboard-next-key. "
+        "An owner can see all links, and an editor the view link. To renew those in the same step, list them in the "
+        'header x-liveboard-also-renew, as in "edit, view".',
         responses={
             200: "The room's links. `ignored` names the header if this link does not change the owner key.",
-            400: "The next key is not a new key of 32 hex digits.",
+            400: "The next key is not a new key of 32 hex digits, or a further link is not a weaker one.",
             **_OWNER,
             409: "Somebody renewed a link at the same time.",
         },
@@ -72,7 +75,7 @@ class OwnerRoutes:
         chosen = request.headers.get("x-liveboard-next-key")
         if chosen is not None and (not _CHOSEN_KEY.fullmatch(chosen) or chosen == row.chosen_owner_key):
             raise HttpProblem(400, "the header x-liveboard-next-key must be a new key of 32 hex digits in lower case")
-        renewed = await self._rooms.store.renew_link(row, link, chosen)
+        renewed = await self._rooms.store.renew_link(row, link, chosen, _further_links(request, link))
         if renewed is None:
             raise HttpProblem(409, "somebody has just renewed a link of this board; look at its links again")
         await self._rooms.changed(row.id)
@@ -190,6 +193,17 @@ class OwnerRoutes:
         return row
 
 
+def _further_links(request: Request, link: str) -> list[str]:
+    """The links that a request renews together with `link`. Raises `HttpProblem` 400."""
+    named = request.headers.get("x-liveboard-also-renew", "").replace(",", " ").split()
+    weaker = LINKS[LINKS.index(link) + 1 :]
+    for each in named:
+        if each not in weaker:
+            allowed = " and ".join(weaker) or "no other link"
+            raise HttpProblem(400, f"with the {link} link, x-liveboard-also-renew may name {allowed}, not {each!r}")
+    return named
+
+
 async def open_room(rooms: Rooms, request: Request) -> Room:
     """Open the room of an admitted request. Raises `HttpProblem` 404."""
     try:
@@ -208,6 +222,5 @@ async def delete_room(rooms: Rooms, name: str) -> Response:
 
 
 def expiry_of(row: RoomRow, settings: Settings) -> dict[str, Any]:
-    """When the room expires unless somebody opens it, in Unix seconds; None for a kept room."""
-    ttl_s = min(settings.room_ttl, settings.demo_ttl) if row.demo and settings.demo else settings.room_ttl
-    return {"kept": row.kept, "expires_at": None if row.kept else row.used_at + ttl_s}
+    """What the API says of a room's expiry. `boards_expire` tells a page whether keeping a board is of any use."""
+    return {"kept": row.kept, "expires_at": expires_at(row, settings), "boards_expire": settings.room_ttl is not None}

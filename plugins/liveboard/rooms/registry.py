@@ -127,7 +127,8 @@ class Rooms:
         """Like `get`, without a visitor's shares. The room has all that other hosts have saved."""
         if not ROOM_NAME.fullmatch(name):
             raise NoRoom(name)
-        await self.current_row(name)
+        if await self.current_row(name) is None and may_create:
+            await self.store.free_name(name)
         async with self._opening.setdefault(name, trio.Lock()):
             room = self.open.get(name)
             return room if room is not None and not room.is_closed else await self._load(name, None, may_create)

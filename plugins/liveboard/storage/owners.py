@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from host.api import Person, Postgres
+from plugins.liveboard.storage.store import next_renewals
 
 _COUNT: Final = """
 SELECT person, max(name), count(*) FILTER (WHERE renewals = owner_renewals),
@@ -17,13 +18,13 @@ _LOCK: Final = """
 SELECT id FROM liveboard.rooms JOIN liveboard.owners ON room = id
  WHERE person = %s AND owner_renewals IN (renewals, vacant_renewals) ORDER BY id FOR NO KEY UPDATE OF rooms
 """
-_RENEW: Final = """
-UPDATE liveboard.rooms SET owner_renewals = owner_renewals + 1, chosen_owner_key = NULL, version = version + 1
+_RENEW: Final = f"""
+UPDATE liveboard.rooms SET owner_renewals = {next_renewals("owner")}, chosen_owner_key = NULL, version = version + 1
  WHERE id = ANY(%(rooms)s)
 """
-_KEEP_OTHERS: Final = """
-UPDATE liveboard.owners SET renewals = owner_renewals FROM liveboard.rooms
- WHERE id = room AND id = ANY(%(rooms)s) AND person <> %(person)s AND renewals = owner_renewals - 1 RETURNING room
+_KEEP_OTHERS: Final = f"""
+UPDATE liveboard.owners SET renewals = {next_renewals("owner")} FROM liveboard.rooms
+ WHERE id = room AND id = ANY(%(rooms)s) AND person <> %(person)s AND renewals = owner_renewals RETURNING room
 """
 _ADD_SUCCESSOR: Final = """
 INSERT INTO liveboard.owners (person, name, room, renewals)
@@ -78,9 +79,10 @@ class Owners:
         async with self._postgres.transaction() as connection:
             cursor = await connection.execute(_LOCK, (person_id,))
             rooms = [room for (room,) in await cursor.fetchall()]
-            await connection.execute(_RENEW, {"rooms": rooms})
+            # `now()` stands still within a transaction, so both statements compute the same number.
             cursor = await connection.execute(_KEEP_OTHERS, {"rooms": rooms, "person": person_id})
             shared = {room for (room,) in await cursor.fetchall()}
+            await connection.execute(_RENEW, {"rooms": rooms})
             vacant: list[str] = []
             if successor is None:
                 vacant = [room for room in rooms if room not in shared]

@@ -7,6 +7,7 @@ from typing import Final
 from host.api import HttpProblem, Person, Postgres, merge_edit
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.storage.history import History
+from plugins.liveboard.storage.uptime import IDLE_S, IDLE_SINCE
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES, Usage
 
 LOAD_ROWS: Final = 1000
@@ -20,6 +21,15 @@ LOBBY: Final = "lobby"
 """The board behind /liveboard on a host without the demo. Its name is never blocked."""
 LANDING: Final = "^landing-[0-9a-f]{32}$"
 """The names of the demo boards behind /liveboard, for Python and Postgres. They are random."""
+
+
+def next_renewals(link: str) -> str:
+    """SQL for a link's number after a renewal.
+
+    The number follows the clock. If it only counted, a renewal after the restore of a backup would repeat a key that
+    was handed out, and perhaps revoked, after that backup.
+    """
+    return f"greatest({link}_renewals + 1, extract(epoch FROM now() - timestamptz '2026-01-01 UTC')::int)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,15 +59,16 @@ class RoomRow:
     frozen: bool = False
     gatherings: int = 0
     gathered_view: Sequence[int] = field(default=(0, 0, 0, 0), hash=False)
+    idle_since: float = 0.0
 
     def renewals(self, link: str) -> int:
-        """How often one of `LINKS` was renewed."""
+        """The number from which the key of one of `LINKS` is derived. It is 0 until the link is renewed."""
         return (self.owner_renewals, self.edit_renewals, self.view_renewals)[LINKS.index(link)]
 
 
-_ROOM_COLUMNS: Final = """id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
+_ROOM_COLUMNS: Final = f"""id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
     edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes,
-    purges, frozen, gatherings, gathered_view"""
+    purges, frozen, gatherings, gathered_view, extract(epoch FROM {IDLE_SINCE})::float8"""
 
 
 class Store:
@@ -138,6 +149,10 @@ class Store:
         query = "SELECT id, ending FROM liveboard.ended_rooms WHERE id = ANY(%s)"
         return {row[0]: row[1] for row in await self._postgres.fetch_all(query, (list(rooms),))}
 
+    async def free_name(self, room: str) -> None:
+        """End the block on a name whose board has expired without an owner or a password."""
+        await self._postgres.execute("DELETE FROM liveboard.ended_rooms WHERE id = %s AND is_reusable", (room,))
+
     async def delete_room(self, room: str) -> None:
         """Delete a room with all that belongs to it, and block its name."""
         await self._postgres.execute(
@@ -160,28 +175,30 @@ class Store:
     async def expire_demos(self, ttl_s: float, life_s: float) -> None:
         """Delete the demo boards not used for `ttl_s`, and a lobby older than `life_s`. Their names are free again."""
         await self._postgres.execute(
-            """DELETE FROM liveboard.rooms WHERE id IN (
-                   SELECT id FROM liveboard.rooms WHERE demo AND (used_at < now() - make_interval(secs => %s)
+            f"""DELETE FROM liveboard.rooms WHERE id IN (
+                   SELECT id FROM liveboard.rooms WHERE demo AND ({IDLE_S} > %s
                        OR id = %s AND created_at < now() - make_interval(secs => %s)) ORDER BY id FOR UPDATE)""",
             (ttl_s, LOBBY, life_s),
         )
 
-    async def renew_link(self, row: RoomRow, link: str, owner_key: str | None = None) -> RoomRow | None:
-        """Give one of `LINKS` a new key; None when the room's owner has changed since `row` was read.
+    async def renew_link(
+        self, row: RoomRow, link: str, owner_key: str | None = None, also: Sequence[str] = ()
+    ) -> RoomRow | None:
+        """Give one of `LINKS`, and `also` others, a new key; None when the room's owner has changed since `row`.
 
         Where the edit key owns the room, a new edit or owner key ends that: the owner key owns it from then on.
         If the owner key changes, it becomes `owner_key`, or else a derived one.
         """
+        links = [each for each in LINKS if each == link or each in also]
+        renewals = ", ".join(f"{each}_renewals = {next_renewals(each)}" for each in links)
         found = await self._postgres.fetch_one(
-            f"""UPDATE liveboard.rooms SET version = version + 1,
-                    owner_renewals = owner_renewals + (%(link)s = 'owner')::int,
-                    edit_renewals = edit_renewals + (%(link)s = 'edit')::int,
-                    view_renewals = view_renewals + (%(link)s = 'view')::int,
-                    chosen_owner_key = CASE WHEN %(link)s IN ('owner', owned_by) THEN %(key)s ELSE chosen_owner_key END,
-                    owned_by = CASE WHEN %(link)s = 'view' THEN owned_by ELSE 'owner' END
-                WHERE id = %(room)s AND owned_by IS NOT DISTINCT FROM %(owned_by)s AND owner_renewals = %(renewals)s
+            f"""UPDATE liveboard.rooms SET version = version + 1, {renewals},
+                    chosen_owner_key = CASE WHEN 'owner' = ANY(%(links)s) OR owned_by = ANY(%(links)s) THEN %(key)s
+                        ELSE chosen_owner_key END,
+                    owned_by = CASE WHEN 'view' = ALL(%(links)s) THEN owned_by ELSE 'owner' END
+                WHERE id = %(room)s AND owned_by IS NOT DISTINCT FROM %(owned_by)s AND owner_renewals = %(number)s
                 RETURNING {_ROOM_COLUMNS}""",
-            {"room": row.id, "link": link, "owned_by": row.owned_by, "renewals": row.owner_renewals, "key": owner_key},
+            {"room": row.id, "links": links, "owned_by": row.owned_by, "number": row.owner_renewals, "key": owner_key},
         )
         return None if found is None else RoomRow(*found)
 
@@ -393,10 +410,11 @@ class Store:
             (room, rev, LOAD_ROWS, ARCHIVE_PAGE_BYTES),
         )
 
-    async def expire(self, ttl_s: float, but: Sequence[str]) -> list[str]:
+    async def expire(self, ttl_s: float, but: Sequence[str], *, only_disposable: bool = False) -> list[str]:
         """Mark the rooms in `but` as used. Delete the rooms not used for so long, unless kept; returns their names.
 
-        The name of a board that somebody made by typing its address is free again afterwards.
+        Demo boards and boards on which nobody ever drew are disposable. Their names are free again afterwards, unless
+        they had an owner or a password. Any other name stays blocked, so that its address says what has happened.
         """
         await self._postgres.execute(
             """UPDATE liveboard.rooms SET used_at = now()
@@ -404,17 +422,18 @@ class Store:
             (list(but),),
         )
         rows = await self._postgres.fetch_all(
-            """WITH gone AS (
-                   DELETE FROM liveboard.rooms WHERE id IN (
-                       SELECT id FROM liveboard.rooms WHERE used_at < now() - make_interval(secs => %s) AND NOT kept
-                       ORDER BY id FOR UPDATE)
-                   RETURNING id, owned_by, password
-               ), blocked AS (
-                   INSERT INTO liveboard.ended_rooms (id, ending)
-                   SELECT id, 'expired' FROM gone WHERE owned_by IS NOT NULL OR password IS NOT NULL
-                   ON CONFLICT DO NOTHING
-               ) SELECT id FROM gone""",
-            (ttl_s,),
+            f"""WITH gone AS (
+                    DELETE FROM liveboard.rooms WHERE id IN (
+                        SELECT id FROM liveboard.rooms WHERE {IDLE_S} > %(ttl_s)s AND NOT kept
+                        AND (rev = 0 OR demo OR NOT %(only_disposable)s) ORDER BY id FOR UPDATE)
+                    RETURNING id, owned_by IS NULL AND password IS NULL AS is_reusable,
+                        rev > 0 AND NOT demo AND id <> %(lobby)s AND id !~ %(landing)s AS is_missed
+                ), blocked AS (
+                    INSERT INTO liveboard.ended_rooms (id, ending, is_reusable)
+                    SELECT id, 'expired', is_reusable FROM gone WHERE is_missed OR NOT is_reusable
+                    ON CONFLICT DO NOTHING
+                ) SELECT id FROM gone""",
+            {"ttl_s": ttl_s, "only_disposable": only_disposable, "lobby": LOBBY, "landing": LANDING},
         )
         await self._postgres.execute(
             """DELETE FROM liveboard.ended_rooms

@@ -66,7 +66,7 @@ SHOWN: Final = {
     "plugins.gateway": "demo providers_from_environment require_keys use_postgres use_redis",
     "plugins.gateway.cache": "enabled ttl",
     "plugins.gateway.request_log": "enabled kept bodies",
-    "plugins.liveboard": "demo demo_boards embed_origins rooms_max room_ttl storage_bytes_max memory_bytes_max",
+    "plugins.liveboard": "demo demo_boards embed_origins rooms_max storage_bytes_max memory_bytes_max",
 }
 """The keys of config.toml, by section. All other keys are in the key table only."""
 

@@ -97,4 +97,5 @@ def long_durations(model, path):
 def test_every_duration_of_days_is_a_retention_or_deletes_nothing():
     models = {**SECTIONS, **BUILT_IN.models}
     found = {key for name, model in models.items() for key in long_durations(model, name)}
-    assert found == {*RETENTIONS, "server.hsts_max_age"}
+    # `room_ttl` has no default.
+    assert found | {"liveboard.room_ttl"} == {*RETENTIONS, "server.hsts_max_age"}

@@ -2,8 +2,12 @@
 
 import { byId, showSheet } from "../page/elements.js";
 
-/** @param {string} question @param {string} words what will happen @param {string} verb on the button @returns {Promise<boolean>} */
-export function confirmed(question, words, verb) {
+/**
+ * @param {string} question @param {string} words what will happen @param {string} verb on the button
+ * @param {HTMLElement[]} [more] shown below the words @returns {Promise<boolean>}
+ */
+export function confirmed(question, words, verb, more = []) {
+  byId("confirming-more").replaceChildren(...more);
   byId("confirming-title").textContent = question;
   byId("confirming-words").textContent = words;
   byId("confirming-yes").textContent = verb;

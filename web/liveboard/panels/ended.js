@@ -3,7 +3,7 @@
 import { html } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { BYE } from "../client/connection.js";
-import { forgetLink, removeContent, removeCopies } from "../client/my_boards.js";
+import { forgetLink, LINKS, removeContent, removeCopies } from "../client/my_boards.js";
 import { Picture } from "../core/picture.js";
 import { keyIn, recallBoard } from "../page/address.js";
 import { addressKey } from "../page/address_key.js";
@@ -25,7 +25,9 @@ export async function showEnded(app, { reason, retryMs, text }) {
   if (!isGone && (key !== inAddress || (next && key === keyIn(owner)))) {
     // The owner key was revoked. This browser may have renewed it, or the link in the address may still work.
     forgetLink(room, key);
-    return board.enter({ key: keyIn(recallBoard(room).owner ?? "") || inAddress });
+    const ownerKey = keyIn(recallBoard(room).owner ?? "");
+    if (!ownerKey) sayWhenLive(editor, "Your owner link was revoked. You can still edit this board.");
+    return board.enter({ key: ownerKey || inAddress });
   }
   pointers.cancel();
   editor.select([]);
@@ -39,6 +41,7 @@ export async function showEnded(app, { reason, retryMs, text }) {
     look(false);
     await removeContent(room);
   } else if (!isGone) await removeCopies(room, key);
+  const own = isGone ? undefined : await otherLink(room, key);
   await panelStyles();
   if (stage.scene.size) frame.dataset.keepable = isGone ? "last-copy" : "";
   for (const other of document.querySelectorAll("dialog")) if (other.id !== "keeping") other.close();
@@ -47,7 +50,6 @@ export async function showEnded(app, { reason, retryMs, text }) {
   byId("ended-words").textContent = hasUnsaved
     ? `${text} This browser sends your unsaved changes when you open a new edit link.`
     : text;
-  const own = isGone ? undefined : otherLink(room, key);
   byId("ended-link").replaceChildren(
     own ? html("a", { href: own }, "Open the board with the link that this browser remembers") : "",
   );
@@ -59,15 +61,33 @@ export async function showEnded(app, { reason, retryMs, text }) {
   byId("trouble").querySelector("button")?.remove();
 }
 
-/** @param {string} room */
-async function isDeleted(room) {
-  const body = { rooms: [{ room }] };
-  const answer = await requestJson("/api/liveboard/lookups", { method: "POST", body }).catch(() => null);
-  return answer?.data.rooms[0].state === "deleted";
+/** @param {import("../editor/editor_state.js").EditorState} editor @param {string} words */
+function sayWhenLive(editor, words) {
+  const { board } = editor;
+  board.addEventListener("state", function onState() {
+    if (board.link.state !== "live") return;
+    board.removeEventListener("state", onState);
+    editor.say(words);
+  });
 }
 
-/** @param {string} room @param {string} key that does not work */
-function otherLink(room, key) {
-  const { owner, edit, view } = recallBoard(room);
-  return [owner, edit, view].find((link) => link && keyIn(link) !== key);
+/** @param {string} room @param {string[]} keys @returns {Promise<string[]>} their states; none if the host does not answer */
+async function statesOf(room, keys) {
+  const body = { rooms: keys.map((key) => ({ room, key })) };
+  const answer = await requestJson("/api/liveboard/lookups", { method: "POST", body }).catch(() => null);
+  return answer?.data.rooms.map((/** @type {{state: string}} */ each) => each.state) ?? [];
+}
+
+/** @param {string} room */
+async function isDeleted(room) {
+  const [state] = await statesOf(room, [""]);
+  return state === "deleted";
+}
+
+/** A remembered link that was not revoked too. @param {string} room @param {string} key that does not work */
+async function otherLink(room, key) {
+  const known = recallBoard(room);
+  const links = LINKS.flatMap((name) => known[name] ?? []).filter((link) => keyIn(link) !== key);
+  const states = links.length ? await statesOf(room, links.map(keyIn)) : [];
+  return links.find((_, at) => states[at] !== "refused");
 }

@@ -10,7 +10,7 @@ import { fetchOwnBoards, NOT_KEPT } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
 
 /** @typedef {ReturnType<typeof myBoards>[number]} Known */
-/** The server's answer about one link. @typedef {{state: string, role?: string, title?: string, expires_at?: number | null, link: string}} Standing */
+/** The server's answer about one link. @typedef {{state: string, role?: string, title?: string, expires_at?: number | null, boards_expire?: boolean, link: string}} Standing */
 
 /** The most links in one request, as the server has it. */
 const LOOKUPS_MAX = 100;
@@ -81,6 +81,12 @@ function show(here, standings) {
   byId("my-boards-empty").hidden = items.length > 0 || signIn.isOut;
 }
 
+/** @param {Standing} standing */
+function expiryOf({ expires_at, boards_expire }) {
+  if (!expires_at) return "does not expire";
+  return `expires ${dayOf(expires_at * 1000)}${boards_expire === false ? " if it stays empty" : ""}`;
+}
+
 /** @param {Known} board @param {Standing[]} standings none until the server has answered @param {string} here */
 function itemOf(board, standings, here) {
   const [best] = standings;
@@ -95,7 +101,7 @@ function itemOf(board, standings, here) {
       working !== best &&
       `your ${board.owner ? "owner" : "edit"} link was revoked`,
     board.openedAt && `opened ${dayOf(board.openedAt)}`,
-    working && (working.expires_at ? `expires ${dayOf(working.expires_at * 1000)}` : "does not expire"),
+    working && expiryOf(working),
   ];
   const words = [html("b", { dir: "auto" }, title), html("small", {}, facts.filter(Boolean).join(" · "))];
   // An owner opens the edit link, while that works: the address bar must not show the owner key.

@@ -10,6 +10,7 @@ import { adoptLinks, recordVisit } from "../page/visit.js";
 import { confirmed } from "./confirm.js";
 import { dayOf } from "./my_boards.js";
 import { hideQrCode, showQrCode } from "./qr_code.js";
+import { afterRevoking, askToRevoke } from "./revoking.js";
 
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {"edit" | "view" | "owner"} Link */
@@ -46,6 +47,8 @@ async function refresh(board) {
       ? "Everybody with the edit link owns this board. Renew the edit link to become its only owner."
       : "Open the owner link on your other devices. Whoever has it can delete the board.";
   byId("owning-link").replaceChildren(about.owned_by === "edit" ? "" : ownedRow(board, about, "owner"));
+  // A host of 0.3.0 does not send this field, and its boards always expire.
+  byId("keep-board-choice").hidden = about.boards_expire === false;
   const kept = fieldById("keep-board");
   kept.checked = about.kept;
   kept.onchange = () => act(board, () => askBoard(board, "/kept", { method: kept.checked ? "PUT" : "DELETE" }));
@@ -89,11 +92,14 @@ function accessOf(about) {
 }
 
 /** @param {any} about */
-function expiryOf({ expires_at, owned_by, demo }) {
+function expiryOf({ expires_at, boards_expire, owned_by, demo }) {
   if (demo)
     return "This is a demo board, and the host empties it after a while. Use New board for work that you want to keep.";
   if (!expires_at) return "This board does not expire.";
-  const words = `This board expires on ${dayOf(expires_at * 1000)}, unless somebody opens it before then.`;
+  const day = dayOf(expires_at * 1000);
+  if (boards_expire === false)
+    return `This board is empty, and expires on ${day} if nobody opens it. Once somebody draws on it, it does not expire.`;
+  const words = `This board expires on ${day}, unless somebody opens it before then.`;
   return owned_by ? words : `${words} It has no owner, so nobody can keep or delete it.`;
 }
 
@@ -145,12 +151,11 @@ function showLinks(board, about) {
 function ownedRow(board, about, link) {
   const id = `renew-${link}`;
   const revoke = async () => {
-    const who = link === "owner" ? "Your other devices lose the owner's rights" : "Everybody who uses it loses access";
-    const words = `The current ${link} link stops working at once. ${who} until you send them the new link.`;
-    if (!(await confirmed(`Revoke the ${link} link?`, words, "Revoke and renew"))) return;
+    const links = await askToRevoke(about, link);
+    if (!links.length) return;
     await act(board, async () => {
-      await renew(board, link, link === "owner" || (link === "edit" && about.owned_by === "edit"));
-      byId("sharing-note").textContent = `The old ${link} link no longer works. Copy the new one.`;
+      await renew(board, about, links);
+      byId("sharing-note").textContent = afterRevoking(about, links);
     });
     document.getElementById(id)?.focus();
   };
@@ -162,26 +167,35 @@ function ownedRow(board, about, link) {
   );
 }
 
-/** @param {Board} board @param {Link} link @param {boolean} isOwnKey whether this page is connected with that link's key */
-async function renew(board, link, isOwnKey) {
-  // The page chooses its next key, and tries that when the old one is refused. So the answer may get lost.
-  const next = keyIn(recallBoard(board.room).next ?? "") || randomKey();
+/**
+ * Renews the links in one step.
+ * @param {Board} board @param {any} about @param {Link[]} links the most powerful first
+ */
+async function renew(board, about, [link, ...weaker]) {
+  const isOwnKey = link === "owner" || link === about.owned_by;
+  /** @type {Record<string, string>} */
+  const headers = weaker.length ? { "x-liveboard-also-renew": weaker.join(", ") } : {};
   if (isOwnKey) {
+    // The page chooses its next key, and tries that when the old one is refused. So the answer may get lost.
+    const next = keyIn(recallBoard(board.room).next ?? "") || randomKey();
+    headers["x-liveboard-next-key"] = next;
     rememberBoard(board.room, { next: `/liveboard/${board.room}#key=${next}` });
     board.link.pause();
   }
+  let renewed;
   try {
-    /** @type {Record<string, string>} */
-    const headers = isOwnKey ? { "x-liveboard-next-key": next } : {};
-    const { data } = await askBoard(board, `/links/${link}`, { method: "POST", headers });
-    adoptLinks(board.room, data);
-    board.person.key = keyIn(data.owner_url);
+    renewed = (await askBoard(board, `/links/${link}`, { method: "POST", headers })).data;
+    adoptLinks(board.room, renewed);
+    board.person.key = keyIn(renewed.owner_url);
   } catch (error) {
     if (isOwnKey) refreshWhenLive(board);
     throw error;
   } finally {
     if (isOwnKey) board.link.connect();
   }
+  // A host of 0.3.0 renews only the link in the path.
+  const left = weaker.filter((each) => renewed[`${each}_url`] === about[`${each}_url`]);
+  if (left.length) await renew(board, renewed, left);
 }
 
 /** @param {Board} board */

@@ -4,6 +4,7 @@ import trio
 
 from plugins.liveboard.core import frames as f
 from tests.plugins.liveboard.conftest import Client
+from tests.plugins.liveboard.open_rooms import service_of
 from tests.plugins.liveboard.storage.kit import ADMIN, API, made, sql, until_sql, upload, visitor
 from tests.plugins.liveboard.storage.kit import public_host as public_host
 
@@ -130,8 +131,8 @@ async def test_demo_boards_expire_and_boards_that_somebody_took_for_real_do_not(
         listed = (await host.http.get(f"{API}/rooms")).json()["rooms"]
         assert {each["room"] for each in listed} == {"lobby", "adopted", "named", "typed"}
     sql(postgres_url, "UPDATE liveboard.rooms SET used_at = now() - interval '2 hours'")
-    async with public_host():
-        await until_sql(postgres_url, "SELECT count(*) = 0 FROM liveboard.rooms WHERE demo")
+    async with public_host() as host:
+        await service_of(host).expiry.expire()
     assert sql(postgres_url, "SELECT array_agg(id ORDER BY id) FROM liveboard.rooms") == ["adopted", "named", "typed"]
 
 

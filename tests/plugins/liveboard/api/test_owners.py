@@ -5,27 +5,14 @@ import pytest
 from host.testing import running_host
 from plugins.liveboard.api import session
 from plugins.liveboard.core import frames as f
-from tests.plugins.liveboard.api.kit import NEVER, ROOMS, ask, make, sql
+from plugins.liveboard.storage.store import LINKS
+from tests.plugins.liveboard.api.kit import NEVER, ROOMS, ask, goodbye, key_in, look_up, make, sql
 from tests.plugins.liveboard.conftest import Client
-from tests.plugins.liveboard.open_rooms import host, open_host, service_of
+from tests.plugins.liveboard.open_rooms import host, open_host
 
 __all__ = ["host"]
 
 OWNERS_STEPS = (("POST", "/links/view"), ("PUT", "/kept"), ("DELETE", "/kept"), ("DELETE", ""))
-
-
-async def look_up(host, room: str, key: str = "") -> dict[str, object]:
-    answer = await host.http.post("/api/liveboard/lookups", json={"rooms": [{"room": room, "key": key}]})
-    return answer.json()["rooms"][0]
-
-
-async def goodbye(host, room: str, key: str = "") -> f.Bye:
-    async with Client().connected(host.url, room, key=key) as client:
-        return await client.expect(f.Bye)
-
-
-def key_in(link: str) -> str:
-    return link.partition("#key=")[2]
 
 
 @pytest.mark.parametrize("access", ["link", "open"])
@@ -132,22 +119,35 @@ async def test_kept_boards_are_limited(postgres_url, redis_url, tmp_path) -> Non
         assert statuses == [200, 200, 409, 200, 200]
 
 
-async def test_board_expires_unless_it_is_kept_or_open_on_some_host(postgres_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path) as host:
-        unused, kept, opened = [await make(host) for _ in range(3)]
-        await ask(host, "PUT", kept["room"], kept["owner_key"], "/kept")
-        sql(postgres_url, "INSERT INTO liveboard.rooms (id, title, access, secret) VALUES ('typed', '', 'open', '')")
-        sql(postgres_url, "UPDATE liveboard.rooms SET used_at = to_timestamp(1000)")
-        for _ in range(2):
-            assert (await look_up(host, unused["room"], unused["view_key"]))["expires_at"] == 1000 + 30 * 86_400
-        store = service_of(host).store
-        assert sorted(await store.expire(60, [opened["room"]])) == sorted([unused["room"], "typed"])
-        # Another host, which has nothing open.
-        assert await store.expire(60, []) == []
-        assert (await look_up(host, kept["room"], kept["view_key"]))["expires_at"] is None
-        assert "expired" in (await goodbye(host, unused["room"])).text
-        async with Client().connected(host.url, "typed") as visitor:
-            assert visitor.is_synced
+@pytest.mark.parametrize(
+    ("link", "also", "renewed"),
+    [
+        ("owner", "edit, view", ["owner", "edit", "view"]),
+        ("owner", "view", ["owner", "view"]),
+        ("edit", "view", ["edit", "view"]),
+        ("owner", "", ["owner"]),
+        ("edit", "owner", []),
+        ("owner", "edit, veiw", []),
+    ],
+)
+async def test_weaker_links_are_renewed_in_the_same_step(host, link, also, renewed) -> None:
+    made = await make(host)
+    headers = {"x-liveboard-key": made["owner_key"], "x-liveboard-also-renew": also}
+    answer = await host.http.post(f"{ROOMS}/{made['room']}/links/{link}", headers=headers)
+    assert answer.status_code == (200 if renewed else 400)
+    states = {each: (await look_up(host, made["room"], made[f"{each}_key"]))["state"] for each in LINKS}
+    assert [each for each in LINKS if states[each] == "refused"] == renewed
+
+
+@pytest.mark.slow
+async def test_renewal_after_the_restore_of_a_backup_repeats_no_revoked_key(host, postgres_url) -> None:
+    made = await make(host)
+    room, owner_key = made["room"], made["owner_key"]
+    revoked = (await ask(host, "POST", room, owner_key, "/links/edit")).json()["edit_url"]
+    # The backup is from before that renewal, and restoring it takes a second.
+    sql(postgres_url, "UPDATE liveboard.rooms SET edit_renewals = 0")
+    sql(postgres_url, "SELECT pg_sleep(1)")
+    assert (await ask(host, "POST", room, owner_key, "/links/edit")).json()["edit_url"] != revoked
 
 
 @pytest.mark.parametrize(("owned_by", "link"), [("owner", "owner"), ("edit", "edit")])

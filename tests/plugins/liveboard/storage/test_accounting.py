@@ -14,6 +14,7 @@ from plugins.liveboard.api import room_routes
 from plugins.liveboard.api.room_routes import TRANSFERS_AT_ONCE, RoomRoutes
 from plugins.liveboard.settings import Settings
 from tests.plugins.liveboard.conftest import Client
+from tests.plugins.liveboard.open_rooms import service_of
 from tests.plugins.liveboard.storage.kit import ADMIN, API, made, sql, until_sql, upload, visitor
 from tests.plugins.liveboard.storage.kit import public_host as public_host
 
@@ -51,7 +52,8 @@ async def test_expiry_locks_boards_in_order_and_other_boards_commit_meanwhile(pu
     with psycopg.connect(postgres_url) as other:
         # Another host adds shares, which locks the boards in the order of their names.
         other.execute("SELECT FROM liveboard.rooms WHERE id = 'a' FOR KEY SHARE")
-        async with public_host() as host:
+        async with public_host() as host, trio.open_nursery() as nursery:
+            nursery.start_soon(service_of(host).expiry.expire)
             waiting = "wait_event_type = 'Lock' AND datname = current_database()"
             await until_sql(postgres_url, f"SELECT count(*) FROM pg_stat_activity WHERE {waiting}")
             other.execute("SELECT FROM liveboard.rooms WHERE id = 'b' FOR KEY SHARE NOWAIT")
