@@ -117,6 +117,7 @@ async def running_host(
         raise HostError(WINDOWS_REFUSAL)
     from host.application import Application, Options
     from host.config.loading import load_settings
+    from host.http.client.tls import https_context
 
     config = _write_config(data_dir, plugins, postgres_url, redis_url)
     application = Application(
@@ -131,7 +132,10 @@ async def running_host(
             failure = error
         else:
             try:
-                async with httpx.AsyncClient(base_url=application.urls[0], timeout=30, trust_env=False) as http:
+                tls = https_context(trust_env=False)
+                async with httpx.AsyncClient(
+                    base_url=application.urls[0], timeout=30, trust_env=False, verify=tls
+                ) as http:
                     yield RunningHost(application.urls[0], http, application)
             finally:
                 application.stop()

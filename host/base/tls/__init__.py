@@ -1,5 +1,5 @@
 """The rules of TLS, for every connection of the host, its commands, its plugins and Raft's nodes.
 
 `contexts.tls_context` builds all contexts. `failures` puts a failed handshake into words, and logs it once.
-`renewal` loads certificates again when their files change. `tests/test_tls_contexts.py` finds contexts built elsewhere.
+`renewal` loads certificates again when their files change. `tests/tls/test_one_place.py` finds any other context.
 """

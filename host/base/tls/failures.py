@@ -18,7 +18,13 @@ REFUSALS_MAX: Final = 1000
 FORGET_S: Final = 3600.0
 """A refusal is logged again after so long without it."""
 
-_HANG_UPS: Final = (ssl.SSLEOFError, ssl.SSLSyscallError, ssl.SSLZeroReturnError)
+_NO_FAILURES: Final = (
+    ssl.SSLEOFError,
+    ssl.SSLSyscallError,
+    ssl.SSLZeroReturnError,
+    ssl.SSLWantReadError,
+    ssl.SSLWantWriteError,
+)
 _UNKNOWN_AUTHORITY: Final = "its certificate is from an unknown authority, or lacks an intermediate certificate"
 _NO_TLS: Final = "it does not speak TLS"
 # The numbers are OpenSSL's X509_V_ERR_ codes.
@@ -52,14 +58,17 @@ def handshake_failure(error: BaseException, side: Side) -> str:
     cause: BaseException | None = error
     while cause is not None and not isinstance(cause, ssl.SSLError):
         cause = cause.__cause__ or cause.__context__
-    if cause is None or isinstance(cause, _HANG_UPS):
+    if cause is None or isinstance(cause, _NO_FAILURES):
+        return ""
+    code = getattr(cause, "reason", None)
+    if code == "UNEXPECTED_EOF_WHILE_READING":
         return ""
     if isinstance(cause, ssl.SSLCertVerificationError):
         known = _BY_VERIFY_CODE.get(cause.verify_code)
         unknown = f"its certificate is not valid: {cause.verify_message}"
     else:
-        known = _BY_REASON.get(cause.reason)
-        unknown = f"its TLS handshake failed: {cause.reason}"
+        known = _BY_REASON.get(code or "")
+        unknown = f"its TLS handshake failed: {code or cause}"
     other = "client" if side == "server" else "server"
     return known.format(own=side, other=other) if known else unknown
 

@@ -10,11 +10,17 @@ from host.base.tls.contexts import tls_context
 
 
 def https_context(
-    verify: ssl.SSLContext | str | bool = True, cert: Any = None, *, trust_env: bool = True, logs_failures: bool = True
+    verify: ssl.SSLContext | str | bool = True,
+    cert: Any = None,
+    *,
+    trust_env: bool = True,
+    with_system: bool = False,
+    logs_failures: bool = True,
 ) -> ssl.SSLContext:
     """A `tls_context` for what `verify`, `cert` and `trust_env` mean to httpx. Raises OSError, ValueError.
 
     By default it trusts the authorities in `SSL_CERT_FILE`, or else in `SSL_CERT_DIR`, or else in Mozilla's list.
+    `with_system` adds the operating system's authorities to that list.
     """
     if isinstance(verify, ssl.SSLContext):
         context = verify
@@ -30,6 +36,8 @@ def https_context(
         context = tls_context(authority_folder=folder, logs_failures=logs_failures)
     else:
         context = tls_context(authority=certifi.where(), logs_failures=logs_failures)
+        if with_system:
+            context.load_default_certs()
     if isinstance(cert, str | os.PathLike):
         context.load_cert_chain(cert)
     elif cert:

@@ -227,9 +227,7 @@ def _with_context(given: str | httpx.Proxy, trust_env: bool) -> httpx.Proxy:
     proxy = given if isinstance(given, httpx.Proxy) else httpx.Proxy(given)
     if proxy.url.scheme != "https" or proxy.ssl_context is not None:
         return proxy
-    # As in httpx, the operating system's authorities count for a proxy, too.
-    context = https_context(trust_env=trust_env)
-    context.load_default_certs()
+    context = https_context(trust_env=trust_env, with_system=True)
     return httpx.Proxy(proxy.url, ssl_context=context, auth=proxy.auth, headers=proxy.headers)
 
 

@@ -5,6 +5,7 @@ SDK's own thread sends spans from a bounded queue, and drops them when that is f
 Source: open-telemetry/semantic-conventions-genai, `docs/gen-ai/gen-ai-spans.md`.
 """
 
+import os
 import time
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Final
@@ -107,6 +108,11 @@ class Spans:
 
 
 _CONTEXT: Final = ("traceparent", "tracestate")
+_SESSION_VARIABLES: Final = (
+    "OTEL_PYTHON_EXPORTER_OTLP_HTTP_CREDENTIAL_PROVIDER",
+    "OTEL_PYTHON_EXPORTER_OTLP_HTTP_TRACES_CREDENTIAL_PROVIDER",
+)
+"""With these, the operator gives the exporter a session that logs in, and ours would replace it."""
 
 
 def _provider(settings: TracesSettings) -> "TracerProvider":
@@ -116,10 +122,14 @@ def _provider(settings: TracesSettings) -> "TracerProvider":
     from opentelemetry.sdk.trace.export import BatchSpanProcessor
     from opentelemetry.sdk.trace.sampling import ParentBased, TraceIdRatioBased
 
+    from plugins.gateway.providers.requests_session import open_session
+
+    has_own_session = any(os.environ.get(name) for name in _SESSION_VARIABLES)
     exporter = OTLPSpanExporter(
         endpoint=settings.endpoint.reveal(),
         headers={name: value.reveal() for name, value in settings.headers.items()},
         timeout=EXPORT_TIMEOUT_S,
+        session=None if has_own_session else open_session(),
     )
     provider = TracerProvider(
         sampler=ParentBased(TraceIdRatioBased(settings.ratio)),

@@ -11,6 +11,7 @@ from contextlib import asynccontextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any, Final, Self
+from urllib.request import getproxies
 
 import httpx2
 import trio
@@ -19,6 +20,7 @@ from mcp.client.stdio import stdio_client
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import INTERNAL_ERROR
 
+from host.api import https_context
 from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.providers.proxies import directly
 
@@ -108,16 +110,28 @@ async def _program(settings: ToolServerSettings, ended: trio.Event) -> AsyncIter
         yield _Output(read, ended), write
 
 
+def _proxy_for(url: httpx2.URL) -> httpx2.Proxy | None:
+    """The environment's proxy for a server. httpx would use it even for this machine, and with its own TLS rules."""
+    proxies = getproxies()
+    address = proxies.get(url.scheme) or proxies.get("all")
+    port = url.port or (443 if url.scheme == "https" else 80)
+    if not address or directly(proxies.get("no", ""))(url.host, port):
+        return None
+    if address.lower().startswith("https://"):
+        return httpx2.Proxy(address, ssl_context=https_context(with_system=True))
+    return httpx2.Proxy(address if "://" in address else f"http://{address}")
+
+
 @asynccontextmanager
 async def _remote(settings: ToolServerSettings) -> AsyncIterator[Any]:
     headers = {name: value.reveal() for name, value in settings.headers.items()}
     # Each call has its own clock, and its own connection: slow calls must not make others wait.
     timeout, limits = httpx2.Timeout(None, connect=CONNECT_S), httpx2.Limits(max_connections=None)
     url = httpx2.URL(settings.url.reveal())
-    # httpx would ask even this machine through the environment's proxy. A mount of None means no proxy.
-    mounts = {f"all://{url.netloc.decode()}": None} if directly("")(url.host, url.port or 0) else None
+    tls = https_context(with_system=True)
+    transport = httpx2.AsyncHTTPTransport(verify=tls, limits=limits, proxy=_proxy_for(url))
     async with (
-        _Http(headers=headers, timeout=timeout, limits=limits, mounts=mounts) as http,
+        _Http(headers=headers, timeout=timeout, transport=transport) as http,
         streamable_http_client(str(url), http_client=http, max_sse_event_size=EVENT_BYTES_MAX) as streams,
     ):
         yield streams

@@ -36,13 +36,14 @@ class Token:
 def fetch_token(service_account: Secret | None) -> Token:
     """A token for a service account, or else for the application default credentials. Raises `NoToken`."""
     try:
-        import requests
         from google.auth import exceptions
         from google.auth.transport.requests import Request
+
+        from plugins.gateway.providers.requests_session import open_session
     except ImportError:
         raise NoToken(NEEDS_EXTRA) from None
     try:
-        with requests.Session() as session:
+        with open_session() as session:
             session.trust_env = False
             session.verify = os.environ.get("SSL_CERT_FILE") or os.environ.get("SSL_CERT_DIR") or True
             request: Any = partial(_send, Request(session))

@@ -96,6 +96,9 @@ class SessionOpener:
         own = [(name, value) for name, value in provider.auth_headers() if name not in _NOT_SENT]
         session = None
         try:
+            if isinstance(stream, trio.SSLStream):
+                # trio-websocket would hide a failure, and wait until the clock runs out.
+                await stream.do_handshake()
             async with trio.open_nursery() as tasks:
                 session = await wrap_client_stream(
                     tasks,

@@ -4,11 +4,13 @@ import os
 import shutil
 import socket
 import ssl
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 import trio
 import trustme
+from structlog.testing import capture_logs
 
 from host.base.errors import HostError
 from host.http.server.certificates import TLS, Certificates
@@ -223,3 +225,22 @@ async def test_a_client_that_leaves_cancels_its_handler(path: bytes) -> None:
                 await app.began.wait()
         await server.until(lambda counts: not counts.open_connections)
         assert app.cancelled.is_set()
+
+
+@every_engine
+async def test_the_reason_of_failed_handshakes_is_logged_once(engine_name: str, authority: Authority) -> None:
+    async def fail_to_connect() -> None:
+        async with await trio.open_tcp_stream("127.0.0.1", server.port) as stream:
+            await stream.send_all(GET % b"")
+            with suppress(trio.BrokenResourceError):
+                while await stream.receive_some():
+                    pass
+
+    async with serving(hello, engine_name=engine_name, tls=authority.issue("example.org", into="site")) as server:
+        with capture_logs() as lines:
+            await fail_to_connect()
+            await fail_to_connect()
+            # A balancer's health check only connects.
+            await (await trio.open_tcp_stream("127.0.0.1", server.port)).aclose()
+            await serial_for(server, authority.client(), "example.org")
+    assert [(line["address"], line["reason"]) for line in lines] == [("127.0.0.1", "it does not speak TLS")]
