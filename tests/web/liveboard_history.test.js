@@ -179,8 +179,18 @@ test("where people edit only their own marks, Restore changes only those", () =>
     const replica = replicaOf("c");
     receive(replica, entries);
     const isMine = (site) => !site.startsWith("b");
+    // What somebody else has locked or partly rubbed out does not go back.
+    const isProtecting = (operation, target) =>
+      operation.locked ? replica.picture.get(keyOf(target)) : target.ranges?.length;
+    const protectedKeys = entries
+      .map(({ operation }) => operation)
+      .filter(({ site }) => !isMine(site))
+      .flatMap((operation) => (operation.targets ?? []).filter((target) => isProtecting(operation, target)))
+      .map(keyOf);
+    const isIn = (operation, mine) =>
+      mine ? isMine(operation.site) && !protectedKeys.includes(keyOf(operation)) : !isMine(operation.site);
     const part = (picture, mine) =>
-      seen({ shown: () => [...picture.shown()].filter(({ operation }) => isMine(operation.site) === mine) });
+      seen({ shown: () => [...picture.shown()].filter(({ operation }) => isIn(operation, mine)) });
     const others = part(replica.picture, false);
     for (const body of restoringAllowed({ replica, isMine, mayChangeOthers: false }, past.shown())) {
       assert.ok((body.targets ?? []).every(({ site }) => isMine(site)));

@@ -133,7 +133,7 @@ CREATE TABLE liveboard.shares (
 );
 CREATE INDEX shares_by_visitor ON liveboard.shares USING btree (visitor);
 
--- Migrations: 0001_boards.sql, 0012_shared_sites.sql
+-- Migrations: 0001_boards.sql, 0012_shared_sites.sql, 0014_owners_sites.sql
 CREATE TABLE liveboard.sites (
     room text NOT NULL,
     site bytea NOT NULL,
@@ -141,6 +141,7 @@ CREATE TABLE liveboard.sites (
     retired boolean NOT NULL DEFAULT false,
     seen_at timestamp with time zone NOT NULL DEFAULT now(),
     is_shared boolean NOT NULL DEFAULT false,
+    of_owner boolean,
     CONSTRAINT sites_pkey PRIMARY KEY (room, site),
     CONSTRAINT sites_room_fkey FOREIGN KEY (room) REFERENCES liveboard.rooms(id) ON DELETE CASCADE,
     CONSTRAINT sites_site_check CHECK (octet_length(site) = 8)

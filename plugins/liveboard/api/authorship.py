@@ -1,6 +1,7 @@
 """Whose marks a client may change on a board where people edit only their own.
 
 All sites with the same token are one author: the tabs and visits of one browser. Retired sites count too.
+Somebody else's lock on the author's mark is that person's work, and so are the parts that they have rubbed out.
 """
 
 from collections.abc import Iterable, Set
@@ -8,7 +9,7 @@ from typing import Final
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.codec import decode_operation
-from plugins.liveboard.core.properties import Attach
+from plugins.liveboard.core.properties import Attach, Reshape
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.storage.store import Store
 
@@ -35,6 +36,9 @@ class Author:
         """
         unknown: set[bytes] = set()
         for operation in operations:
+            if isinstance(operation.body, o.MARKS):
+                continue
+            await self._room.update_protections()
             if isinstance(operation.body, o.Visibility):
                 await self._read_turned(operation.site, operation.body)
             unknown |= self._foreign_sites(operation)
@@ -54,15 +58,26 @@ class Author:
                 brings_back = isinstance(step.body, (o.Erase, o.Clear)) and not turn.visible
                 if not brings_back and (sites := self._foreign_sites(step)):
                     self._turned[site, seq, turn.visible] = sites
+                else:
+                    # A lock may have ended since the last attempt.
+                    self._turned.pop((site, seq, turn.visible), None)
 
     def _foreign_sites(self, operation: o.Operation) -> set[bytes]:
         body = operation.body
         sites: set[bytes] = set()
-        if isinstance(body, o.Clear):
-            sites = {site for site, _ in body.seen}
+        protections = self._room.protections
+        if isinstance(body, o.MARKS):
+            # This concerns the undo of a mark. A new one has no lock.
+            sites = protections.lockers(operation.id)
+        elif isinstance(body, o.Clear):
+            sites = {site for site, _ in body.seen} | protections.lockers_within(body)
         elif isinstance(body, o.Visibility):
             sites = {site for seq in body.seqs for site in self._turned.get((operation.site, seq, body.visible), ())}
         elif isinstance(body, o.CHANGES) and (not isinstance(body, Attach) or body.key in CHANGING_KEYS):
             # Clients of version 1 know some of their own marks by those that stand in for them.
-            sites = {self._room.stand_in_writer.original_of(target).site for target in body.targets}
+            for mark in map(self._room.stand_in_writer.original_of, body.targets):
+                sites |= {mark.site, *protections.lockers(mark)}
+                if isinstance(body, Reshape):
+                    # New points end all erased ranges.
+                    sites |= protections.erasers(mark)
         return {site for site in sites if site not in self._claimed and site not in self._other_sites}

@@ -34,9 +34,10 @@ class RevivalAnswer(BaseModel):
     """The lists name the marks that are not back, each as `site:seq`."""
 
     rev: int = Field(description="The revision from which the other marks are back.")
-    purged: list[str] = Field(description="Erased for good, as by Delete history.")
+    purged: list[str] = Field(description="Erased for good, as by Delete history, or withheld.")
     dropped: list[str] = Field(description="Neither the board nor its archive has them.")
     unshared: list[str] = Field(description="Deleted by a client that does not share its site.")
+    withheld: list[str] = Field([], description="Deleted by the owner, on a board where people edit only their own.")
 
 
 class RevivalRoutes:
@@ -66,18 +67,21 @@ class RevivalRoutes:
             wish: RevivalRequest = await request.json(RevivalRequest)
             marks = _ids(wish.marks)
             changes = _ids(wish.changes)
+            own_sites = None
             if not row.others and not permissions.is_sole_owner(row, request.headers.get("x-liveboard-key", "")):
                 token = hashlib.sha256(bytes.fromhex(wish.token)).digest()
                 own_sites = await rooms.store.history.sites_with_token(row.id, token)
                 if any(id.site not in own_sites for id in marks):
                     raise HttpProblem(403, "on this board you can only restore your own drawings")
             visitor = rooms.visitors.name(request.scope)
-            revival = await revive(rooms, partial(open_room, rooms, request), marks, changes, visitor)
+            revival = await revive(rooms, partial(open_room, rooms, request), marks, changes, visitor, own_sites)
         answer = RevivalAnswer(
             rev=revival.rev,
-            purged=_keys(revival.purged),
+            # A page that does not know `withheld` must not draw copies of those marks either.
+            purged=_keys(revival.purged | revival.withheld),
             dropped=_keys(revival.dropped),
             unshared=_keys(revival.unshared),
+            withheld=_keys(revival.withheld),
         )
         return json_response(answer.model_dump())
 

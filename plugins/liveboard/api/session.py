@@ -12,6 +12,7 @@ from host.api import (
     HttpProblem,
     Operation,
     Request,
+    Scope,
     ServiceError,
     TokenBucket,
     WebSocket,
@@ -134,8 +135,7 @@ class WebSocketHandler:
                 # Somebody takes it for a real board, so it must not expire early or be crashed.
                 await self.rooms.store.end_demo(room.id)
                 await self.rooms.changed(room.id)
-            is_shared = _SHARED in (request.scope.get("subprotocols") or ())
-            if role == f.EDIT and not await claim(self.rooms, room, hello.site, hello.token, is_shared=is_shared):
+            if role == f.EDIT and not await self.claim_site(room, request.scope, hello.key, hello.site, hello.token):
                 raise Goodbye(f.ByeReason.SITE_TAKEN, "another client owns this site; choose a new one", 100)
         except ServiceError as error:
             raise Goodbye(f.ByeReason.UNAVAILABLE, "the database does not answer", 1000) from error
@@ -146,6 +146,12 @@ class WebSocketHandler:
         except RoomsFull:
             raise Goodbye(f.ByeReason.FULL, "the host has reached its limit of rooms") from None
         return room, role
+
+    async def claim_site(self, room: Room, scope: Scope, key: str, site: bytes, token: bytes) -> bool:
+        """`claim` a site for the client that has entered with this scope and key."""
+        is_shared = _SHARED in (scope.get("subprotocols") or ())
+        of_owner = permissions.is_sole_owner(room.row, key)
+        return await claim(self.rooms, room, site, token, is_shared=is_shared, of_owner=of_owner)
 
     async def _open(self, request: Request, hello: f.Hello) -> Room:
         name = request.params["room"]
@@ -176,6 +182,7 @@ class Session:
         rooms, settings = handler.rooms, handler.settings
         now = trio.current_time()
         self.rooms = rooms
+        self._handler = handler
         self._storage = rooms.storage
         self._visitor = rooms.visitors.name(socket.scope)
         self.settings = settings
@@ -487,9 +494,9 @@ class Session:
         if len(self.sites) >= SITES_MAX and site not in self.sites:
             # A page takes a new site after each refusal, so an honest one gets here on a full board.
             raise Goodbye(f.ByeReason.PROTOCOL, f"more than {SITES_MAX} sites are claimed", 1000)
-        self.rooms.visitors.claims.take(self._socket.scope)
-        is_shared = _SHARED in (self._socket.scope.get("subprotocols") or ())
-        if self.role == f.EDIT and await claim(self.rooms, self.room, site, token, is_shared=is_shared):
+        scope = self._socket.scope
+        self.rooms.visitors.claims.take(scope)
+        if self.role == f.EDIT and await self._handler.claim_site(self.room, scope, self.hello.key, site, token):
             self.sites.add(site)
         else:
             frame = f.Refused(site, 0, int(Refusal.SITE), 0)
@@ -506,7 +513,14 @@ def _wait_ms(problem: HttpProblem) -> int:
 
 
 async def claim(
-    rooms: Rooms, room: Room, site: bytes, token: bytes, *, may_be_retired: bool = False, is_shared: bool = False
+    rooms: Rooms,
+    room: Room,
+    site: bytes,
+    token: bytes,
+    *,
+    may_be_retired: bool = False,
+    is_shared: bool = False,
+    of_owner: bool | None = None,
 ) -> bool:
     """Return whether the token's holder owns the site, claiming the site if it has no owner.
 
@@ -514,7 +528,8 @@ async def claim(
     """
     if site in SERVER_SITES:
         return False
-    standing = await rooms.store.site_standing(room.id, site, hashlib.sha256(token).digest(), is_shared=is_shared)
+    digest = hashlib.sha256(token).digest()
+    standing = await rooms.store.site_standing(room.id, site, digest, is_shared=is_shared, of_owner=of_owner)
     return standing == "active"
 
 

@@ -37,6 +37,8 @@ class Revival:
     """The board and its archive do not have them."""
     unshared: Set[o.OpId]
     """A client has deleted them that does not share its site, so only that client can undo it."""
+    withheld: Set[o.OpId] = frozenset()
+    """The board's owner has deleted them, and the asker may edit only their own marks."""
 
 
 class _Outdated(Exception):
@@ -44,10 +46,16 @@ class _Outdated(Exception):
 
 
 async def revive(
-    rooms: Rooms, open_room: Callable[[], Awaitable[Room]], marks: Set[o.OpId], changes: Set[o.OpId], visitor: str
+    rooms: Rooms,
+    open_room: Callable[[], Awaitable[Room]],
+    marks: Set[o.OpId],
+    changes: Set[o.OpId],
+    visitor: str,
+    own_sites: Set[bytes] | None = None,
 ) -> Revival:
     """Save all operations that bring the marks back, or none. Asking again saves nothing more.
 
+    `own_sites` are the sites of an asker who may edit only their own marks, and None for anybody else.
     Raises `HttpProblem`, and `ServiceError` if the database does not answer.
     """
     for _ in range(ATTEMPTS_MAX):
@@ -55,11 +63,13 @@ async def revive(
         room = await open_room()
         with suppress(_Outdated, RevisionRegressed):
             await room.committer.catch_up()
-            return await _try(rooms, room, marks, changes, visitor)
+            return await _try(rooms, room, marks, changes, visitor, own_sites)
     raise HttpProblem(409, "the board kept changing; try again")
 
 
-async def _try(rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId], visitor: str) -> Revival:
+async def _try(
+    rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId], visitor: str, own_sites: Set[bytes] | None
+) -> Revival:
     log = room.log
     datas = log.board.datas()
     keeper = (KEEPER_PREFIX + hmac.digest(room.row.secret, b"keeper", "sha256"))[: o.SITE_BYTES]
@@ -67,11 +77,15 @@ async def _try(rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId
     removals = await trio.to_thread.run_sync(removals_in, datas)
     sites = await trio.to_thread.run_sync(lambda: {mark: removals.sites_removing(mark) for mark in marks})
     shared = await rooms.store.history.shared_sites(room.id) | {keeper}
+    editors = await rooms.store.history.editors_sites(room.id) | (own_sites or set())
 
     purged = {mark for mark in marks if log.final_site in sites[mark]}
-    dropped = {mark for mark in marks - purged if kinds.get(mark) not in MARK_KINDS}
-    unshared = {mark for mark in marks - purged - dropped if not sites[mark] <= shared}
-    wanted = marks - purged - dropped - unshared
+    deleted_by_owner = {mark for mark in marks - purged if not sites[mark] <= editors}
+    withheld = set() if own_sites is None else deleted_by_owner
+    allowed = marks - purged - withheld
+    dropped = {mark for mark in allowed if kinds.get(mark) not in MARK_KINDS}
+    unshared = {mark for mark in allowed - dropped if not sites[mark] <= shared}
+    wanted = allowed - dropped - unshared
     undone = set()
     for id in changes:
         await room.committer.slices.take()
@@ -86,7 +100,9 @@ async def _try(rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId
 
     entries = stamp()
     if entries:
-        await rooms.store.history.add_retired_site(room.id, keeper)
+        continues_deletion = any(planned.site == keeper for planned in plan)
+        of_owner = continues_deletion and bool(wanted & deleted_by_owner)
+        await rooms.store.history.add_keeper(room.id, keeper, of_owner=of_owner)
         size = await _take_space(rooms, room, entries, visitor)
         try:
             if isinstance(await room.committer.save_whole(stamp), Refused):
@@ -94,7 +110,7 @@ async def _try(rooms: Rooms, room: Room, marks: Set[o.OpId], changes: Set[o.OpId
         except (_Outdated, HttpProblem):
             rooms.storage.refund(room.row, visitor, size)
             raise
-    return Revival(log.rev, purged, dropped, unshared)
+    return Revival(log.rev, purged, dropped, unshared, withheld)
 
 
 def _outdates(data: bytes, final_site: bytes) -> bool:

@@ -24,6 +24,7 @@ from plugins.liveboard.core.ids import MOVER_SITE
 from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
 from plugins.liveboard.core.old_moves import OldMoves
 from plugins.liveboard.core.opset import Entry
+from plugins.liveboard.core.protections import Protections
 from plugins.liveboard.core.revival import may_revive_pruned
 from plugins.liveboard.rooms.fanout import Fanout, Goodbye, Subscriber
 from plugins.liveboard.rooms.old_client_writer import OldClientWriter, StandInWriter
@@ -74,6 +75,8 @@ class Room:
         self.fanout = Fanout(self.log, slices, chunk_bytes=settings.chunk_bytes, frames_kept=settings.frames_kept)
         self.presence = PresenceBoard()
         self.redactor = Redactor()
+        # Only `update_protections` fills it, so a board without the limit to own marks pays nothing.
+        self.protections = Protections()
         self.fanout.latest["moves"].whole = self.presence.whole
         self.fanout.latest["people"].whole = self.presence.whole_people
         self.idle_since: float | None = None
@@ -185,6 +188,7 @@ class Room:
         self.log = self.committer.log = self.fanout.log = BoardLog(self.id, self.row.secret)
         self.fanout.forget_frames()
         self.redactor = Redactor()
+        self.protections = Protections()
         self.committer.waiting.clear()
         self.committer.rules = self._rules()
         self.followers.unpark_all()
@@ -192,6 +196,12 @@ class Room:
     async def settle(self) -> None:
         """Hash the board's new operations so that its root is available immediately."""
         while not self.log.board.tree.settle(LEAVES_HASHED):
+            await self._slices.take()
+
+    async def update_protections(self) -> None:
+        """Give `protections` the operations that it lacks."""
+        while self.protections.rev < self.log.rev:
+            self.protections.add(self.log.data(self.protections.rev + 1))
             await self._slices.take()
 
     def enter(

@@ -100,6 +100,20 @@ class History:
             (site, room),
         )
 
+    async def add_keeper(self, room: str, site: bytes, *, of_owner: bool) -> None:
+        """Make the retired site that repeats people's deletions. It is the owner's once it repeats one of theirs."""
+        await self._postgres.execute(
+            """INSERT INTO liveboard.sites AS s (room, site, token, retired, of_owner)
+               SELECT id, %s, '', true, %s FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
+               ON CONFLICT (room, site) DO UPDATE SET of_owner = s.of_owner OR excluded.of_owner""",
+            (site, of_owner, room),
+        )
+
+    async def editors_sites(self, room: str) -> set[bytes]:
+        """The sites under which the board's owner has surely never written."""
+        query = "SELECT site FROM liveboard.sites WHERE room = %s AND NOT of_owner"
+        return {row[0] for row in await self._postgres.fetch_all(query, (room,))}
+
     async def shared_sites(self, room: str) -> set[bytes]:
         """The sites to which the server may add a `visibility`."""
         query = "SELECT site FROM liveboard.sites WHERE room = %s AND is_shared"

@@ -314,19 +314,23 @@ class Store:
         )
         return bool(saved)
 
-    async def site_standing(self, room: str, site: bytes, token: bytes, *, is_shared: bool = False) -> str:
+    async def site_standing(
+        self, room: str, site: bytes, token: bytes, *, is_shared: bool = False, of_owner: bool | None = None
+    ) -> str:
         """Claim a site that has no owner. Return "active" if the token owns it, else "taken".
 
-        The owner's latest claim says whether the server may add a `visibility` to the site.
+        The owner's latest claim says whether the server may add a `visibility` to the site. `of_owner` says whether the
+        claim comes with the board's owner key. Once that was true, it stays true.
         """
         owner = await self._postgres.fetch_one(
-            """INSERT INTO liveboard.sites AS s (room, site, token, is_shared)
-               SELECT id, %s, %s, %s FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
+            """INSERT INTO liveboard.sites AS s (room, site, token, is_shared, of_owner)
+               SELECT id, %s, %s, %s, %s::boolean FROM liveboard.rooms WHERE id = %s FOR KEY SHARE
                ON CONFLICT (room, site) DO UPDATE SET seen_at = now(),
                    retired = s.retired AND s.token <> excluded.token,
-                   is_shared = CASE WHEN s.token = excluded.token THEN excluded.is_shared ELSE s.is_shared END
+                   is_shared = CASE WHEN s.token = excluded.token THEN excluded.is_shared ELSE s.is_shared END,
+                   of_owner = s.of_owner OR (s.token = excluded.token AND excluded.of_owner)
                RETURNING token""",
-            (site, token, is_shared, room),
+            (site, token, is_shared, of_owner, room),
         )
         return "active" if owner is not None and owner[0] == token else "taken"
 

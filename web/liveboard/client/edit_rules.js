@@ -1,12 +1,14 @@
 // Decides whether a page may make an edit. The server has the same rules in `api/authorship.py` and `api/session.py`.
 
-import { keyOf } from "../core/operations.js";
+import { isMark, keyOf } from "../core/operations.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
+/** @typedef {import("../core/types.d.ts").OpId} OpId */
 /** @typedef {import("./board.js").Board} Board */
 /** @typedef {{isViewer: boolean, isFrozen: boolean, mayChangeOthers: boolean}} Rights */
 
 export const NOT_YOURS = "On this board you can only edit your own drawings.";
+export const NOT_YOUR_LOCK = "Somebody else has locked this object. Only the board's owner can unlock it.";
 const VIEW_ONLY = "Nothing was changed, because your link only lets you view this board.";
 const FROZEN = "Nothing was changed, because the board is frozen.";
 /** Attachments that change their mark. All others, such as comments, only say something about it. */
@@ -25,7 +27,19 @@ export function whyRefused(board, rights, bodies) {
   if (rights.mayChangeOthers) return "";
   const changes = bodies.flatMap((body) => changesBy(board.replica, body));
   const isOwn = changes.flatMap(sitesChangedBy).every((site) => board.isMine(site));
-  return isOwn ? "" : `Nothing was changed. ${NOT_YOURS}`;
+  if (!isOwn) return `Nothing was changed. ${NOT_YOURS}`;
+  const isLocked = changes.flatMap(marksChangedBy).some((mark) => hasOthersLock(board, mark));
+  return isLocked ? `Nothing was changed. ${NOT_YOUR_LOCK}` : "";
+}
+
+/** Whether the limit to one's own drawings lets this person change a mark. @param {Board} board @param {OpId} mark */
+export const mayChangeMark = (board, mark) =>
+  board.mayChangeOthers || (board.isMine(mark.site) && !hasOthersLock(board, mark));
+
+/** @param {Board} board @param {OpId} mark */
+function hasOthersLock(board, mark) {
+  const features = board.replica.picture.get(keyOf(mark))?.features;
+  return Boolean(features?.values.locked) && !board.isMine(features?.by.locked?.site ?? "");
 }
 
 /**
@@ -46,7 +60,13 @@ function changesBy({ saved, unsaved, identity }, body) {
 
 /** @param {Body} body @returns {string[]} */
 function sitesChangedBy(body) {
-  if (body.kind === "clear") return body.seen.map(([site]) => site);
+  return body.kind === "clear" ? body.seen.map(([site]) => site) : marksChangedBy(body).map(({ site }) => site);
+}
+
+/** A mark with an id is one that an undo or redo names. @param {Body} body @returns {OpId[]} */
+function marksChangedBy(body) {
   if (body.kind === "attach" && !CHANGING_KEYS.includes(body.key)) return [];
-  return "targets" in body ? body.targets.map(({ site }) => site) : [];
+  if ("targets" in body) return body.targets;
+  const operation = /** @type {import("../core/types.d.ts").Operation} */ (body);
+  return operation.seq && isMark(operation) ? [operation] : [];
 }

@@ -5,7 +5,7 @@ import { headersOf } from "../page/address.js";
 
 /** @typedef {import("./board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
-/** `purged` and `unshared` are keys, as in the server's answer. @typedef {{failure?: string, mayBeSaved?: boolean, purged?: string[], unshared?: string[]}} Outcome */
+/** The lists have keys, as in the server's answer. @typedef {{failure?: string, mayBeSaved?: boolean, purged?: string[], withheld?: string[], unshared?: string[]}} Outcome */
 
 const PATIENCE_MS = 60_000;
 const OFFLINE = "Bringing these objects back needs the server, which does not answer. Try again later.";

@@ -140,6 +140,12 @@ export class Picture {
     return operation.visible ? keys : keys.filter(isRemoval).flatMap((key) => this.#affected(key));
   }
 
+  /** The sites that have rubbed out parts of a mark, and not undone that. @param {string} key */
+  erasersOf(key) {
+    const erasures = this.#changesOf(key).filter(({ operation, at, counts }) => counts && operation.targets[at].ranges?.length);
+    return erasures.map(({ operation }) => operation.site);
+  }
+
   /** The mark that one stands in for, or itself. @param {string} key */
   originalOf(key) {
     return this.#originals.get(key) ?? key;

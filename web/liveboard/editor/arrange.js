@@ -1,5 +1,6 @@
 // Reorders, groups, locks, rotates, aligns and distributes the selection.
 
+import { mayChangeMark } from "../client/edit_rules.js";
 import { keyOf, TARGETS_MAX } from "../core/operations.js";
 import { middleOf } from "../geometry/boxes.js";
 import { boundsOf } from "../geometry/extents.js";
@@ -43,8 +44,10 @@ export function arrange(editor, what) {
     editor.say(!boxes.length ? "Only a rectangle can be a frame." : isFrame ? "This is a plain rectangle again." : "This is now a frame. Its contents move with it. Press Enter to name it.");
   } else if (what === "lock") {
     const isLocked = marks.every(({ features }) => features?.values.locked);
+    // The editor says instead why it has left marks out.
+    const isAllowed = marks.every(({ operation }) => mayChangeMark(board, operation));
     set({ locked: isLocked ? 0 : 1 });
-    editor.say(isLocked ? "Unlocked." : "Locked.");
+    if (isAllowed) editor.say(isLocked ? "Unlocked." : "Locked.");
   } else if (what === "turn") rotate(editor, marks);
   else if (what.startsWith("spread")) distribute(editor, unitsOf(editor, marks), what === "spread-across" ? 0 : 1);
   else {

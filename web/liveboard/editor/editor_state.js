@@ -1,6 +1,6 @@
 // The state that tools share: board, view, selection, style and draft.
 
-import { NOT_YOURS } from "../client/edit_rules.js";
+import { mayChangeMark, NOT_YOUR_LOCK, NOT_YOURS } from "../client/edit_rules.js";
 import { bounded, byName, idOf, keyOf, partsOf, PLACED_MAX, UNITS_PER_PIXEL } from "../core/operations.js";
 import { withContents } from "../geometry/groups.js";
 
@@ -107,7 +107,13 @@ export class EditorState extends EventTarget {
     return this.canEdit && !this.isLocked(id) && this.#isAllowed(id);
   }
 
-  #isAllowed = (/** @type {OpId} */ { site }) => this.board.mayChangeOthers || this.board.isMine(site);
+  #isAllowed = (/** @type {OpId} */ id) => mayChangeMark(this.board, id);
+
+  /** Why the limit to one's own drawings keeps some of these marks from this person. @param {OpId[]} ids */
+  #whyNotAllowed(ids) {
+    const isLockedOwn = ids.some((id) => this.board.isMine(id.site) && !this.#isAllowed(id));
+    return isLockedOwn ? NOT_YOUR_LOCK : NOT_YOURS;
+  }
 
   /** @param {OpId} id */
   isLocked(id) {
@@ -162,7 +168,7 @@ export class EditorState extends EventTarget {
   movable(keys) {
     const all = this.marksOf(keys);
     const marks = this.stillChangeable(all);
-    if (all[0] && !marks.length && !this.board.isFrozen) this.say(this.isLocked(all[0].operation) ? LOCKED : NOT_YOURS);
+    if (all[0] && !marks.length && !this.board.isFrozen) this.say(this.#isAllowed(all[0].operation) && this.isLocked(all[0].operation) ? LOCKED : this.#whyNotAllowed([all[0].operation]));
     return marks;
   }
 
@@ -187,7 +193,7 @@ export class EditorState extends EventTarget {
     const isArranged = all.length > 0 && bodyOf(all.slice(0, 1)).kind === "arrange";
     const own = all.filter(this.#isAllowed);
     const ids = isArranged ? own : own.filter((id) => !this.isLocked(id));
-    if (ids.length < all.length) this.say(ids.length < own.length ? LOCKED : NOT_YOURS);
+    if (ids.length < all.length) this.say(ids.length < own.length ? LOCKED : this.#whyNotAllowed(all));
     return partsOf(ids).map(bodyOf);
   }
 
@@ -240,7 +246,7 @@ export class EditorState extends EventTarget {
   changeable(marks) {
     const free = marks.filter(({ operation }) => this.mayChange(operation));
     const mine = free.length ? free : marks.filter(({ operation }) => this.isLocked(operation) && this.#isAllowed(operation));
-    if (mine.length < marks.length && !this.board.isFrozen) this.say(this.board.mayChangeOthers ? LOCKED : NOT_YOURS);
+    if (mine.length < marks.length && !this.board.isFrozen) this.say(this.board.mayChangeOthers ? LOCKED : this.#whyNotAllowed(marks.map(idOf)));
     return mine.map(({ operation }) => keyOf(operation));
   }
 }

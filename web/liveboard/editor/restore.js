@@ -16,7 +16,7 @@ import { resized } from "../geometry/scaling.js";
 import { pointsOf } from "../geometry/shapes.js";
 import { untieLooseEnds } from "./loose_ends.js";
 import { finishTakenOverTurn } from "./taken_over.js";
-import { archivedOf, mayChangeMark, NotRevived, prepareRevival, revive, whatRulesChanged, wishFor } from "./reviving.js";
+import { archivedOf, hasOthersErasure, mayChangeMark, NotRevived, prepareRevival, revive, whatRulesChanged, wishFor } from "./reviving.js";
 import { textEdits } from "./text_diff.js";
 
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -80,13 +80,16 @@ export function restoring(replica, wanted) {
 
 /**
  * The same for this person. Where people edit only their own marks, the others' marks stay as they are now.
+ * So do this person's marks that somebody else has locked or partly rubbed out.
  * @param {import("../client/board.js").Board} board @param {Iterable<Shown>} wanted @returns {Body[]}
  */
 export function restoringAllowed(board, wanted) {
   const { replica } = board;
   if (board.mayChangeOthers) return restoring(replica, wanted);
-  const isMine = (/** @type {OpId} */ { site }) => board.isMine(site);
-  const mixed = [...[...wanted].filter(({ operation }) => isMine(operation)), ...[...replica.picture.shown()].filter(({ operation }) => !isMine(operation))];
+  const isMine = (/** @type {OpId} */ id) => mayChangeMark(board, id);
+  const own = [...wanted].filter(({ operation }) => isMine(operation));
+  const ownAllowed = own.flatMap((mark) => (hasOthersErasure(board, mark.operation) ? (replica.picture.get(keyOf(mark.operation)) ?? []) : mark));
+  const mixed = [...ownAllowed, ...[...replica.picture.shown()].filter(({ operation }) => !isMine(operation))];
   return restoring(replica, mixed.sort(compareRanks)).flatMap((body) => {
     if (!("targets" in body)) return body;
     const targets = body.targets.filter(isMine);
@@ -236,11 +239,13 @@ function turned({ replica }, archived, { sites, hidden = {}, visible }) {
  * @param {import("../client/board.js").Board} board @param {import("./reviving.js").Prepared} prepared
  */
 export function whatIsLacking(board, prepared) {
-  const { wish, purged, whyCopied } = prepared;
-  const allowed = wish.marks.filter((mark) => mayChangeMark(board, mark));
+  const { wish, purged, withheld, whyCopied } = prepared;
+  const allowed = wish.marks.filter((mark) => mayChangeMark(board, mark) && !hasOthersErasure(board, mark));
+  const forGood = purged.size - withheld.size;
   const copied = allowed.map(keyOf).filter((key) => !board.replica.picture.get(key) && !purged.has(key)).length;
   const sentences = [];
-  if (purged.size) sentences.push(`${purged.size === 1 ? "1 object was" : `${purged.size} objects were`} deleted for good with the board's history.`);
+  if (withheld.size) sentences.push(`${withheld.size === 1 ? "1 object stays" : `${withheld.size} objects stay`} deleted, because only the board's owner can undo that deletion.`);
+  if (forGood) sentences.push(`${forGood === 1 ? "1 object was" : `${forGood} objects were`} deleted for good with the board's history.`);
   if (copied) sentences.push(`${copied === 1 ? "1 object is a copy" : `${copied} objects are copies`}, because ${whyCopied}. ${COPY_LACKS}`);
   return [...sentences, whatRulesChanged(board, prepared)].join(" ").trim();
 }

@@ -4,7 +4,15 @@ import { keyOf } from "../core/operations.js";
 import { onTodaysPages } from "../geometry/page_past.js";
 import { restoringVote } from "../meeting/results.js";
 import { restoringAllowed, whatIsLacking } from "./restore.js";
-import { NotRevived, prepareRevival, revive, whatRulesChanged, wishFor } from "./reviving.js";
+import {
+  hasOthersErasure,
+  mayChangeMark,
+  NotRevived,
+  prepareRevival,
+  revive,
+  whatRulesChanged,
+  wishFor,
+} from "./reviving.js";
 import { avoidDoubledText } from "./doubled_text.js";
 
 /**
@@ -41,14 +49,26 @@ export async function restoreRevision(editor, history, wantedRev, gapWords) {
     return [...bodies, ...restoringVote(picture, board.replica.picture, bodies)];
   });
   avoidDoubledText(board, seqBefore);
-  const gaps = [isPartial ? gapWords : "", whatIsLacking(board, prepared)].join(" ").trim();
+  const staying = whatStays(board, kept);
+  const gaps = [isPartial && gapWords, whatIsLacking(board, prepared), staying].filter(Boolean).join(" ");
   // Under a new limit, the server's half may be all.
   if (!isChanged && !whatRulesChanged(board, prepared))
     return editor.say(gaps ? `Nothing was restored. ${gaps}` : unchangedWords(board));
   if (!isChanged) return editor.say(gaps);
-  if (isPartial || purged.size) return editor.say(`The rest of revision ${rev} is back. ${gaps}`);
+  if (isPartial || purged.size || staying) return editor.say(`The rest of revision ${rev} is back. ${gaps}`);
   const what = board.mayChangeOthers ? "The board is as it was" : "Your own drawings are as they were";
   editor.say(`${what} at revision ${rev}. Undo takes that back. ${gaps}`.trim());
+}
+
+/**
+ * A sentence if the limit keeps some of this person's own marks from being restored, or an empty string.
+ * @param {import("../client/board.js").Board} board @param {import("../core/types.d.ts").Shown[]} wanted
+ */
+function whatStays(board, wanted) {
+  const own = [...wanted, ...board.replica.picture.shown()].filter(({ operation }) => board.isMine(operation.site));
+  const isLocked = own.some(({ operation }) => !mayChangeMark(board, operation));
+  const isErased = wanted.some(({ operation }) => board.isMine(operation.site) && hasOthersErasure(board, operation));
+  return isLocked || isErased ? "Drawings that somebody else has locked or rubbed out stay as they are." : "";
 }
 
 /** @param {import("../client/board.js").Board} board */

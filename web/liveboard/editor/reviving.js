@@ -1,5 +1,6 @@
 // Brings deleted marks back as themselves. The page takes back its own deletions, and asks the server for the others.
 
+import { mayChangeMark } from "../client/edit_rules.js";
 import { needsDropped } from "../client/revival.js";
 import { turning } from "../client/undo_history.js";
 import { byName, isMark, keyOf, partsOf } from "../core/operations.js";
@@ -19,6 +20,7 @@ import { Picture } from "../core/picture.js";
  * @typedef {object} Prepared
  * @property {Wish} wish with the marks that were missing
  * @property {Set<string>} purged keys of the marks that must not come back, not even as copies
+ * @property {Set<string>} withheld those of them that the owner has deleted, which a pupil may not undo
  * @property {string} whyCopied the end of a sentence about the other missing marks
  */
 
@@ -37,8 +39,12 @@ const NOW_FROZEN = "The board was frozen meanwhile, so the others see only a par
 const NOW_LIMITED =
   "The owner has just limited people to their own drawings. Other people's objects that came back stay as they are.";
 
-/** @param {Board} board @param {OpId} mark */
-export const mayChangeMark = (board, mark) => board.mayChangeOthers || board.isMine(mark.site);
+export { mayChangeMark };
+
+/** Under the limit, the parts that somebody else has rubbed out of a stroke stay erased. @param {Board} board @param {OpId} mark */
+export function hasOthersErasure(board, mark) {
+  return !board.mayChangeOthers && board.replica.picture.erasersOf(keyOf(mark)).some((site) => !board.isMine(site));
+}
 
 /**
  * Completes a step whose first half is made, without a new undo step. The operations wait for the end of a freeze.
@@ -51,7 +57,7 @@ export function despiteFreeze(board, action) {
 
 /** Sentences about the rules that came during the wait for the server, or an empty string. @param {Board} board @param {Prepared} prepared */
 export function whatRulesChanged(board, { wish }) {
-  const isLimited = !wish.marks.every((mark) => mayChangeMark(board, mark));
+  const isLimited = !board.mayChangeOthers && !wish.marks.every(({ site }) => board.isMine(site));
   return [board.isFrozen && NOW_FROZEN, isLimited && NOW_LIMITED].filter(Boolean).join(" ");
 }
 
@@ -86,14 +92,15 @@ export async function archivedOf(board) {
 export async function prepareRevival(board, whole) {
   board.requireEditable();
   const wish = { ...whole, marks: whole.marks.filter((id) => !board.replica.picture.get(keyOf(id))) };
-  const prepared = { wish, purged: new Set(), whyCopied: DROPPED };
+  const prepared = { wish, purged: new Set(), withheld: new Set(), whyCopied: DROPPED };
   if (ownRevival(board, wish).missing.length === 0) return prepared;
   const { askToRevive } = await import("../client/revival_request.js").catch(() => {
     throw new NotRevived("The server does not answer. Try again later.");
   });
   const outcome = await askToRevive(board, wish);
   if (outcome.failure) throw new NotRevived(outcome.failure, outcome.mayBeSaved);
-  return { wish, purged: new Set(outcome.purged), whyCopied: outcome.unshared?.length ? OLD_DELETER : DROPPED };
+  const whyCopied = outcome.unshared?.length ? OLD_DELETER : DROPPED;
+  return { wish, purged: new Set(outcome.purged), withheld: new Set(outcome.withheld), whyCopied };
 }
 
 /**
@@ -169,6 +176,7 @@ function ownRevival(board, { marks, changes = [] }) {
   const reshapes = [];
   for (const mark of operations) {
     if (mark.kind !== "stroke" || !keys.has(keyOf(mark)) || trial.get(keyOf(mark))) continue;
+    if (hasOthersErasure(board, mark)) continue;
     /** @type {Body} */
     const body = {
       kind: "reshape",

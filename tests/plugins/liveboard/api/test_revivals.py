@@ -8,52 +8,13 @@ from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.properties import Attach
 from plugins.liveboard.for_plugins.boards import BoardService
 from tests.plugins.liveboard.api.kit import ROOMS, ask, make, sql
-from tests.plugins.liveboard.conftest import STYLE, Client, stroke
+from tests.plugins.liveboard.api.revivals_kit import do, erasing, notes, page, revive, shown
+from tests.plugins.liveboard.conftest import Client, stroke
 from tests.plugins.liveboard.open_rooms import host as host
 from tests.plugins.liveboard.open_rooms import open_host, service_of
 from tests.plugins.liveboard.rooms.kit import words
 
 LONG_AGO = "UPDATE liveboard.operations SET committed_at = to_timestamp(0)"
-
-
-def page(version: int = 3) -> Client:
-    """A client that shares its site, as the site's pages do."""
-    client = Client(version=version)
-    client.subprotocols.append("shared")
-    return client
-
-
-def note(text: str) -> o.Text:
-    return o.Text("note", STYLE, 0, 0, 0, 1600, text)
-
-
-def erasing(*ids: o.OpId) -> o.Erase:
-    return o.Erase(tuple(sorted(ids)), ((),) * len(ids))
-
-
-async def notes(client: Client, *texts: str) -> list[o.OpId]:
-    entries = await client.draw(*map(note, texts))
-    await client.saved()
-    return [entry.operation.id for entry in entries]
-
-
-async def do(client: Client, *bodies: o.Body) -> None:
-    await client.draw(*bodies)
-    await client.saved()
-
-
-async def revive(host, board: dict[str, str], asker: Client, *ids: o.OpId, link: str = "edit_key", **more):
-    marks: dict[str, list[int]] = {}
-    for id in ids:
-        marks.setdefault(id.site.hex(), []).append(id.seq)
-    wish = {"token": asker.token.hex(), "marks": marks, **more}
-    headers = {"x-liveboard-key": board[link]}
-    return await host.http.post(f"/api/liveboard/revivals/{board['room']}", json=wish, headers=headers)
-
-
-async def shown(host, board: dict[str, str], version: int = 3) -> list[str]:
-    async with Client(version=version).connected(host.url, board["room"], key=board["edit_key"]) as newcomer:
-        return words(newcomer)
 
 
 @pytest.mark.parametrize("removal", ["erase", "clear", "undo"])
@@ -110,7 +71,8 @@ async def test_pupil_revives_only_their_own_marks_and_nobody_during_a_freeze(hos
         [undone] = await notes(pupil, "undone")
         # Before the limit, the pupil has moved the teacher's note and taken that back.
         await do(pupil, o.Move((kept,), 80, 80), o.Visibility(False, (2, 3)))
-        await do(teacher, erasing(own, foreign))
+        await do(teacher, erasing(foreign))
+        await do(pupil, erasing(own))
         (await host.http.patch(rules, json={"others": False, "frozen": True}, headers=as_owner)).raise_for_status()
         assert (await revive(host, board, pupil, own)).status_code == 423
         (await host.http.patch(rules, json={"frozen": False}, headers=as_owner)).raise_for_status()
