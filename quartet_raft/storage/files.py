@@ -1,8 +1,25 @@
 """The system calls that fail on a full or broken disk. The lab overrides them to inject faults."""
 
 import os
+from contextlib import suppress
+from pathlib import Path
 
 from host.api import sync_file, sync_folder
+
+
+def create_folder(folder: Path) -> None:
+    """Create a folder and its missing parents, so that a power cut cannot lose them. Blocks. Raises OSError."""
+    missing = [path for path in (folder, *folder.parents) if not path.exists()]
+    folder.mkdir(parents=True, exist_ok=True)
+    for path in missing:
+        sync_parent(path)
+
+
+def sync_parent(folder: Path) -> None:
+    """Make a folder's own name durable. Blocks. Raises OSError."""
+    # A process may have the right to enter the parent, but not to open it. No call can sync it then.
+    with suppress(PermissionError):
+        sync_folder(folder.resolve().parent)
 
 
 class Files:

@@ -14,7 +14,7 @@ from quartet_raft.core.messages import Snapshot
 from quartet_raft.core.node import Durable
 from quartet_raft.durations import FSYNC_BOUNDS_S, Durations
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed, StorageInUse
-from quartet_raft.storage.files import Files
+from quartet_raft.storage.files import Files, create_folder, sync_parent
 from quartet_raft.storage.frames import (
     FRAME_HEAD,
     SEGMENT_HEAD,
@@ -90,7 +90,7 @@ class Storage:
             StorageDamaged: something durable cannot be read back.
             StorageFailed: the disk takes nothing.
         """
-        folder.mkdir(parents=True, exist_ok=True)
+        create_folder(folder)
         store = cls(folder, node, files or Files(), segment_bytes)
         try:
             return store, store._open(first)
@@ -135,6 +135,8 @@ class Storage:
         for segment in found.segments:
             segment.path.unlink()
         (self.folder / "applied").unlink(missing_ok=True)
+        # The operator, or systemd, may have made the folder a moment ago.
+        sync_parent(self.folder)
         persist = Persist(0, first.term, first.vote, 0, False, first.snapshot, first.entries)
         self._write(self.prepare([persist]))
         return first

@@ -158,7 +158,7 @@ def _import_arguments(parser: ArgumentParser) -> None:
 
 async def _import(ctx: PluginContext, given: Namespace) -> int:
     """Make the folders of a new group from a running etcd. Exit code 1, with the reason, when that fails."""
-    from plugins.raft.process.etcd.copying import import_etcd, is_quartet_node  # only this command needs it
+    from plugins.raft.process.etcd.copying import import_etcd, is_quartet_node, warnings_of  # only used here
 
     url = given.url if "://" in given.url else f"{'https' if given.cacert or given.cert else 'http'}://{given.url}"
     trust = given.cacert or tls_context(logs_failures=False)
@@ -181,6 +181,8 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
         elif not refusal and isinstance(error, httpx.HTTPError | httpx.InvalidURL):
             sys.stderr.write("give one client URL. With TLS, check https://, --cacert, --cert and --key\n")
         return 1
+    for warning in warnings_of(report):
+        sys.stderr.write(f"warning: {warning}\n")
     if not given.bump_revision:
         sys.stderr.write("--bump-revision 0 counts as 1, because the copy lacks the events of etcd's last revision\n")
     if missed := report["missed"]:

@@ -11,9 +11,10 @@ from google.protobuf.message import DecodeError
 
 from host.api import HostError
 from plugins.raft.process.backup import bumped, load_store, make_folder, require_no_log
+from plugins.raft.process.etcd.messages import WRITE_BYTES_MAX
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
 from quartet_raft.core.configuration import Configuration, encode_configuration
-from quartet_raft.core.store import Store
+from quartet_raft.core.store import Limits, Store
 from quartet_raft.core.store.history import STAMP
 from quartet_raft.core.store.keyspace import lease_owner
 from quartet_raft.core.store.records import FROM_KEY
@@ -21,6 +22,8 @@ from quartet_raft.network.directory import Address
 
 PAGE_KEYS: Final = 1000
 """So many of etcd's largest values stay below the 2 GiB of a gRPC message."""
+KEYS_NAMED_MAX: Final = 10
+KEY_BYTES_SHOWN: Final = 200
 _PREFIX_BYTES: Final = 5
 _LIKELY_REASONS: Final = "check the login and its right to read all keys; or etcd has no majority, or just compacted"
 
@@ -38,7 +41,8 @@ def import_etcd(
     for own in folders.values():
         require_no_log(own)
     sessions, store = load_store(None)
-    missed = _copy(client, login, store)
+    too_large: list[str] = []
+    missed = _copy(client, login, store, too_large)
     sessions.applied_index = 1
     # The copy lacks the events of etcd's last revision, so the history must begin after that one.
     jump = missed + max(bump, 1)
@@ -46,7 +50,25 @@ def import_etcd(
     for number, own in folders.items():
         make_folder(own, number, peers, name, snapshot, crc32(snapshot.data[:]))
     sizes = {"keys": len(store), "leases": store.lease_count, "bytes": store.size_bytes}
-    return {"folders": list(map(str, folders.values())), **sizes, "revision": store.revision, "missed": missed}
+    report = {"folders": list(map(str, folders.values())), **sizes, "revision": store.revision, "missed": missed}
+    return report | {"too_large": too_large}
+
+
+def warnings_of(report: dict[str, Any]) -> list[str]:
+    """What an import has copied, but the store would refuse to write again."""
+    found = []
+    if keys := report.get("too_large"):
+        named = ", ".join(map(repr, keys[:KEYS_NAMED_MAX])) + (", …" if len(keys) > KEYS_NAMED_MAX else "")
+        found.append(
+            f"the store would refuse to write these keys again ({len(keys):,} in all): {named}. Each has more than "
+            f"{WRITE_BYTES_MAX:,} bytes with its value. They were copied, and clients can read, shrink and delete them"
+        )
+    if (size_bytes := report.get("bytes", 0)) > (quota_bytes := Limits().quota_bytes):
+        found.append(
+            f"the copy has {size_bytes:,} bytes, and the store refuses to grow beyond {quota_bytes:,}: "
+            "start each node with a larger --quota-bytes"
+        )
+    return found
 
 
 def is_quartet_node(client: httpx.Client) -> bool:
@@ -58,8 +80,11 @@ def is_quartet_node(client: httpx.Client) -> bool:
     return answer.is_success and b'"identity"' in answer.content
 
 
-def _copy(client: httpx.Client, login: tuple[bytes, bytes] | None, store: Store) -> int:
-    """Fill an empty store with one revision of etcd. Returns the number of revisions that etcd has made since."""
+def _copy(client: httpx.Client, login: tuple[bytes, bytes] | None, store: Store, too_large: list[str]) -> int:
+    """Fill an empty store with one revision of etcd. Returns the number of revisions that etcd has made since.
+
+    `too_large` gets the keys that etcd took with a raised `--max-request-bytes`, and that the store would refuse.
+    """
     if login is not None:
         client.headers["token"] = _call(client, "Auth/Authenticate", name=login[0], password=login[1]).token
     store.upgrade(0)
@@ -72,6 +97,8 @@ def _copy(client: httpx.Client, login: tuple[bytes, bytes] | None, store: Store)
             stamp = STAMP.pack(one.create_revision, one.mod_revision, one.version, one.lease)
             store.load(one.key, stamp + one.value, one.lease)
             leases.add(one.lease)
+            if len(one.key) + len(one.value) > WRITE_BYTES_MAX:
+                too_large.append(one.key[:KEY_BYTES_SHOWN].decode(errors="backslashreplace"))
         first = page.kvs[-1].key + b"\0" if page.more else b""
     for lease in sorted(leases - {0}):
         # A lease that has ended meanwhile has no time. It ends with its keys as soon as the group runs.

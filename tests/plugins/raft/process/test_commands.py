@@ -14,6 +14,7 @@ from plugins.raft.process.backup_commands import BACKUP, IMPORT, RESTORE
 from plugins.raft.process.command import NODE, secret_of
 from plugins.raft.process.etcd import copying
 from plugins.raft.process.member_commands import MEMBER
+from quartet_raft.core.store import Limits
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head
 from tests.closed_port import CLOSED
 from tests.plugins.raft.process.kit import run
@@ -93,6 +94,38 @@ async def test_import_fails_if_it_missed_writes(
     printed = capsys.readouterr().err
     assert ("--require-data" in printed) == (not missed)
     assert "no login" not in printed
+
+
+async def test_import_names_the_values_that_the_store_would_refuse(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(copying, "WRITE_BYTES_MAX", len("fits" + "value"))
+    monkeypatch.setattr(copying, "Limits", lambda: Limits(quota_bytes=10))
+    async with nodes_in(tmp_path, 1) as nodes:
+        await nodes.start(1)
+        await nodes.put(1, "fits", "value")
+        await nodes.put(1, "over", "value!")
+        assert (
+            await run(IMPORT, nodes.processes[1].http_url, f"--peers=1={CLOSED}", "--data-dir", tmp_path / "new") == 0
+        )
+    printed = capsys.readouterr().err
+    assert "would refuse to write these keys again (1 in all): 'over'." in printed
+    assert "--quota-bytes" in printed
+
+
+@pytest.mark.parametrize("exists", [False, True])
+async def test_new_data_folder_is_synced_in_its_parent(
+    exists: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    synced: list[Path] = []
+    monkeypatch.setattr("quartet_raft.storage.files.sync_folder", synced.append)
+    async with nodes_in(tmp_path / "disk", 1) as nodes:
+        if exists:
+            nodes.data_dir(1).mkdir(parents=True)
+        await nodes.start(1)
+        await nodes.put(1, "colour", "red")
+    assert tmp_path / "disk" in synced
+    assert (tmp_path in synced) != exists
 
 
 @pytest.mark.parametrize(
