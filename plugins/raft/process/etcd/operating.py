@@ -23,6 +23,10 @@ _Serving = IntEnum("_Serving", ("SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"))
 _MOVE: Final = described("MoveLeaderRequest", "MoveLeader")
 _PROBE: Final = described("HealthCheckRequest", "Probe")
 _NOTHING: Final = described("the request", "Nothing")
+_NEEDS_SECRET: Final = (
+    "this needs the group's secret in the header Authorization, which etcdctl 3.4 cannot send (3.7 has "
+    "--auth-jwt-token). Use curl, or `quartet raft backup --secret-file` for a backup"
+)
 
 
 class Operating:
@@ -45,7 +49,7 @@ class Operating:
 
     def _admit(self, scope: Scope) -> None:
         if (secret := self._replica.options.secret) and not knows_secret(scope, secret):
-            raise EtcdError(PERMISSION_DENIED, "this needs the group's secret: give it to etcdctl as --auth-jwt-token")
+            raise EtcdError(PERMISSION_DENIED, _NEEDS_SECRET)
 
     async def _snapshot(self, channel: Channel, *, needs_leader: bool) -> None:
         _NOTHING.read(next(iter(await channel.receive()), None))
