@@ -82,7 +82,14 @@ def options_of(
     ):
         if options.get(name) and options[name].protocol == wrong:
             raise ValueError(f"{name} is made for the other side: make it with ssl.Purpose.{purpose}")
-    if options.get("listen"):
+    if (options.get("tls_server") is None) != (options.get("tls_client") is None):
+        raise ValueError("tls_server and tls_client come together: give both or neither")
+    for name in ("snapshot_every", "snapshot_bytes"):
+        if math.isnan(options.get(name, 0)):
+            raise ValueError(f"{name} must be a number, not nan")
+    if "timeout_s" in options:
+        check_timeout(options["timeout_s"])
+    if options.get("listen") not in (None, ""):
         options["listen"] = address_of("listen", options["listen"])
     if isinstance(options.get("secret"), str):
         options["secret"] = options["secret"].encode()
@@ -90,7 +97,21 @@ def options_of(
         _check_secret(options["secret"])
     if "settings" in options:
         options["settings"] = _whole(options["settings"])
+    _report_ignored(options)
     return NodeOptions(number, _addresses(peers), Path(data_dir), **options)
+
+
+def _report_ignored(options: dict[str, Any]) -> None:
+    """These options only get a warning, because a running program may pass them."""
+    for name in ("http", "http_url"):
+        if options.get(name):
+            _log.warning("%s is ignored, because only `quartet raft node` serves HTTP: leave the option out", name)
+    if "timeout_s" in options:
+        _log.warning("timeout_s is ignored by propose and read: pass it to each call, and leave the option out")
+    settings = options.get("settings", Settings())
+    for name in ("lease_reads", "clock_drift_permille"):
+        if getattr(settings, name) != Settings._field_defaults[name]:
+            _log.warning("settings.%s is ignored by read, which always asks a majority: leave the field out", name)
 
 
 def _check_secret(secret: bytes) -> None:

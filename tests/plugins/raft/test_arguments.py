@@ -62,6 +62,10 @@ def test_two_nodes_that_write_each_option_differently_form_one_group(tmp_path):
         ({"tls_client": True}, "tls_client must be an ssl.SSLContext"),
         ({"tls_server": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}, "CLIENT_AUTH"),
         ({"tls_client": ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)}, "SERVER_AUTH"),
+        ({"tls_server": ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)}, "give both or neither"),
+        ({"tls_client": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}, "give both or neither"),
+        ({"listen": 0}, "listen must be"),
+        ({"snapshot_every": math.nan}, "snapshot_every must be a number, not nan"),
         ({"group": 7}, "group must be a str"),
         ({"joins": "false"}, "joins must be True or False"),
         ({"join": True}, "there is no option 'join'. Known: "),
@@ -99,6 +103,15 @@ def test_wrong_argument_of_a_call_is_named_and_changes_nothing(tmp_path):
         with pytest.raises(NotTaken):
             replica.read(b"", -1)
         assert replica.read(b"", 60) == b"0"
+
+
+def test_option_without_an_effect_in_a_program_gets_a_warning(tmp_path, caplog):
+    with opened(tmp_path, listen=None, http=None):
+        assert "is ignored" not in caplog.text
+    settings = QUICK._replace(lease_reads=True, clock_drift_permille=5)
+    with opened(tmp_path, http="127.0.0.1:0", http_url="http://a.example", timeout_s=1, settings=settings):
+        for name in ("http", "http_url", "timeout_s", "lease_reads", "clock_drift_permille"):
+            assert f"{name} is ignored" in caplog.text
 
 
 def test_empty_secret_and_a_short_one_get_a_warning(tmp_path, caplog):
