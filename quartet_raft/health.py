@@ -33,12 +33,17 @@ class Health:
     """Watches one running node. `run` first."""
 
     def __init__(
-        self, runner: NodeRunner, log: Callable[[str], None], refusals: Callable[[], dict[int, str]] = dict
+        self,
+        runner: NodeRunner,
+        log: Callable[[str], None],
+        refusals: Callable[[], dict[int, str]] = dict,
+        note: Callable[[], str] = str,
     ) -> None:
         """`refusals` gives the reasons for which peers refuse this node, by their numbers."""
         self._runner = runner
         self._log = log
         self._refusals = refusals
+        self._note = note
         self._name = f"node {number_of(runner.id)}"
         timeout_s = runner.node.settings.election_timeout_us / 1_000_000
         self._patience_polls = max(PATIENCE_S, PATIENCE_TIMEOUTS * timeout_s) / POLL_S
@@ -58,6 +63,11 @@ class Health:
         self.lease_commit_s = 0.0
         """On the leader of a store, how long the last advance of the lease clock took."""
         runner.on_status.append(self._note_leader)
+
+    @property
+    def note(self) -> str:
+        """Where the node's `peers` contradict the group's list; "" if they do not. The node works all the same."""
+        return self._note()
 
     @property
     def disk_wait_s(self) -> float:

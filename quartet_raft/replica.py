@@ -26,6 +26,8 @@ from quartet_raft.core.sessions import Machine
 from quartet_raft.health import Health
 from quartet_raft.leadership import Leadership
 from quartet_raft.machine import CheckedSessions
+from quartet_raft.network import joining
+from quartet_raft.network.addresses import Addresses
 from quartet_raft.network.directory import (
     Address,
     Directory,
@@ -38,9 +40,9 @@ from quartet_raft.network.folder import NodeRemoved, open_folder, refuse_unfinis
 from quartet_raft.network.folder import NotThisGroup as NotThisGroup
 from quartet_raft.network.folder import configuration_of as configuration_of
 from quartet_raft.network.forward import Forwarder
-from quartet_raft.network.joining import begin, find_group_conflict, is_outdated
+from quartet_raft.network.joining import begin, find_group_conflict, find_original, is_outdated
 from quartet_raft.network.members import Members
-from quartet_raft.network.mending import can_be_refilled, set_aside
+from quartet_raft.network.mending import find_refill, set_aside
 from quartet_raft.network.options import NodeOptions as NodeOptions
 from quartet_raft.network.peering import Peering
 from quartet_raft.network.pulse import Pulse
@@ -74,15 +76,15 @@ def _on_its_loop(method: _Method) -> _Method:
     return cast("_Method", call)
 
 
-def _about_ignored_peers(options: NodeOptions, members: tuple[int, ...]) -> str:
-    """A sentence for the log if the peers of a restart are not the members; "" if they are."""
-    peers = set(options.peers)
+def _about_omitted_members(options: NodeOptions, members: tuple[int, ...]) -> str:
+    """A sentence for the log if the peers of a restart lack members; "" if they do not."""
+    omitted = sorted(set(members).difference(options.peers))
     # A node that joins needs to name only one member.
-    if peers == set(members) or (options.joins and peers.issubset(members)):
+    if not omitted or options.joins:
         return ""
     return (
-        f"the peers of node {options.id} are {sorted(peers)}, but its data folder has the members {list(members)}. "
-        "The list of peers changes no members: use `quartet raft member`, or add_member and remove_member in a program"
+        f"--peers lacks the members {omitted}, and the list of peers changes no members: "
+        "to remove one, use `quartet raft member remove`, or remove_member in a program"
     )
 
 
@@ -197,19 +199,25 @@ class Replica(Peering):
             HostError: an address cannot be listened on.
         """
         opened: tuple[Storage, Durable] | None = None
+        damage: StorageDamaged | None = None
         self._why_stopped = cause = ""
         try:
             if await trio.to_thread.run_sync(holds_a_log, self.options.data_dir):
-                opened = await self._open_or_set_aside()
+                try:
+                    opened = await trio.to_thread.run_sync(self._open, None)
+                except StorageDamaged as found:
+                    damage = found
             else:
                 await trio.to_thread.run_sync(refuse_unfinished, self.options)
+            if opened and self.directory and (reason := await find_original(self.options, self.directory)):
+                raise NotThisGroup(reason)
             async with trio.open_nursery() as nursery:
                 where = await self._listen(nursery)
                 if opened is None:
+                    options = self.options if damage is None else await self._set_aside(damage)
                     # A late first member needs an answer from all others, so it asks before it counts as started.
-                    directory = await begin(
-                        self.options, self._log, self._wait, probed=partial(task_status.started, where)
-                    )
+                    probed = partial(task_status.started, where)
+                    directory = await begin(options, self._log, self._wait, None, probed, self._callers.values)
                     opened = await trio.to_thread.run_sync(self._open, directory)
                 else:
                     task_status.started(where)
@@ -233,18 +241,23 @@ class Replica(Peering):
             if opened is not None:
                 opened[0].close()
 
-    async def _open_or_set_aside(self) -> tuple[Storage, Durable] | None:
-        """Open a folder with a log. None means that it was damaged, and the node now joins with an empty one."""
-        try:
-            return await trio.to_thread.run_sync(self._open, None)
-        except StorageDamaged as error:
-            if not await can_be_refilled(self.options):
-                raise
-            aside = await trio.to_thread.run_sync(set_aside, self.options.data_dir)
-            damage = str(error).partition(" — ")[0]
-            self._log(f"{damage}. The group refills node {self.options.id}; check its disk, then delete {aside}")
-            self.options = replace(self.options, joins=True)
-            return None
+    async def _set_aside(self, error: StorageDamaged) -> NodeOptions:
+        """Empty a damaged folder, and return the options with which the node joins again. Raises StorageError."""
+        refill = await find_refill(self.options)
+        if refill.options is None:
+            # The damage may have taken the members' addresses. The members still know this node's.
+            await trio.sleep(joining.CALLS_S)
+            refill = await find_refill(self.options, list(self._callers.values()))
+        damage = str(error).partition(" — ")[0]
+        if refill.options is None and refill.is_group_running:
+            advice = "rename the folder, and start the node with --join and the --group of the other nodes"
+            raise StorageDamaged(f"{damage} — the other nodes go on without this one: {advice}") from error
+        if refill.options is None:
+            raise error
+        aside = await trio.to_thread.run_sync(set_aside, self.options.data_dir)
+        self._log(f"{damage}. The group refills node {self.options.id}; check its disk, then delete {aside}")
+        self.options = replace(self.options, joins=True, group=refill.options.group)
+        return refill.options
 
     def _open(self, begun: Directory | None) -> tuple[Storage, Durable]:
         """Open the folder, which `begin` has decided about when it holds no log. Blocks."""
@@ -260,8 +273,9 @@ class Replica(Peering):
         """Find out whether a folder with a log can go on as it is, and count the start."""
         options, directory, members = self.options, self.directory, self._numbers_on_disk
         assert directory is not None
-        if members and (remark := _about_ignored_peers(options, members)):
-            self._log(remark)
+        for remark in (self._note_on_peers(), _about_omitted_members(options, members)):
+            if remark and not directory.is_restored:
+                self._log(remark)
         if directory.is_restored:
             directory = await begin(replace(options, group=directory.name or ""), self._log, self._wait, directory)
         elif members and (reason := await find_group_conflict(options, directory, members)):
@@ -322,6 +336,7 @@ class Replica(Peering):
         await nursery.start(runner.run)
         self.proposer = Proposer(runner, Forwarder(nursery, directory, options.secret, options.tls_client))
         self._versions = Versions(self, runner.node, self.machine, self.proposer)
+        self._addresses = Addresses(options, directory, runner.node, transport, self._save_soon)
         self.members = Members(
             runner,
             transport,
@@ -331,14 +346,16 @@ class Replica(Peering):
             self._is_current,
             self._why_not_add,
             self._server.disconnect,
+            self._addresses.detours,
         )
-        self.health = Health(runner, self._log, self._obstacles)
+        self.health = Health(runner, self._log, self._obstacles, self._note_on_peers)
         self.runner, self.nursery = runner, nursery
         self._running.set()
         runner.on_status.append(self._note_leadership)
         self._note_leadership(runner.node)
         nursery.start_soon(self.members.run)
-        nursery.start_soon(self._save_leaders)
+        nursery.start_soon(self._addresses.run)
+        nursery.start_soon(self._run_saves)
         if not directory.identity:
             self._upgrade = Upgrade(options, directory, runner)
             nursery.start_soon(self._run_upgrade, self._upgrade, self.members)
@@ -394,8 +411,8 @@ async def open_replica(
 ) -> AsyncIterator[Replica]:
     """Run a node for the block: `number` is its own in `peers`, which are all members with their "host:port".
 
-    `options` are those of `NodeOptions`. The block begins once the node listens; it need not have a leader yet.
-    Under asyncio, the node and its state machine run in their own thread.
+    `options` are those of `NodeOptions`, except the ones for HTTP. The block begins once the node listens; it need
+    not have a leader yet. Under asyncio, the node and its state machine run in their own thread.
     """
     replica = Replica(options_of(number, peers, data_dir, options), machine)
     if not trio.lowlevel.in_trio_task():

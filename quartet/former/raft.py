@@ -24,7 +24,10 @@ from quartet_raft.network import joining
 from quartet_raft.network.directory import Directory, new_id
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.handshake import Welcome
+from quartet_raft.network.mending import find_refill
 from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.probing import Contact, Survey
+from quartet_raft.network.wire import WireError
 from quartet_raft.requests import Applied
 
 ROUNDS: Final = 4
@@ -143,6 +146,28 @@ def decide(options: NodeOptions, answers: Mapping[int, Welcome], waited_s: float
     """Determine this node's identity from one round of replies; None if it is not known yet, or takes a founding."""
     step = joining._decide(joining._newcomer(options, Founder(new_id()), None), answers, waited_s)
     return joining._directory_of(options, step) if isinstance(step, Start) else None
+
+
+async def probe_all(options: NodeOptions, numbers: tuple[int, ...]) -> dict[int, Welcome]:
+    """The answers of those who answer. Raises WireError if one refuses."""
+    survey = Survey(options, joining.PATIENCE_S)
+    await survey.ask(Contact(number, str(options.peers[number])) for number in numbers)
+    for contact, silence in survey.silences.items():
+        if silence.is_refusal:
+            raise WireError(f"{contact}: {silence.reason}")
+    return {contact.number: answer for contact, answer in survey.answers.items()}
+
+
+async def probe(options: NodeOptions, number: int) -> Welcome | None:
+    """Query a node's status; None if it does not respond. Raises WireError if its secret differs."""
+    answers = await probe_all(options, (number,))
+    return answers.get(number)
+
+
+async def can_be_refilled(options: NodeOptions) -> bool:
+    """Whether a majority of the folder's group runs without this node."""
+    refill = await find_refill(options)
+    return refill.options is not None
 
 
 def since(self: watch.Feed, index: int) -> list[watch.Change] | None:

@@ -69,6 +69,8 @@ class Report(NamedTuple):
     """None when it takes no part in choosing an identity."""
     is_legacy: bool = False
     """Whether it runs an earlier version, or runs in a group without an identity."""
+    has_leader: bool | None = False
+    """Whether it knows a leader; None when it does not say."""
 
 
 class Newcomer(NamedTuple):
@@ -82,6 +84,7 @@ class Newcomer(NamedTuple):
     name: str = ""
     joins: bool = False
     is_restored: bool = False
+    address: str = "HOST:PORT"
 
 
 class Start(NamedTuple):
@@ -103,15 +106,12 @@ def decide_start(node: Newcomer, reports: Mapping[int, Report], has_waited: bool
 
     `has_waited` says that the peers that did not answer have had time to start. `random_id` is new at each call.
     """
-    begun = {number: report for number, report in reports.items() if report.has_begun and _may_join(node, report)}
-    earlier = _earlier_restores(node, reports)
-    begun = {number: report for number, report in begun.items() if report.group.identity not in earlier}
-    if begun:
-        return _join(node, begun, len(reports) + 1 == len(node.numbers), has_waited)
+    if begun := joinable(node, reports):
+        return _join(node, begun, {node.number, *reports}.issuperset(node.numbers), has_waited)
     if node.joins and not node.is_restored:
         return Wait(node.founder, "waits for a member of the group to answer" + _strangers(node, reports))
     fresh = {number: r for number, r in reports.items() if not r.has_begun and _is_for(node, r)}
-    if not node.is_restored and (reason := _why_not_found(node, reports)):
+    if reason := _why_not_replace(node, reports) if node.is_restored else _why_not_found(node, reports):
         return Wait(node.founder, reason)
     quorum = len(node.numbers) // 2 + 1
     if len(fresh) + 1 >= quorum and node.founder.accepted is None and any(r.is_legacy for r in fresh.values()):
@@ -126,6 +126,13 @@ def decide_start(node: Newcomer, reports: Mapping[int, Report], has_waited: bool
     # A node that misses the founding needs an answer from all others later, so the founders give it some time.
     founder = _advance(node.number, node.founder, others, quorum, random_id, may_propose=is_complete or has_waited)
     return Wait(founder, f"waits for a majority of the nodes {_list(node.numbers)}" + _strangers(node, reports))
+
+
+def joinable(node: Newcomer, reports: Mapping[int, Report]) -> dict[int, Report]:
+    """The reports of the groups that are under way, and that the node may have been started for."""
+    earlier = _earlier_restores(node, reports)
+    begun = {number: report for number, report in reports.items() if report.has_begun and _may_join(node, report)}
+    return {number: report for number, report in begun.items() if report.group.identity not in earlier}
 
 
 def decide_upgrade(
@@ -204,9 +211,26 @@ def _why_not_found(node: Newcomer, reports: Mapping[int, Report]) -> str:
     for number, report in sorted(reports.items()):
         if not report.has_begun and not _is_for(node, report) and node.number in report.members:
             return f"is empty, but node {number} was restored from a backup: restore this one, too"
-        # Only `recover` makes an identity without founders.
-        if report.group.identity and not report.group.founders and report.name in (None, node.name):
-            return f"is empty, but node {number} was recovered: start this one with --join, and add it"
+        if report.has_begun:
+            reason = f"is empty and founds no group, because node {number} is a member of one"
+            if report.name not in (None, node.name):
+                return reason + _strangers(node, reports)
+            command = f"quartet raft member add {node.number} {node.address}"
+            return f"{reason}. To add this node to it, as with --join, run `{command}`. Otherwise check --peers"
+    return ""
+
+
+def _why_not_replace(node: Newcomer, reports: Mapping[int, Report]) -> str:
+    """Why restored nodes found no group yet: a peer's group could go on taking writes beside theirs.
+
+    A group that has lost a majority of its members to the restore cannot, so a restore may go machine by machine.
+    """
+    restored = {node.number} | {number for number, report in reports.items() if not report.has_begun}
+    for number, report in sorted(reports.items()):
+        left = set(report.members) - restored
+        if report.has_begun and (report.has_leader or len(left) > len(report.members) // 2):
+            reason = f"founds no group while node {number} runs in a group that can take writes: stop that node"
+            return reason + _strangers(node, reports)
     return ""
 
 
@@ -227,7 +251,9 @@ def _join(node: Newcomer, begun: Mapping[int, Report], all_answer: bool, has_wai
         # One wrong address must not decide the group. Waiting costs nothing, because only a majority can refill a node.
         is_backed = len(largest) >= min(len(members) // 2 + 1, len(members - {node.number}))
         if not is_backed and (members.issubset(node.numbers) or not has_waited):
-            reason = f"has no data and waits for more of the members {_list(members)} to answer. {RECOVER_HINT}"
+            reason = f"has no data and waits for more of the members {_list(members)} to answer"
+            if all(report.has_leader is False for report in begun.values()):
+                reason += f". {RECOVER_HINT}"
             return Wait(node.founder, reason)
     if is_met or (node.joins and not node.is_restored):
         return Start(group, False)

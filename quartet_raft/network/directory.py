@@ -18,6 +18,7 @@ from host.api import sync_file, sync_folder
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.identity import Founder, Founders, Group, Proposal
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed
+from quartet_raft.storage.files import create_folder
 from quartet_raft.storage.names import segments_in
 
 FILE: Final = "node.json"
@@ -74,6 +75,23 @@ class Peer:
     member: int = 0
 
 
+class Sighting(NamedTuple):
+    """A member was at this address in one of its starts. `configuration` is a log index at which it was a member."""
+
+    address: str
+    member: int
+    starts: int
+    configuration: int
+
+    def is_later_than(self, other: "Sighting | None") -> bool:
+        """Compare two sightings under one number. A member that took another's place did so later in the log."""
+        if other is None:
+            return True
+        if self.member == other.member:
+            return self.starts > other.starts
+        return self.configuration > other.configuration
+
+
 @dataclass(slots=True)
 class Directory:
     """The file's contents. Modify them through the methods, then call `save`."""
@@ -101,6 +119,8 @@ class Directory:
     """By term, the run of its leader. See `core.leaders`."""
     outvoted_at: int = 0
     """The index at which a majority had another state than this node, unless it has agreed since."""
+    sightings: dict[int, Sighting] = field(default_factory=dict)
+    """By number, the latest that this node knows. They are no part of `Peer`, which release 0.3.0 could not read."""
 
     @property
     def own_group(self) -> Group:
@@ -124,6 +144,29 @@ class Directory:
             return True
         self.peers[number] = Peer(address or known.address, url or known.url, member or known.member)
         return self.peers[number] != known
+
+    def hear(self, number: int, address: str, url: str, seen: Sighting | None) -> bool:
+        """Take an address that another node tells, unless this node knows a later one. Return whether it was taken."""
+        is_later = seen is not None and seen.is_later_than(self.sightings.get(number))
+        if number in self.peers and not is_later:
+            return False
+        self.learn(number, address, url)
+        if seen is not None:
+            self.sightings[number] = seen
+        return True
+
+    def suggest(self, number: int, address: str) -> None:
+        """Take an address from `--peers`, unless the group has ever seen a node with this number."""
+        known = self.peers.get(number)
+        if number not in self.sightings and (known is None or not known.member):
+            self.learn(number, address)
+
+    def may_be(self, member: int) -> bool:
+        """Whether no other member is known under this member's number."""
+        number = number_of(member)
+        if number in self.sightings:
+            return self.sightings[number].member == member
+        return number not in self.peers or self.peers[number].member in (0, member)
 
     def save(self, folder: Path) -> None:
         """Write the file atomically. Blocks. Raises StorageFailed."""
@@ -153,6 +196,7 @@ def load_directory(folder: Path) -> Directory | None:
             peer_starts={int(number): int(count) for number, count in document.get("peer_starts", {}).items()},
             leaders={int(term): int(run) for term, run in document.get("leaders", {}).items()},
             outvoted_at=int(document.get("outvoted_at", 0)),
+            sightings={int(number): Sighting(*seen) for number, seen in document.get("sightings", {}).items()},
         )
     except FileNotFoundError:
         return None
@@ -218,7 +262,7 @@ def _read(path: Path) -> Any:
 def _write(path: Path, document: dict[str, Any]) -> None:
     folder, temporary = path.parent, path.with_name(f"{path.name}.new")
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        create_folder(folder)
         with temporary.open("w") as file:
             json.dump(document | {"checksum": _checksum(document)}, file, indent=1)
             file.flush()

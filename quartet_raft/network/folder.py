@@ -55,9 +55,9 @@ def open_folder(options: NodeOptions, begun: Directory | None) -> tuple[Storage,
         if directory.is_restored and set(options.peers) != set(numbers):
             listed = ", ".join(map(str, numbers))
             raise NotThisGroup(f"{options.data_dir} was restored for the nodes {listed}: give the same in --peers")
-        for number, address in options.peers.items():
-            if number != options.id:
-                directory.learn(number, str(address))
+        for number in numbers_in(configuration_of(durable)):
+            if begun is None and number != options.id and number in options.peers:
+                directory.suggest(number, str(options.peers[number]))
         directory.save(options.data_dir)
         if directory.identity:
             forget_founder(options.data_dir)

@@ -18,8 +18,10 @@ from typing import Final, Literal, TypeVar
 import trio
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from quartet_raft.core.configuration import number_of
 from quartet_raft.core.identity import Founder, Founders, Group, is_same_group
 from quartet_raft.digests import Digest
+from quartet_raft.network.directory import Sighting
 from quartet_raft.network.tls import tls_failure
 from quartet_raft.network.wire import Frames, WireError, framed
 
@@ -42,6 +44,8 @@ class Known(_Record):
 
     address: str = Field(max_length=300)
     url: str = Field(default="", max_length=300)
+    seen: Sighting | None = None
+    """None if no member is known to have been at this address. Releases up to 0.3.0 send none."""
 
 
 class Greeting(_Record):
@@ -65,6 +69,11 @@ class Greeting(_Record):
     run: int = 0
     leaders: dict[int, int] = {}
     """See `core.leaders` for this field and `run`."""
+
+    @property
+    def number(self) -> int:
+        """The caller's number."""
+        return number_of(self.member)
 
 
 class Challenge(_Record):
@@ -111,6 +120,8 @@ class Welcome(_Record):
     machine_version: int = 1
     digests: tuple[Digest, ...] | None = None
     """The latest hashes of its state. Releases up to 0.1.3 have none."""
+    has_leader: bool | None = None
+    """Whether it knows a leader. None from a node that is starting, and from releases up to 0.3.0."""
 
     @property
     def own_group(self) -> Group:

@@ -49,11 +49,14 @@ class Members:
         is_current: Mapping[int, bool] | None = None,
         why_not_add: Callable[[int, Address], Awaitable[str]] | None = None,
         left: Callable[[int], None] = lambda member: None,
+        detours: Mapping[int, str] | None = None,
     ) -> None:
         """`is_current` says by number whether a peer runs this version; `why_not_add` checks a node at an address.
 
         `left` ends a member's connections, so that it greets again. It is called when a removal is committed.
+        `detours` has, by number, the addresses to call in place of the directory's.
         """
+        self._detours = detours if detours is not None else {}
         self._left = left
         self._seen_members: set[int] = set()
         self._runner = runner
@@ -123,7 +126,7 @@ class Members:
                 transport.drop(number)
         for number in wanted:
             if number != directory.number and number in directory.peers:
-                transport.keep(number, directory.peers[number].address)
+                transport.keep(number, self._detours.get(number) or directory.peers[number].address)
 
     def all_upgraded(self) -> bool:
         """Whether all members know the commands that the first release did not have."""

@@ -3,16 +3,18 @@
 import secrets
 from collections.abc import Callable
 from copy import deepcopy
-from typing import Any
+from typing import Any, Final
 
 import trio
+from cachetools import TTLCache
 
 from quartet_raft.core.configuration import Configuration, number_of
 from quartet_raft.core.effects import Role
 from quartet_raft.core.identity import RECOVER_HINT, Group, Wait, is_same_group
 from quartet_raft.core.leaders import forked_term, merged
 from quartet_raft.core.messages import AppendResponse, Message
-from quartet_raft.network.directory import Address, Directory, forget_founder, group_of, numbers_in
+from quartet_raft.network.addresses import Addresses, note_on_peers
+from quartet_raft.network.directory import Address, Directory, Sighting, forget_founder, group_of, numbers_in
 from quartet_raft.network.handshake import (
     VERSION,
     Greeting,
@@ -23,14 +25,18 @@ from quartet_raft.network.handshake import (
     why_apart,
     why_forked,
 )
-from quartet_raft.network.joining import probe_at, probe_known
 from quartet_raft.network.members import REJOIN_HINT
 from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.probing import probe_at, probe_known
 from quartet_raft.network.server import Server
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.upgrade import Upgrade
 from quartet_raft.network.wire import PEER, Hello, WireError
 from quartet_raft.runner import NodeRunner
+
+CALLERS_MAX: Final = 64
+CALLER_S: Final = 5.0
+"""For so long, a node without a group remembers a peer that has called it."""
 
 
 class Peering:
@@ -51,7 +57,9 @@ class Peering:
         """By number, whether a peer ran this version when it last connected."""
         self._saving = trio.Lock()
         self._run = secrets.randbits(52)
-        self._knows_new_leader = trio.Event()
+        self._has_unsaved = trio.Event()
+        self._addresses: Addresses | None = None
+        self._callers: TTLCache[int, Greeting] = TTLCache(CALLERS_MAX, CALLER_S)
 
     @property
     def waits_for(self) -> str:
@@ -67,6 +75,8 @@ class Peering:
             return Welcome(refused=f"this is node {number}, not node {greeting.to}: check the addresses in --peers")
         if directory is None or directory.is_restored:
             told = self._about_founding()
+            if greeting.kind == "peer":
+                self._callers[greeting.number] = greeting
         else:
             told = self._about_group(directory, number_of(greeting.member))
         if directory is not None and directory.identity and not greeting.version:
@@ -109,6 +119,7 @@ class Peering:
             "all_upgraded": directory.all_upgraded,
             "leaders": self._leaders(),
             "digests": tuple(comparison.digests) if comparison is not None else None,
+            "has_leader": node.leader != 0 if node is not None else None,
         }
 
     def _why_not(self, greeting: Greeting, runner: NodeRunner, directory: Directory) -> dict[str, Any]:
@@ -157,6 +168,9 @@ class Peering:
             before = deepcopy(directory)
             directory.learn(number, greeting.address, greeting.url, greeting.member)
             directory.peer_starts[number] = greeting.starts
+            if greeting.configuration >= 0:
+                seen = Sighting(greeting.address, greeting.member, greeting.starts, greeting.configuration)
+                directory.sightings[number] = seen
             self._note(directory, number, greeting)
             if directory != before:
                 # A call that is cut off must not leave a peer that is known only in memory.
@@ -249,8 +263,26 @@ class Peering:
 
     def _known(self) -> dict[int, Known]:
         """The members' addresses. Any other may be a mistake in `--peers` or `member add`, and must not spread."""
-        peers = self.directory.peers if self.directory is not None else {}
-        return {n: Known(address=peers[n].address, url=peers[n].url) for n in self._numbers() if n in peers}
+        assert self.directory is not None
+        found = {}
+        for number in self.directory.peers.keys() & self._numbers():
+            peer = self.directory.peers[number]
+            seen = self._own_sighting() if number == self.options.id else self.directory.sightings.get(number)
+            # `member replace` tries an address before any member was seen there.
+            is_seen_there = seen is not None and seen.address == peer.address
+            found[number] = Known(address=peer.address, url=peer.url, seen=seen if is_seen_there else None)
+        return found
+
+    def _own_sighting(self) -> Sighting | None:
+        assert self.directory is not None
+        index = self._index_as_member()
+        if index < 0:
+            return None
+        return Sighting(str(self.options.peers[self.options.id]), self.directory.member, self.directory.starts, index)
+
+    def _note_on_peers(self) -> str:
+        assert self.directory is not None
+        return note_on_peers(self.options, self.directory, self._numbers())
 
     def _note(self, directory: Directory, number: int, told: Greeting | Welcome) -> None:
         """Take what a peer of this group tells."""
@@ -258,9 +290,8 @@ class Peering:
         directory.all_upgraded |= told.all_upgraded
         if not forked_term(self._leaders(), told.leaders):
             self._learn_leaders(told.leaders)
-        for other, known in told.known.items():
-            if other not in directory.peers and other != self.options.id:
-                directory.learn(other, known.address, known.url)
+        if self._addresses is not None:
+            self._addresses.learn([told])
 
     def _leaders(self) -> dict[int, int]:
         """By term, the run of its leader. This node's own term as the leader is added here."""
@@ -273,14 +304,17 @@ class Peering:
         assert self.directory is not None
         if (leaders := merged(self.directory.leaders, runs)) != self.directory.leaders:
             self.directory.leaders = leaders
-            self._knows_new_leader.set()
+            self._save_soon()
 
-    async def _save_leaders(self) -> None:
-        """Save each new leader. No message waits for this, so a slow disk does not prolong an election."""
+    def _save_soon(self) -> None:
+        self._has_unsaved.set()
+
+    async def _run_saves(self) -> None:
+        """Save new leaders and addresses. No message waits for this, so a slow disk does not prolong an election."""
         assert self.directory is not None
         while True:
-            await self._knows_new_leader.wait()
-            self._knows_new_leader = trio.Event()
+            await self._has_unsaved.wait()
+            self._has_unsaved = trio.Event()
             async with self._saving:
                 await trio.to_thread.run_sync(deepcopy(self.directory).save, self.options.data_dir)
 
@@ -304,19 +338,24 @@ class Peering:
         assert self.runner is not None
         assert self.transport is not None
         assert self.directory is not None
+        assert self._addresses is not None
+        hint = f". {RECOVER_HINT}" if self._addresses.is_group_leaderless() else ""
         node, own, peers = self.runner.node, self.options.id, self.directory.peers
         found = self.transport.refusals()
         for number in self._numbers():
             member = node.id if number == own else self.transport.member_at(number)
             if not member and number in peers:
-                found.setdefault(number, f"it does not run at {peers[number].address}, or cannot be reached")
+                found.setdefault(number, self._addresses.why_silent(number))
             elif member and member not in node.configuration.members:
-                found[number] = f"it lost its data, and has no vote until a majority has refilled it. {RECOVER_HINT}"
+                found[number] = f"it lost its data, and has no vote until a majority has refilled it{hint}"
         if not node.configuration.members and not found:
             found[own] = (
                 f"if it is new, run `quartet raft member add {own} {self.options.peers[own]}`. If it lost its disk, it "
-                f"needs a majority of the other members. {RECOVER_HINT}"
+                f"needs a majority of the other members{hint}"
             )
+            for number in peers.keys() - {own}:
+                if not self.transport.member_at(number):
+                    found[number] = self._addresses.why_silent(number)
         return found
 
     async def _enter(self, group: Group) -> None:

@@ -10,8 +10,9 @@ import trio
 
 from quartet_raft.core.identity import Founder, Group, decide_upgrade
 from quartet_raft.network.directory import Directory, new_id, numbers_in, open_founder, save_founder
-from quartet_raft.network.joining import probe_known, report_of
+from quartet_raft.network.joining import report_of
 from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.probing import probe_known
 from quartet_raft.runner import NodeRunner
 
 POLL_S: Final = 0.25

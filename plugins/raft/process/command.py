@@ -38,8 +38,8 @@ _EXAMPLE: Final = """example, three nodes on one machine, each in a terminal of 
       --data-dir data/raft-N --http 127.0.0.1:810N
 then: curl -L -X PUT -H 'content-type: application/json' -d '{"value": "red"}' http://127.0.0.1:8101/kv/colour
 
-Give all first members the same --peers: they form one group. A node that was started apart from the others, with other
---peers, has a group of its own; rename its folder to let it join.
+Give all first members the same --peers: they form one group. Later, --peers only helps a node to find its group, and
+`quartet raft member` changes the members.
 The manual has everything else. Start `quartet run`, and open /-/manual/raft/node."""
 
 

@@ -179,7 +179,7 @@ def waiting_app(number: int, reason: Callable[[], str] = str, collectors: Sequen
     async def status(request: Request) -> Response:
         zeros = dict.fromkeys(("term", "leader", "commit", "applied", "last", "durable", "snapshot"), 0)
         nobody: dict[str, list[int]] = {"voters": [], "learners": [], "connected": []}
-        return json_response({"id": number, "role": "starting", **zeros, **nobody, "problem": problem()})
+        return json_response({"id": number, "role": "starting", **zeros, **nobody, "problem": problem(), "note": ""})
 
     @router.get("/{rest:path}")
     async def anything(request: Request) -> Response:

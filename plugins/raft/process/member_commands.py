@@ -5,6 +5,7 @@ import ssl
 import sys
 from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
 from base64 import b64encode
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -138,9 +139,7 @@ async def _member(ctx: PluginContext, given: Namespace) -> int:
         elif given.order == "list":
             status, document = await ask(given, "GET", "/members")
         else:
-            status, document = await ask(given, "POST", "/members", {"id": given.id, "address": str(given.address)})
-            if status == 202:
-                status, document = await _until_voter(given)
+            status, document = await _add(given)
     except (httpx.TransportError, httpx.InvalidURL) as error:
         silence = f"nothing answers at {given.url}: {error}. Set --url to the HTTP address of a running node"
         sys.stderr.write(f"{explain_refusal(error) or silence}\n")
@@ -150,6 +149,40 @@ async def _member(ctx: PluginContext, given: Namespace) -> int:
         return 1
     print_result(document)
     return 0
+
+
+async def _add(given: Namespace) -> tuple[int, dict[str, Any]]:
+    """Add or replace a node. The leader takes the same request for both, so this function tells them apart."""
+    if given.order == "replace":
+        status, document = await _ask_for_leaders_list(given)
+        if status >= 400:
+            return status, document
+        numbers = sorted({member["id"] for member in document["members"]})
+        if given.id not in numbers:
+            problem = f"node {given.id} is not a member, so nothing was replaced"
+            advice = f"To add a node, run `quartet raft member add {given.id} {given.address}`"
+            return 404, {"detail": f"{problem}. The members are {', '.join(map(str, numbers))}. {advice}"}
+    status, document = await ask(given, "POST", "/members", {"id": given.id, "address": str(given.address)})
+    if status == 202:
+        return await _until_voter(given)
+    return status, document
+
+
+async def _ask_for_leaders_list(given: Namespace) -> tuple[int, dict[str, Any]]:
+    """The members as the leader knows them. Another node's list may lack the latest change."""
+    async with open_node_client(given) as client:
+        for _ in range(RETRIES_MAX):
+            status, document = await ask(given, "GET", "/members")
+            if status >= 400:
+                return status, document
+            for leader in (member for member in document["members"] if member["is_leader"]):
+                # Only the leader knows how far a member is behind.
+                if not leader["url"] or any(member["behind"] is not None for member in document["members"]):
+                    return status, document
+                with suppress(httpx.TransportError):  # The leader may just have died.
+                    return await _ask_leader(client, "GET", f"{leader['url']}/members", None)
+            await trio.sleep(POLL_S)
+    return 503, {"detail": f"the node at {given.url} knows no leader that answers: read `problem` in its /status"}
 
 
 async def _until_voter(given: Namespace) -> tuple[int, dict[str, Any]]:

@@ -140,6 +140,7 @@ def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health | N
         "bytes_written": runner.storage.bytes_written,
         "log_bytes": runner.snapshots.log_bytes,
         "problem": health.problem if health is not None else "",
+        "note": health.note if health is not None else "",
         "difference": health.difference if health is not None else "",
         "agreed": runner.comparison.agreed_index if runner.comparison is not None else 0,
     }

@@ -17,6 +17,7 @@ from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.wire import PEER, Hello, encode_hello, framed
 from tests.archives import unpack
 from tests.plugins.raft.process.nodes import are_voters, nodes_in
+from tests.waiting import eventually
 
 RELEASED = Path(__file__).parent / "released" / "raft-group.tar.gz"
 
@@ -144,10 +145,12 @@ async def test_node_that_was_started_apart_is_refused_and_ends_with_the_reason(t
     async with nodes_in(tmp_path, 3) as nodes:
         await nodes.start(1)
         await nodes.put(1, "colour", "of 1")
+        await nodes.stop(1)
         await nodes.start(2, 3, among=(1, 2, 3))
         await nodes.put(2, "colour", "of 2 and 3")
+        await nodes.start(1)
         assert await nodes.get(1, "colour") == "of 1"
-        assert any("another group" in line or "belongs to group" in line for line in nodes.log)
+        await eventually(lambda: any("belongs to group" in line for line in nodes.log))
         await nodes.stop(1)
         await nodes.start(1, among=(1, 2, 3))
         reason = await nodes.end_of(1)
@@ -205,7 +208,7 @@ APART = Welcome(version=VERSION, member=1, group=group_of((1,)), has_begun=True,
         ({}, 99, None),
         ({1: FRESH}, 0, True),
         ({1: APART}, 99, None),
-        ({1: APART, 2: FRESH}, 0, True),
+        ({1: APART, 2: FRESH}, 0, None),
         ({1: BEGUN, 2: BEGUN}, 0, True),  # nobody ever met it: it only comes late
         ({1: BEGUN}, 0, None),  # the other may have
         ({1: BEGUN}, PATIENCE_S + 1, False),
