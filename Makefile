@@ -131,7 +131,7 @@ test-clients-frontrow: setup
 	@$(BIN)/python -m tests.plugins.frontrow.clients.stripes_mock
 	@$(BIN)/python -m pytest tests/plugins/frontrow/clients
 
-## test-clients-sign-in: install Keycloak and oauth2-proxy under .cache/clients, and sign in there in a browser, with and without the proxy
+## test-clients-sign-in: install Keycloak, Dex, Gitea and oauth2-proxy under .cache/clients, and sign in there in a browser
 test-clients-sign-in: setup
 	@$(BIN)/python -m tests.browser.clients.sign_in_stack
 	@$(BIN)/python -m pytest tests/browser/clients

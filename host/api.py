@@ -126,6 +126,9 @@ if TYPE_CHECKING:
     from host.http.client.clocks import Timer as Timer
     from host.http.client.clocks import clock_of as clock_of
     from host.http.client.pool import PoolLimits as PoolLimits
+    from host.http.client.proxies import directly as directly
+    from host.http.client.proxies import open_outbound_client as open_outbound_client
+    from host.http.client.proxies import proxy_of as proxy_of
     from host.http.client.request import RequestTemplate as RequestTemplate
     from host.http.client.tls import https_context as https_context
     from host.http.client.transport import TrioTransport as TrioTransport
@@ -180,8 +183,11 @@ _LATE = {
     "clock_of": ".http.client.clocks",
     "handshake_failure": ".base.tls.failures",
     "https_context": ".http.client.tls",
+    "directly": ".http.client.proxies",
     "is_redis_installed": ".services.embedded.binaries",
     "open_client": ".http.client.transport",
+    "open_outbound_client": ".http.client.proxies",
+    "proxy_of": ".http.client.proxies",
     "run_embedded_redis": ".services.embedded.redis",
     "TemplateCache": ".http.pages.template_cache",
     "UnaryCall": ".http.server.native.http2_unary",

@@ -52,10 +52,12 @@ from host.services.loop_lag import run_loop_lag
 from host.services.metrics import MetricsPage
 from host.sign_in.group_news import GroupNews
 from host.sign_in.guard import SignIn
+from host.sign_in.issuer_checks import IssuerChecks
 from host.sign_in.paths import SIGN_IN
 from host.sign_in.session_checks import SessionChecks
 from host.site.first_start import refuse_while_starting
 from host.site.manual.routes import manual_routes
+from host.site.people import People
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
 from host.site.start_proofs import StartProofs
@@ -282,19 +284,30 @@ class Application:
     def _build_sign_in(self, services: trio.Nursery, authorize: Callable[[Scope], None], pages: Pages) -> SignOut:
         """Put the guard before the dispatcher, and start its tasks. Returns the way out."""
         supervisor = self.supervisor
-        news = GroupNews(supervisor.extensions_of("quartet_belongings"))
+        belongings = supervisor.extensions_of("quartet_belongings")
+        news = GroupNews(belongings)
         services.start_soon(news.run)
         sessions = None
         if self.settings.sign_in.client_id:
             borrow = partial(supervisor.service_of, SIGN_IN_PLUGIN)
             sessions = SessionChecks(borrow, await_start=partial(supervisor.wait_settled, [SIGN_IN_PLUGIN]))
-        self.sign_in = SignIn(self.settings, authorize, supervisor.extensions_of("quartet_person"), sessions, news.note)
+        issuer = None
+        if self.settings.sign_in.issuer:
+            issuer = IssuerChecks(belongings)
+            services.start_soon(self._record_issuer, issuer)
+        finders = supervisor.extensions_of("quartet_person")
+        self.sign_in = SignIn(self.settings, authorize, finders, sessions, news.note, issuer)
         self.sign_in.guard(self.dispatcher)
         supervisor.subscribe(lambda _: self.sign_in.guard(self.dispatcher))
         self._whole.close_own_sockets = self.sign_in.sockets.close_person
         if sessions is not None:
             services.start_soon(sessions.watch, self.sign_in.sockets, news.note)
         return SignOut(self.settings.sign_in, sessions, self._whole, pages)
+
+    async def _record_issuer(self, checks: IssuerChecks) -> None:
+        # The supervisor gets all plugins at once. Before that, the list of people would be empty.
+        await self.supervisor.wait_for(lambda: SIGN_IN_PLUGIN in self.supervisor.units)
+        await checks.take_over(People(self._whole).everybody)
 
     async def _follow_manager(self, link: WorkerLink, *, task_status: trio.TaskStatus[None]) -> None:
         await link.run(task_status=task_status)

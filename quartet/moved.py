@@ -194,6 +194,7 @@ MOVED: Final = {
     "plugins.gateway.pipeline": "plugins.gateway.upstream.pipeline",
     "plugins.gateway.presence": "plugins.gateway.api.disconnect_watcher",
     "plugins.gateway.proof": "plugins.gateway.admin.proof",
+    "plugins.gateway.providers.proxies": "host.http.client.proxies",
     "plugins.gateway.core.overridden_requests": "plugins.gateway.core.overrides",
     "plugins.gateway.core.reasoning_overrides": "plugins.gateway.core.overrides",
     "plugins.gateway.semantic": "plugins.gateway.cache.semantic",

@@ -326,6 +326,7 @@ class AdminSettings(Section):
 _Header = Annotated[str, Field(pattern=r"^[A-Za-z0-9-]*$")]
 _Paths = Annotated[tuple[Annotated[str, Field(pattern=r"^/[^*?#%{}\s]*$")], ...], Field(strict=False)]
 EVERYBODY: Final = "*"
+SESSION_AGE_MAX_S: Final = 14 * 86_400.0
 _EMAIL: Final = re.compile(r"[^@*,;<>\s]*@[^@*,;<>\s.]+(\.[^@*,;<>\s.]+)*")
 
 
@@ -348,6 +349,12 @@ def _logout_url(value: str) -> str:
 _Emails = Annotated[tuple[Annotated[str, AfterValidator(_email)], ...], Field(strict=False)]
 _AllowedEmails = Annotated[tuple[Annotated[str, AfterValidator(_email_or_everybody)], ...], Field(strict=False)]
 _Scopes = Annotated[tuple[Annotated[str, Field(pattern=r"^[!#-\[\]-~]+$")], ...], Field(strict=False)]
+
+
+def _session_age(age_s: float) -> float:
+    if age_s > SESSION_AGE_MAX_S:
+        raise unusable("at most 14 days, after which every session ends")
+    return age_s
 
 
 class SignInSettings(Section):
@@ -375,9 +382,20 @@ class SignInSettings(Section):
         description='Admits only people whose token has one of these verified addresses or domains ("@example.org"). '
         '["*"] admits everybody.',
     )
+    allowed_groups: Annotated[tuple[str, ...], Field(strict=False)] = Field(
+        default=(), description="Admits only people in one of these groups. With allowed_emails, a person needs both."
+    )
     email_groups: dict[str, _Emails] = Field(
         default={},
         description='Further groups by verified address or domain, such as { admins = ["ada@example.org"] }.',
+    )
+    unrenewable_session_max_age: Annotated[Seconds, AfterValidator(_session_age)] = Field(
+        default=600.0,
+        description="How long a session lasts if the provider gives no refresh token. "
+        "For so long, a person whom you have disabled there stays signed in.",
+    )
+    same_people_as: str = Field(
+        default="", description="A former issuer whose ids mean the same people at today's issuer, who get their data."
     )
     audience: str = Field(default="", description="The `aud` of the JWTs that proxies and programs send.")
     keys_url: WebAddress = Field(default="", description="The address of the issuer's keys, if it has no discovery.")

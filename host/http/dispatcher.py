@@ -31,7 +31,7 @@ from host.http.guards.rate_limits import RateLimiter, RateLimits
 from host.http.guards.request_checks import check_framing, check_size, limit_body, normal_path
 from host.http.guards.security import Policy
 from host.http.mounts import Entry, MountTable, Owner, OwnerStatistics, await_answers
-from host.http.pages.problem_pages import ProblemPage, prefers_html
+from host.http.pages.problem_pages import ProblemPage, is_navigation
 from host.http.pages.rendering import Pages
 from host.http.server.engine import AnswerAborted
 from host.http.server.limits import Limits
@@ -179,6 +179,8 @@ class Dispatcher:
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request or WebSocket."""
+        if security.HIDDEN_ORIGIN in scope.get("headers", ()):
+            security.restore_origin(scope)
         if self.sign_in is not None:
             await self.sign_in.identify(Request(scope, receive, send))
         if self.hold is not None and (entry := self._table.find(scope["path"])) is not None:
@@ -208,7 +210,7 @@ class Dispatcher:
         exchange = Answer(send, request_id)
         if scope["scheme"] == "https":
             exchange.extra += self._policy.transport_headers("https", headers.get(b"host"))
-        if self._pages is not None and scope["method"] in ("GET", "HEAD") and prefers_html(headers.get(b"accept", b"")):
+        if self._pages is not None and is_navigation(scope["method"], headers):
             exchange.page = ProblemPage(self._pages, Request(scope, receive, send))
         entry: Entry | None = None
         owner = self._table.nobody

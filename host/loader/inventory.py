@@ -1,7 +1,7 @@
 """Finds, loads, configures and orders all plugins before any of them runs."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from pydantic import BaseModel
 
@@ -104,8 +104,19 @@ def _add_sign_in(inventory: Inventory, settings: Settings) -> None:
     except PluginError as error:
         inventory.errors[SIGN_IN_PLUGIN] = error
         return
+    if any(_keeps_people(other, inventory) for other in inventory.loaded):
+        # The record of the issuer lies beside the people's data, also on a host that only checks tokens.
+        plugin = replace(plugin, info=replace(plugin.info, services_of=lambda _: frozenset({"postgres"})))
     inventory.configured[SIGN_IN_PLUGIN] = (PluginSettings(), settings.sign_in)
     inventory.loaded.append(plugin)
+
+
+def _keeps_people(plugin: LoadedPlugin, inventory: Inventory) -> bool:
+    """Whether the plugin stores data of people in Postgres."""
+    if "quartet_belongings" not in plugin.hooks or plugin.name not in inventory.configured:
+        return False
+    _, config = inventory.configured[plugin.name]
+    return "postgres" in plugin.services(config)
 
 
 def _out_of_reach(plugins: Sequence[LoadedPlugin]) -> list[str]:

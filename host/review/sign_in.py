@@ -21,6 +21,8 @@ def review_sign_in(settings: SignInSettings, *, has_plugin: bool) -> Iterator[Re
         yield _remark("logout_url", f'{text} — set it to the proxy\'s address, such as "/oauth2/sign_out"')
     if settings.client_id and _is_unencrypted(settings.issuer):
         yield _remark("issuer", "the client's secret and all tokens cross the network unencrypted — use https://")
+    if not settings.private_paths:
+        yield from _lists_of_public_site(settings)
     if settings.issuer:
         yield from _emails(settings)
     if is_google(settings.issuer):
@@ -29,21 +31,32 @@ def review_sign_in(settings: SignInSettings, *, has_plugin: bool) -> Iterator[Re
 
 def _idle_keys(settings: SignInSettings, *, has_plugin: bool) -> Iterator[Remark]:
     if not settings.issuer:
-        keys = "id_claim groups_claim allowed_emails email_groups"
+        keys = "id_claim groups_claim allowed_emails email_groups same_people_as"
         yield from without_effect(settings, keys, "without sign_in.issuer", below=_SECTION)
     if not settings.client_id:
-        yield from without_effect(settings, "scopes", "without sign_in.client_id", below=_SECTION)
+        keys = "scopes unrenewable_session_max_age"
+        yield from without_effect(settings, keys, "without sign_in.client_id", below=_SECTION)
     if not settings.private_paths:
         yield from without_effect(settings, "login_url", "without sign_in.private_paths", below=_SECTION)
     if not (settings.issuer or settings.groups_header or has_plugin):
         reason = "without sign_in.issuer or sign_in.groups_header"
         yield from without_effect(settings, "admin_groups", reason, below=_SECTION)
+        if settings.allowed_groups:
+            yield _remark("allowed_groups", f"nobody has a group {reason}, so nobody is admitted")
     if settings.issuer or settings.id_header or has_plugin:
         return
     reason = "without sign_in.issuer or sign_in.id_header"
     yield from without_effect(settings, "websocket_max_age logout_url", reason, below=_SECTION)
     if settings.private_paths:
         yield _remark("private_paths", f"nobody can sign in {reason}, so only admin.token opens these paths")
+
+
+def _lists_of_public_site(settings: SignInSettings) -> Iterator[Remark]:
+    text = 'it limits who can sign in, but strangers can still use the site — set sign_in.private_paths, such as ["/"]'
+    if settings.issuer and settings.allowed_emails and EVERYBODY not in settings.allowed_emails:
+        yield _remark("allowed_emails", text)
+    if settings.allowed_groups:
+        yield _remark("allowed_groups", text)
 
 
 def _emails(settings: SignInSettings) -> Iterator[Remark]:
@@ -64,7 +77,7 @@ def _emails(settings: SignInSettings) -> Iterator[Remark]:
 
 def _google(settings: SignInSettings) -> Iterator[Remark]:
     # Behind a proxy, the proxy may limit the accounts. But programs reach the host past it.
-    if settings.private_paths and not settings.allowed_emails:
+    if settings.private_paths and not (settings.allowed_emails or settings.allowed_groups):
         text = "without it, every Google account in the world may use the private paths"
         remedy = 'list addresses or domains, such as ["@example.org"], or write ["*"] to admit everybody'
         yield _remark("allowed_emails", f"{text} — {remedy}", refuses=bool(settings.client_id))
@@ -74,9 +87,10 @@ def _google(settings: SignInSettings) -> Iterator[Remark]:
         if any(entry.lower() in _GOOGLES_DOMAINS for entry in entries):
             text = "anybody can get an address at Google's own domain — list the addresses one by one"
             yield Remark((*_SECTION, *key), text, refuses=True)
-    for group in settings.admin_groups:
-        if group not in settings.email_groups and not settings.groups_header:
-            yield _remark("admin_groups", f'Google sends no groups, so "{group}" is empty — fill it in email_groups')
+    for name, groups in (("admin_groups", settings.admin_groups), ("allowed_groups", settings.allowed_groups)):
+        for group in groups:
+            if group not in settings.email_groups and not settings.groups_header:
+                yield _remark(name, f'Google sends no groups, so "{group}" is empty — fill it in email_groups')
 
 
 def _is_unencrypted(url: str) -> bool:

@@ -1,5 +1,6 @@
 """Asks an OpenID Connect issuer for its documents, and says why it cannot be used."""
 
+import os
 import ssl
 from dataclasses import dataclass
 from typing import Any, Final
@@ -9,6 +10,7 @@ import trio
 
 from host.base.crashes import first_line
 from host.base.errors import HostError
+from host.http.client.proxies import proxy_of
 
 ANSWER_TIMEOUT_S: Final = 5.0
 UNREACHABLE: Final = "the sign-in provider cannot be reached"
@@ -19,6 +21,7 @@ _USED_ADDRESSES: Final = (
     "token_endpoint",
     "userinfo_endpoint",
     "end_session_endpoint",
+    "revocation_endpoint",
     "jwks_uri",
 )
 
@@ -48,6 +51,7 @@ class Metadata:
     scopes: tuple[str, ...]
     client_authentications: tuple[str, ...]
     names_itself_in_callbacks: bool
+    revocation_endpoint: str = ""
 
 
 async def ask(http: httpx.AsyncClient, method: str, url: str, **options: Any) -> httpx.Response:
@@ -123,6 +127,7 @@ def metadata_in(document: dict[str, Any], issuer: str) -> Metadata:
         scopes=_names_in(document, "scopes_supported"),
         client_authentications=_names_in(document, "token_endpoint_auth_methods_supported"),
         names_itself_in_callbacks=document.get("authorization_response_iss_parameter_supported") is True,
+        revocation_endpoint=endpoint_in(document, "revocation_endpoint", is_needed=False),
     )
 
 
@@ -140,7 +145,10 @@ def _names_in(document: dict[str, Any], name: str) -> tuple[str, ...]:
 
 
 def _unreachable(url: str, reason: str) -> IssuerFault:
-    return IssuerFault(UNREACHABLE, f"{url} cannot be reached: {reason}", "check the provider and sign_in.issuer")
+    remedy = "check the provider and sign_in.issuer"
+    if url.startswith("https://") and proxy_of(os.environ) is not None:
+        remedy += ". If the provider is not behind your outbound proxy, list it in NO_PROXY"
+    return IssuerFault(UNREACHABLE, f"{url} cannot be reached: {reason}", remedy)
 
 
 def _distrust_in(error: BaseException | None) -> str:

@@ -10,12 +10,13 @@ from urllib.parse import quote
 
 import structlog
 import trio
+from cachetools import TTLCache
 
 from host.asgi import Request
 from host.base.crashes import crash_in, first_line
 from host.base.errors import HttpProblem
 from host.base.extensions import Extensions
-from host.base.person import PERSON, REFUSAL, SIGN_IN_NEEDED, STRANGER, Person, is_jwt, person_of
+from host.base.person import GROUPS_GAP, PERSON, REFUSAL, SIGN_IN_NEEDED, STRANGER, Person, is_jwt, person_of
 from host.config.settings import Settings
 from host.descriptors import Scope
 from host.hookspecs import PersonFinder
@@ -24,7 +25,8 @@ from host.http.guards.administrator import FROM_HOST, WRONG_TOKEN
 from host.http.guards.security import is_same_origin
 from host.http.mounts import Entry
 from host.sign_in.cookies import SESSION, cookies_of, take_cookies
-from host.sign_in.identity import Identity
+from host.sign_in.identity import Identity, check_groups
+from host.sign_in.issuer_checks import IssuerChecks
 from host.sign_in.paths import CHECKS, SIGN_IN, PrivatePaths
 from host.sign_in.proxy import person_from_proxy
 from host.sign_in.session_checks import SessionChecks
@@ -33,6 +35,8 @@ from host.sign_in.sockets import OpenSocket, OpenSockets
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.sign_in")
 
 _PLUGIN_TIMEOUT_S: Final = 5.0
+_REPORTED_MAX: Final = 10_000
+_REPORT_AGAIN_S: Final = 3600.0
 _LEFT_S: Final = "quartet.sign_in_left_s"
 _BY_SESSION: Final = "quartet.by_session"
 
@@ -41,6 +45,7 @@ class SignIn:
     """`authorize` raises for anybody but an administrator. `test_people` are those of the test kit, by their header.
 
     `sessions` knows those of the host's own sign-in. `on_person` is called with each person that is found.
+    `issuer_checks` keeps the people of a new issuer away from the data of the former one.
     """
 
     def __init__(
@@ -50,12 +55,15 @@ class SignIn:
         plugins: Extensions[PersonFinder],
         sessions: SessionChecks | None = None,
         on_person: Callable[[Identity], None] = lambda identity: None,
+        issuer_checks: IssuerChecks | None = None,
     ) -> None:
         own = self._settings = settings.sign_in
         self._authorize = authorize
         self._plugins = plugins
         self._sessions = sessions
         self._on_person = on_person
+        self._issuer_checks = issuer_checks
+        self._reported: TTLCache[str, None] = TTLCache(_REPORTED_MAX, _REPORT_AGAIN_S)
         self._friends = {origin.rstrip("/").lower().encode() for origin in settings.server.cors_origins}
         self._paths = PrivatePaths(own.private_paths, own.public_paths)
         self.test_people: dict[bytes, Person] = {}
@@ -115,7 +123,17 @@ class SignIn:
         person = identity.person
         scope[PERSON] = (person.id, person.name, person.groups)
         scope[_LEFT_S] = identity.left_s
+        if identity.groups_gap:
+            scope[GROUPS_GAP] = identity.groups_gap
+            self._report_gap(identity)
         self._on_person(identity)
+
+    def _report_gap(self, identity: Identity) -> None:
+        person = identity.person
+        if person.id not in self._reported:
+            self._reported[person.id] = None
+            facts = {"person": person.id, "person_name": person.name, "reason": identity.groups_gap}
+            log.warning("a person's groups are unknown", **facts)
 
     async def _find(self, request: Request) -> Identity | None:
         """The first way that finds a person decides. Raises `HttpProblem` if the request must have none."""
@@ -125,10 +143,10 @@ class SignIn:
         identity = self._by_proxy(request.scope)
         self._refuse_other_sites(request.scope)
         identity = identity or self._by_test_kit(request.scope)
-        identity = identity or await self._by_token(request.scope)
-        identity = identity or await self._by_session(request.scope)
+        identity = identity or await self._by_issuer(request.scope)
         identity = identity or await self._by_plugins(request)
         if identity is not None:
+            check_groups(identity, self._settings)
             _refuse_page_of_another(request, identity.person)
         return identity
 
@@ -143,6 +161,12 @@ class SignIn:
             return None
         secret = dict(scope["headers"]).get(b"x-test-person", b"")
         return _as_of_now(self.test_people.get(secret))
+
+    async def _by_issuer(self, scope: Scope) -> Identity | None:
+        identity = await self._by_token(scope) or await self._by_session(scope)
+        if identity is not None and self._issuer_checks is not None:
+            await self._issuer_checks.check(identity.person.id)
+        return identity
 
     async def _by_token(self, scope: Scope) -> Identity | None:
         """A token that is refused leaves its reason in the scope. It may be meant for a plugin."""
@@ -219,7 +243,8 @@ class SignIn:
         status, reason = scope.get(REFUSAL, (401, usual_reason))
         login_url = self._settings.login_url
         kind = "about:blank"
-        if self._sessions is not None and not login_url and status != 503:
+        # Also at 503: Dex answers 500 to a grant that it cannot renew, and only a new sign-in helps then.
+        if self._sessions is not None and not login_url:
             login_url = SIGN_IN + "?next={next}"
             if REFUSAL not in scope:
                 kind = SIGN_IN_NEEDED

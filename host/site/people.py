@@ -9,8 +9,9 @@ import trio
 
 from host.base.belongings import Belongings, Holder
 from host.base.crashes import crash_in, first_line
-from host.base.errors import HttpProblem, ServiceError
+from host.base.errors import HttpProblem, ServiceError, ServiceUnavailable
 from host.base.person import SIGN_IN_PLUGIN, Person
+from host.sign_in.issuer_record import KnownPeople
 from host.workers.whole_host import WholeHost
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.people")
@@ -99,6 +100,14 @@ class People:
                     listed.person = holder.person
         return listing
 
+    async def everybody(self) -> list[Person]:
+        """The people of a complete listing. Raises `ServiceUnavailable` if a plugin cannot be asked."""
+        listing = await self.listing()
+        if listing.failures:
+            reasons = "; ".join(f"{each.plugin}: {each.reason}" for each in listing.failures)
+            raise ServiceUnavailable(f"some plugins cannot list their people ({reasons})")
+        return [listed.person for listed in listing.people.values()]
+
     async def remove(self, person: Person, successor: Person | None) -> Removal:
         """End the sessions, then the sockets, then all else. In that order, the person cannot make anything anew."""
         removal = Removal(person, failures=self._not_loaded())
@@ -110,6 +119,8 @@ class People:
             await self._whole.close_sockets(person.id)
             removal.notes.append(Note("host", _SOCKETS_CLOSED))
             await self._remove_from(others, removal, successor)
+            if not removal.failures and SIGN_IN_PLUGIN in signing_in:
+                await self._release_id(removal)
             facts = {"removed": person.id, "removed_name": person.name, "successor": successor and successor.id}
             if removal.failures:
                 log.warning(
@@ -130,6 +141,18 @@ class People:
                 removal.failures.append(answer)
             else:
                 removal.notes += [Note(plugin, sentence) for sentence in answer]
+
+    async def _release_id(self, removal: Removal) -> None:
+        """Only now may a new issuer's person have the id, because no plugin has data for it any more."""
+
+        async def release(people: Belongings) -> None:
+            assert isinstance(people, KnownPeople)
+            if people.record is not None:
+                await people.record.release(removal.person.id)
+
+        failure = await self._ask(SIGN_IN_PLUGIN, release, _REMOVAL_S)
+        if failure is not None:
+            removal.failures.append(failure)
 
     def _plugins(self) -> list[str]:
         """Those that sign people in come first, because they have the newest names."""

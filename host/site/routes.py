@@ -12,7 +12,7 @@ from host.asgi.parameters import read_flag
 from host.asgi.router import operations_of
 from host.base.authorization import is_authorized
 from host.base.errors import HttpProblem
-from host.base.person import PERSON, REFUSAL
+from host.base.person import GROUPS_GAP, PERSON, REFUSAL
 from host.descriptors import Mount, Operation, Page, Scope
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.static import StaticFolder
@@ -144,7 +144,8 @@ class _SystemRoutes:
     async def person(self, request: Request) -> Response:
         seen = {"person": request.person and asdict(request.person), "administrator": self._is_admin(request)}
         refusal = None if request.person else request.scope.get(REFUSAL, (0, None))[1]
-        return json_response(seen | {"refusal": refusal}, headers={"Cache-Control": "no-store"})
+        seen |= {"refusal": refusal, "missing_groups": request.scope.get(GROUPS_GAP)}
+        return json_response(seen, headers={"Cache-Control": "no-store"})
 
     async def api_page(self, request: Request) -> Mapping[str, Any]:
         return {"is_admin": self._is_admin(request)}

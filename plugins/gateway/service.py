@@ -21,6 +21,7 @@ from host.api import (
     Send,
     TrioTransport,
     next_tick,
+    proxy_of,
 )
 from plugins.gateway.admin.card import CardFigures
 from plugins.gateway.admin.dashboard import Dashboard
@@ -64,7 +65,6 @@ from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.providers.credentials import Lease
 from plugins.gateway.providers.price_list import INSTALLED, NoPrices, PriceList
 from plugins.gateway.providers.price_updates import PriceUpdates
-from plugins.gateway.providers.proxies import proxy_of
 from plugins.gateway.providers.published_prices import load_prices
 from plugins.gateway.realtime.endpoint import Realtime
 from plugins.gateway.realtime.opener import SessionOpener, connect_directly

@@ -6,7 +6,7 @@ import trio
 
 from host.commands.doctor.findings import Finding
 from host.config.settings import SignInSettings
-from host.http.client.transport import open_client
+from host.http.client.proxies import open_outbound_client
 from host.sign_in.discovery import IssuerFault
 from host.sign_in.issuer import check_issuer
 from host.sign_in.openid.provider import Provider, Refused
@@ -22,7 +22,7 @@ def check_sign_in(settings: SignInSettings) -> Finding:
 
 
 async def _ask(settings: SignInSettings) -> None:
-    async with open_client() as http:
+    async with open_outbound_client() as http:
         await check_issuer(http, settings)
         if settings.client_id:
             # A provider checks the client's secret before it looks at the token.

@@ -17,6 +17,7 @@ from host.base.errors import HttpProblem
 from host.descriptors import Scope
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
+HIDDEN_ORIGIN = (b"origin", b"null")
 
 _CSP = b"default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'; object-src 'none'"
 _COMMON: RawHeaders = [
@@ -139,6 +140,21 @@ def is_same_origin(origin: bytes, host: bytes | None) -> bool:
     return authority.removesuffix(default) == host.lower().removesuffix(default)
 
 
+def restore_origin(scope: Scope) -> None:
+    """Put the site's own origin in the place of `Origin: null`, if the browser says that the page is the site's.
+
+    Under `Referrer-Policy: no-referrer`, which many proxies add, a browser hides the origin of a page's own forms.
+    No page can set `Sec-Fetch-Site`, and a sandboxed frame or another site's redirect makes it `cross-site`.
+    """
+    sent = scope["headers"]
+    headers = dict(sent)
+    if headers.get(b"sec-fetch-site") != b"same-origin" or b"host" not in headers:
+        return
+    scheme = b"https" if scope["scheme"] in ("https", "wss") else b"http"
+    own = (b"origin", scheme + b"://" + headers[b"host"])
+    scope["headers"] = [own if pair == HIDDEN_ORIGIN else pair for pair in sent]
+
+
 def check_host(policy: Policy, host: bytes | None) -> None:
     """Refuse a request for another site's name. Raises `HttpProblem` 421."""
     if not policy.is_known_host(host):
@@ -150,6 +166,9 @@ def check_origin(policy: Policy, origin: bytes | None, host: bytes | None, *, cr
     """Refuse a request that a foreign page makes its visitor's browser send. Raises `HttpProblem` 403."""
     if origin is None or cross_origin or is_same_origin(origin, host) or policy.is_friend(origin):
         return
+    if origin == b"null":
+        text = "the browser hides which site's page has sent this. Open the site directly, and with https"
+        raise HttpProblem(403, text, title="Foreign origin")
     shown = origin.decode("latin-1")[:200]
     raise HttpProblem(403, f"pages of {shown} may not do this here", title="Foreign origin")
 

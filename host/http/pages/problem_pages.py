@@ -5,6 +5,7 @@ dispatcher, a router, a folder of files or a plugin of its own accord.
 """
 
 import json
+from collections.abc import Mapping
 from typing import Any, Final
 
 import structlog
@@ -35,6 +36,16 @@ def prefers_html(accept: bytes) -> bool:
         kind, *parameters = (part.strip() for part in item.split(b";"))
         weights[kind] = next((_weight(p[2:]) for p in parameters if p.startswith(b"q=")), 1.0)
     return _best(weights, _HTML) > _best(weights, _JSON)
+
+
+def is_navigation(method: str, headers: Mapping[bytes, bytes]) -> bool:
+    """Whether a person has followed a link or sent a form.
+
+    A browser sends `Origin` with every form. Some programs, such as Java's, prefer HTML but send no `Origin`.
+    """
+    if method not in ("GET", "HEAD") and b"origin" not in headers:
+        return False
+    return prefers_html(headers.get(b"accept", b""))
 
 
 class ProblemPage:
@@ -75,7 +86,8 @@ class ProblemPage:
         """The page, or None when it cannot be drawn: the document itself is better than no answer."""
         try:
             problem: Any = json.loads(body) if body else {}
-            document = {"status": status, **problem}
+            # The address of a form's action is no page, so such a page must not lead there again.
+            document = {"status": status, **problem, "is_form": self._request.method not in ("GET", "HEAD")}
             # Only the site's own page leads on to the sign-in.
             html = None if document.get("type") == SIGN_IN_NEEDED else await self._plugin_page(document)
             html = html or self._pages.problem(document, self._path, self._request.person)

@@ -48,6 +48,12 @@ class Attempt:
             return None
         return attempt if attempt.state == state else None
 
+    @classmethod
+    def of_browser(cls, scope: Scope) -> list[Self]:
+        """All attempts that this browser has begun and not finished."""
+        attempts = [cls.of_callback(scope, name.removeprefix(_COOKIE)) for name in _attempt_cookies(scope)]
+        return [attempt for attempt in attempts if attempt is not None]
+
     @property
     def state(self) -> str:
         return self._digest("state")

@@ -1,23 +1,23 @@
 """The host as a client of its OpenID Connect provider.
 
-Authlib writes the messages and checks the ID tokens. Its HTTP clients are not used, because they choose between httpx
-and httpx2 by what is installed.
+Authlib writes the messages, and the `Issuer` checks the ID tokens. Authlib's HTTP clients are not used, because they
+choose between httpx and httpx2 by what is installed.
 """
 
 import math
+from base64 import urlsafe_b64encode
+from collections.abc import Collection
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
-from urllib.parse import urlsplit
 
 import httpx
 import jwt
 import trio
 from authlib.common.urls import add_params_to_uri
-from authlib.oauth2 import ClientAuth
 from authlib.oauth2.rfc6749.parameters import prepare_grant_uri, prepare_token_request
+from authlib.oauth2.rfc7009 import prepare_revoke_token_request
 from authlib.oauth2.rfc7636 import create_s256_code_challenge
-from authlib.oidc.core.claims import CodeIDToken, RefreshIDToken
-from joserfc.errors import JoseError
 
 from host.base.errors import HostError
 from host.config.settings import SignInSettings
@@ -31,16 +31,16 @@ from host.sign_in.discovery import (
     json_object,
     metadata_in,
 )
-from host.sign_in.identity import Claims, is_google
-from host.sign_in.issuer import CLOCK_SKEW_S, Issuer
+from host.sign_in.identity import Claims, is_entra, is_google
+from host.sign_in.issuer import Issuer
 from host.sign_in.openid.attempts import Attempt
+from host.sign_in.openid.client_authentication import ClientAuthentication, refuses_client
 
 _METADATA_AGE_MAX_S: Final = 300.0
 _FRESH_S: Final = 2.0
 """A browser goes only to a provider that has answered within this time. Otherwise it would show its own error page."""
 _OFFLINE: Final = "offline_access"
 _REASON_CHARS_MAX: Final = 300
-_FORM_HEADERS: Final = {"Accept": "application/json", "Content-Type": "application/x-www-form-urlencoded"}
 
 
 class Refused(HostError):
@@ -63,6 +63,7 @@ class Provider:
         self._settings = settings
         self._http = http
         self._issuer = Issuer(settings)
+        self._client = ClientAuthentication(settings, http)
         self._known: Metadata | IssuerFault | None = None
         self._asked_at_s = -math.inf
         self._asking = trio.Lock()
@@ -111,15 +112,39 @@ class Provider:
         """Ask whether a session may go on. Raises `Refused`."""
         return await self._tokens(prepare_token_request("refresh_token", refresh_token=refresh_token))
 
-    async def first_claims(self, tokens: Tokens, attempt: Attempt) -> Claims:
-        """The claims of a new sign-in's ID token. Raises `Refused`."""
+    async def revoke(self, refresh_token: str) -> None:
+        """End a grant, if the provider has an address for that (RFC 7009). Raises `Refused`."""
+        metadata = await self._metadata(_METADATA_AGE_MAX_S)
+        if not metadata.revocation_endpoint:
+            return
+        form, _ = prepare_revoke_token_request(refresh_token, "refresh_token")
+        answer = await self._client.post(metadata.revocation_endpoint, form, metadata.client_authentications)
+        if not answer.is_success:
+            raise _failure_of(answer, json_object(answer))
+
+    async def first_claims(self, tokens: Tokens, attempt: Attempt, other_nonces: Collection[str] = ()) -> Claims:
+        """The claims of a new sign-in's ID token. Raises `Refused`.
+
+        `other_nonces` are those of the same browser's other sign-ins. Gitea keeps only the person's newest nonce, so
+        the token of one tab may have that of another.
+        """
         if not tokens.id_token:
             raise Refused("the provider has sent no ID token")
-        return await self._checked(tokens, CodeIDToken, nonce=attempt.nonce)
+        claims = await self._checked(tokens)
+        if claims.get("nonce") not in (attempt.nonce, *other_nonces):
+            raise _refused_token("its nonce is not that of this sign-in")
+        return claims
 
     async def renewed_claims(self, tokens: Tokens, first: Claims) -> Claims:
-        """The claims of a renewal's ID token. Raises `Refused`."""
-        return await self._checked(tokens, RefreshIDToken, original=first)
+        """The claims of a renewal's ID token. Raises `Refused`.
+
+        OpenID Connect Core §12.2 also wants the first token's `nonce` and `auth_time`. But Gitea and GitLab send those
+        of the person's newest sign-in, on whatever device. Neither is needed, because this token passed no browser.
+        """
+        claims = await self._checked(tokens)
+        if claims["sub"] != first["sub"]:
+            raise _refused_token("it names another person")
+        return claims
 
     async def with_userinfo(self, tokens: Tokens, claims: Claims) -> Claims:
         """Add the claims that many providers keep out of the ID token. Raises `Refused`."""
@@ -155,7 +180,7 @@ class Provider:
             return {"access_type": "offline", "prompt": "select_account consent" if asks_who else "consent"}
         prompts = ["login"] if asks_who else []
         # OpenID Connect Core §11 demands the consent. Entra ID does not, and would ask an administrator each time.
-        if _OFFLINE in scopes and not urlsplit(issuer).netloc.startswith("login.microsoftonline."):
+        if _OFFLINE in scopes and not is_entra(issuer):
             prompts.append("consent")
         return {"prompt": " ".join(prompts)} if prompts else {}
 
@@ -178,11 +203,10 @@ class Provider:
 
     async def _tokens(self, form: str) -> Tokens:
         metadata = await self._metadata(_METADATA_AGE_MAX_S)
-        url, headers, body = self._client(metadata).prepare("POST", metadata.token_endpoint, dict(_FORM_HEADERS), form)
-        answer = await ask(self._http, "POST", url, headers=headers, content=body)
+        answer = await self._client.post(metadata.token_endpoint, form, metadata.client_authentications)
         document = json_object(answer)
         if "error" in document or not answer.is_success:
-            raise _failure_of(answer.status_code, document)
+            raise _failure_of(answer, document)
         tokens = Tokens(
             access_token=_token_in(document, "access_token"),
             id_token=_token_in(document, "id_token"),
@@ -192,26 +216,18 @@ class Provider:
             raise Refused("the provider has sent no access token")
         return tokens
 
-    def _client(self, metadata: Metadata) -> ClientAuth:
-        offered = metadata.client_authentications
-        is_in_body = "client_secret_post" in offered and "client_secret_basic" not in offered
-        method = "client_secret_post" if is_in_body else "client_secret_basic"
-        assert self._settings.client_secret is not None
-        return ClientAuth(self._settings.client_id, self._settings.client_secret.reveal(), method)
-
-    async def _checked(self, tokens: Tokens, rules: type[CodeIDToken], **expected: Any) -> Claims:
-        settings = self._settings
+    async def _checked(self, tokens: Tokens) -> Claims:
+        """The claims of the ID token, by the rules of OpenID Connect Core §3.1.3.7."""
+        client_id = self._settings.client_id
         try:
-            key = await self._issuer.key_of(tokens.id_token, is_from_issuer=True)
-            signed = jwt.decode_complete(
-                tokens.id_token, key, audience=settings.client_id, issuer=settings.issuer, leeway=CLOCK_SKEW_S
-            )
-            parameters = {"client_id": settings.client_id, "access_token": tokens.access_token, **expected}
-            claims = rules(signed["payload"], signed["header"], params=parameters)
-            claims.validate(leeway=CLOCK_SKEW_S)
-        except (jwt.PyJWTError, JoseError, TypeError, ValueError) as error:
-            raise Refused(f"the provider's ID token is refused: {error}") from None
-        return dict(claims)
+            claims = await self._issuer.claims_of(tokens.id_token, client_id, is_from_issuer=True)
+        except (jwt.PyJWTError, TypeError, ValueError) as error:
+            raise _refused_token(str(error)) from None
+        has_other_audience = claims["aud"] not in (client_id, [client_id])
+        if (has_other_audience or claims.get("azp")) and claims.get("azp") != client_id:
+            raise _refused_token("its azp does not name the host's client")
+        _check_access_token(tokens, claims)
+        return claims
 
 
 def reason_in(error: object, description: object) -> str:
@@ -220,12 +236,28 @@ def reason_in(error: object, description: object) -> str:
     return " ".join(text.split())[:_REASON_CHARS_MAX]
 
 
-def _failure_of(status: int, document: dict[str, Any]) -> Refused | IssuerFault:
+def _check_access_token(tokens: Tokens, claims: Claims) -> None:
+    """The optional claim `at_hash` is the first half of the access token's digest."""
+    if not claims.get("at_hash"):
+        return
+    algorithm = jwt.get_algorithm_by_name(jwt.get_unverified_header(tokens.id_token)["alg"])
+    # The standard names no digest for EdDSA.
+    with suppress(NotImplementedError):
+        digest = algorithm.compute_hash_digest(tokens.access_token.encode())
+        expected = urlsafe_b64encode(digest[: len(digest) // 2]).decode()
+        if str(claims["at_hash"]).rstrip("=") != expected.rstrip("="):
+            raise _refused_token("its at_hash is not that of the access token")
+
+
+def _refused_token(reason: str) -> Refused:
+    return Refused(f"the provider's ID token is refused: {reason}")
+
+
+def _failure_of(answer: httpx.Response, document: dict[str, Any]) -> Refused | IssuerFault:
     """A fault of the provider or of the client's secret must end nobody's session."""
-    error = document.get("error", f"status {status}")
+    error = document.get("error", f"status {answer.status_code}")
     reason = reason_in(error, document.get("error_description"))
-    # Keycloak answers a wrong secret with 401 and `unauthorized_client`.
-    if error == "invalid_client" or (status == 401 and error != "invalid_grant"):
+    if refuses_client(answer):
         cause = f"the provider refuses the host's client: {reason}"
         return IssuerFault(MISCONFIGURED, cause, "check sign_in.client_id and sign_in.client_secret")
     if error in ("server_error", "temporarily_unavailable"):

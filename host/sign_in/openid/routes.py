@@ -11,10 +11,12 @@ from pydantic import BaseModel, Field
 from host.asgi import RawHeaders, Request, Response, empty_response, json_response, problem_response
 from host.base.errors import HttpProblem
 from host.config.settings import SignInSettings
-from host.descriptors import Operation
+from host.descriptors import Operation, RateLimit
+from host.http.guards.client_limiter import ClientLimiter
 from host.sign_in.cookies import ASK_WHO, SESSION, ask_who_next, cookies_of, remove_cookie, set_cookie
 from host.sign_in.discovery import IssuerFault
 from host.sign_in.identity import Identity
+from host.sign_in.issuer_record import IssuerRecord
 from host.sign_in.openid.attempts import Attempt
 from host.sign_in.openid.provider import Provider, Refused, reason_in
 from host.sign_in.openid.sessions import Sessions
@@ -32,6 +34,8 @@ _SIGNED_OUT: Final = "signed-out"
 """The state of the callback after a sign-out. So an operator registers one address for both."""
 _NO_STORE: Final = (b"cache-control", b"no-store")
 _AWAY: Final = "The provider cannot be used now"
+_FAILURES: Final = RateLimit(per_s=1, burst=50)
+"""The failed sign-ins of one address. Anybody can invent a code, which the host must then show to the provider."""
 _ANSWER_NAMES: Final = ("code", "state", "iss", "session_state", "error", "error_description")
 
 
@@ -49,7 +53,9 @@ class SignInRoutes:
     def __init__(self, settings: SignInSettings, http: httpx.AsyncClient, postgres: "Postgres") -> None:
         self.store = SessionStore(postgres, settings)
         self._provider = Provider(settings, http)
-        self._sessions = Sessions(settings, self._provider, self.store)
+        self.record = IssuerRecord(postgres, settings)
+        self._sessions = Sessions(settings, self._provider, self.store, self.record)
+        self._failures = ClientLimiter(_FAILURES, "failed sign-ins")
 
     @Operation(
         "GET",
@@ -85,6 +91,7 @@ class SignInRoutes:
             303: "Back to the page",
             400: "This browser has begun no such sign-in",
             403: "The provider or the site refuses the sign-in",
+            429: "Too many sign-ins from this address have failed",
             503: _AWAY,
         },
     )
@@ -97,17 +104,23 @@ class SignInRoutes:
         if attempt is None:
             text = "this sign-in is too old, was used already, or began in another browser. Allow cookies and try again"
             raise _failure(400, text, "/")
+        # Counted first, so that requests at the same moment cannot pass together.
+        self._failures.take(scope)
         try:
             cookie = await self._finish(request, attempt)
         except IssuerFault as fault:
             raise _outage(fault, attempt) from None
         except (Refused, HttpProblem) as refusal:
+            if isinstance(refusal, HttpProblem) and refusal.status == 503:
+                raise _failure(503, refusal.detail, attempt.return_to) from None
             reason = refusal.detail if isinstance(refusal, HttpProblem) else str(refusal)
             log.warning("a sign-in is refused", reason=reason)
             answer = problem_response(_failure(403, reason, attempt.return_to))
             # Otherwise the provider would send the same account again.
             answer.headers += [*attempt.forget(scope), ask_who_next(scope)]
             return answer
+        # A whole school may sign in from one address, so a success does not count.
+        self._failures.charge(scope, -1)
         cookies = [set_cookie(scope, SESSION, cookie), remove_cookie(scope, ASK_WHO), *attempt.forget(scope)]
         return _redirect(attempt.return_to, cookies)
 
@@ -120,7 +133,7 @@ class SignInRoutes:
     async def sign_out(self, request: Request) -> Farewell:
         cookie = cookies_of(request.scope).get(SESSION, "")
         session = await self.store.find(cookie)
-        await self.store.end(cookie)
+        unused = await self.store.end(cookie)
         person_id = "" if session is None else session.person_id
         id_token = "" if session is None else session.grant.id_token
         try:
@@ -128,6 +141,7 @@ class SignInRoutes:
         except IssuerFault as fault:
             log.warning("the provider's session was not ended", reason=str(fault))
             return Farewell(person_id, trouble=fault.summary)
+        await self._sessions.revoke(unused, person_id)
         return Farewell(person_id, provider_url=url)
 
     async def _provider_url(self, request: Request, attempt: Attempt) -> str:
@@ -146,7 +160,8 @@ class SignInRoutes:
         if not query.get("code"):
             raise Refused("the provider has sent no code")
         tokens = await self._provider.redeem(query["code"], attempt, _callback_url(request))
-        return await self._sessions.begin(tokens, attempt, cookies_of(request.scope).get(SESSION, ""))
+        old_cookie = cookies_of(request.scope).get(SESSION, "")
+        return await self._sessions.begin(tokens, attempt, old_cookie, Attempt.of_browser(request.scope))
 
 
 def _callback_url(request: Request) -> str:

@@ -20,9 +20,8 @@ from mcp.client.stdio import stdio_client
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import INTERNAL_ERROR
 
-from host.api import https_context
+from host.api import directly, https_context
 from plugins.gateway.config.settings import ToolServerSettings
-from plugins.gateway.providers.proxies import directly
 
 CONNECT_S: Final = 10.0
 NOTIFY_S: Final = 5.0

@@ -9,8 +9,7 @@ from functools import partial
 from typing import Any, Final
 from urllib.parse import urlsplit
 
-from host.api import Secret
-from plugins.gateway.providers.proxies import proxy_of
+from host.api import Secret, proxy_of
 
 NEEDS_EXTRA: Final = "it needs an API key, or Google's library: pip install 'quartet-host[vertex]'"
 _SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)

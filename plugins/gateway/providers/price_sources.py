@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import httpx
 import trio
 
-from host.api import open_client
+from host.api import open_outbound_client
 from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.providers.list_checks import check_list
 from plugins.gateway.providers.price_list import INSTALLED, read_price_list
@@ -88,7 +88,7 @@ async def download(settings: PriceUpdateSettings) -> tuple[str, bytes]:
 async def _body_at(url: str) -> bytes:
     """The body, cut soon after `LIST_BYTES_MAX`."""
     content = bytearray()
-    async with open_client(follow_redirects=True) as client, client.stream("GET", url) as answer:
+    async with open_outbound_client(follow_redirects=True) as client, client.stream("GET", url) as answer:
         if not answer.is_success:
             raise httpx.HTTPError(f"status {answer.status_code}")
         async with aclosing(answer.aiter_bytes()) as parts:  # type: ignore[type-var]  # It is a generator.

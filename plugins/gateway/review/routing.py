@@ -5,13 +5,12 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from host.api import Remark, Secret, Surroundings, without_effect
+from host.api import Remark, Secret, Surroundings, proxy_of, without_effect
 from plugins.gateway.config.connectors import CLOUDS
 from plugins.gateway.config.providers import GroupSettings, OverrideSettings, ProviderSettings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.usage import nested
-from plugins.gateway.providers.proxies import proxy_of
 from plugins.gateway.review.known_models import KnownModels, suggestion
 
 _HEADER_NAME: Final = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+")

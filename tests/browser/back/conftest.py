@@ -2,16 +2,14 @@
 
 import shutil
 from collections.abc import Iterator
-from contextlib import suppress
-from typing import Any
 
 import pytest
 from anyio.from_thread import start_blocking_portal
-from playwright.sync_api import Browser, Error, Page
+from playwright.sync_api import Browser, Page
 
 from host.testing import host_process
 from host.testing_servers import fresh_database
-from tests.browser.back.hand import Hand
+from tests.browser.back.hand import Chromium, Hand
 from tests.browser.back.theatre import Theatre
 from tests.browser.conftest import ARGUMENTS, FRUGAL, NAMES, NOTHING_AHEAD, find_chromium
 from tests.plugins.frontrow.mail_server import MailServer, serve_mail
@@ -20,22 +18,6 @@ from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
 COUNT_CACHED = """addEventListener("pageshow", ({ persisted }) => {
   if (persisted) sessionStorage.setItem("cached", "yes");
 })"""
-
-
-class Chromium:
-    """Asks the tab itself, whatever page Playwright believes it to have."""
-
-    def __init__(self, page: Page) -> None:
-        self._session = page.context.new_cdp_session(page)
-
-    def evaluate(self, expression: str) -> Any:
-        asked = {"expression": expression, "returnByValue": True, "userGesture": True}
-        with suppress(Error):
-            return self._session.send("Runtime.evaluate", asked)["result"].get("value")
-        return None
-
-    def type(self, keys: str) -> None:
-        self._session.send("Input.insertText", {"text": keys})
 
 
 @pytest.fixture(scope="package")

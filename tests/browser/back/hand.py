@@ -1,8 +1,11 @@
 """What a person does in a tab, in any engine. Playwright's locators lose a page that comes from the cache."""
 
 import json
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Protocol
+
+from playwright.sync_api import Error, Page
 
 from tests.waiting import wait_until
 
@@ -19,6 +22,22 @@ class Engine(Protocol):
         """None while the tab has no page to ask."""
 
     def type(self, keys: str) -> None: ...
+
+
+class Chromium:
+    """Asks the tab itself, whatever page Playwright believes it to have."""
+
+    def __init__(self, page: Page) -> None:
+        self._session = page.context.new_cdp_session(page)
+
+    def evaluate(self, expression: str) -> Any:
+        asked = {"expression": expression, "returnByValue": True, "userGesture": True}
+        with suppress(Error):
+            return self._session.send("Runtime.evaluate", asked)["result"].get("value")
+        return None
+
+    def type(self, keys: str) -> None:
+        self._session.send("Input.insertText", {"text": keys})
 
 
 @dataclass(frozen=True, slots=True)

@@ -52,19 +52,6 @@ class Site:
             assert aged.rowcount > 0
 
 
-def _register(issuer, client_id, site_url):
-    """Create the realm, with the client that the manual describes."""
-    groups = {"claim.name": "groups", "full.path": "false", "id.token.claim": "true"}
-    mapper = {"name": "groups", "protocol": "openid-connect", "protocolMapper": "oidc-group-membership-mapper"}
-    client = {
-        "clientId": client_id,
-        "secret": stack.CLIENT_SECRET,
-        "redirectUris": [f"{site_url}/-/sign-in/callback"],
-        "protocolMappers": [mapper | {"config": groups}],
-    }
-    stack.administer(issuer, "POST", None, stack.realm(issuer.rpartition("/")[2], [client], PEOPLE))
-
-
 def _host_sets(folder, sign_in):
     sets = [f"sign_in.{key}={toml_value(value)}" for key, value in sign_in.items() if key != "client_secret"]
     sets.append(secret_set(folder, "sign_in.client_secret", stack.CLIENT_SECRET))
@@ -90,7 +77,7 @@ def own_site(folder, keycloak_url, postgres_url, redis_url):
     sign_in = recipe.first_block("toml", MANUAL)["sign_in"]
     sign_in |= recipe.first_block("toml", recipe.SHOP_SECTION)["sign_in"]
     sign_in |= {"issuer": issuer, "admin_groups": ["admins"]}
-    _register(issuer, sign_in["client_id"], url)
+    stack.create_realm(issuer, sign_in["client_id"], f"{url}/-/sign-in/callback", PEOPLE)
     sets = _host_sets(folder, sign_in)
 
     def start(more_sets):

@@ -1,4 +1,7 @@
-"""Real Keycloak and oauth2-proxy on loopback. Running this module installs them, which needs Maven and Java 17."""
+"""Real Keycloak and oauth2-proxy on loopback.
+
+Running this module installs them, Dex and Gitea. That needs Maven, Java 17, Go and a C compiler.
+"""
 
 import asyncio
 import json
@@ -23,6 +26,10 @@ FOLDER = ROOT / ".cache" / "clients" / "sign-in"
 KEYCLOAK_VERSION = "26.7.3"
 KEYCLOAK = FOLDER / f"keycloak-{KEYCLOAK_VERSION}"
 PROXY = FOLDER / "oauth2-proxy" / "bin" / "oauth2-proxy"
+GITEA = FOLDER / "gitea" / "bin" / "gitea"
+DEX = FOLDER / "dex"
+DEX_MODULE = "github.com/dexidp/dex v0.0.0-20260303133905-11d2eeb52b42"
+"""Dex 2.45.1. Its module's path has no `/v2`, so Go knows that release only by its commit."""
 CLIENT_SECRET = "only-for-tests"
 ADMIN = "keycloak-admin"
 """The name and the password of Keycloak's own administrator."""
@@ -65,7 +72,7 @@ def realm(realm_name, clients, people):
 
 
 @contextmanager
-def _serving(command, ready_url, log, **env):
+def serving(command, ready_url, log, **env):
     with log.open("w") as output:
         process = subprocess.Popen(command, env=os.environ | env, stdout=output, stderr=output, start_new_session=True)
     try:
@@ -94,7 +101,7 @@ def keycloak(folder):
     options = ("--import-realm", "--db=dev-mem", "--http-host=127.0.0.1", f"--http-port={port}")
     java = {"JAVA_OPTS_KC_HEAP": "-Xmx512m", "JAVA_OPTS_APPEND": "-XX:TieredStopAtLevel=1"}
     admin = {"KC_BOOTSTRAP_ADMIN_USERNAME": ADMIN, "KC_BOOTSTRAP_ADMIN_PASSWORD": ADMIN}
-    with _serving([KEYCLOAK / "bin/kc.sh", "start-dev", *options], issuer, folder / "keycloak.log", **java, **admin):
+    with serving([KEYCLOAK / "bin/kc.sh", "start-dev", *options], issuer, folder / "keycloak.log", **java, **admin):
         yield issuer
 
 
@@ -107,6 +114,19 @@ def administer(issuer, method, path, body=None):
     below = "" if path is None else f"/{realm}{path}"
     answer = httpx.request(method, f"{server}/admin/realms{below}", json=body, headers=headers, timeout=60)
     return answer.raise_for_status()
+
+
+def create_realm(issuer, client_id, callback_url, people):
+    """With the client that the manual describes for the host's own sign-in."""
+    groups = {"claim.name": "groups", "full.path": "false", "id.token.claim": "true"}
+    mapper = {"name": "groups", "protocol": "openid-connect", "protocolMapper": "oidc-group-membership-mapper"}
+    client = {
+        "clientId": client_id,
+        "secret": CLIENT_SECRET,
+        "redirectUris": [callback_url],
+        "protocolMappers": [mapper | {"config": groups}],
+    }
+    administer(issuer, "POST", None, realm(issuer.rpartition("/")[2], [client], people))
 
 
 def id_of(issuer, name):
@@ -146,24 +166,30 @@ def oauth2_proxy(folder, issuer, host_url, *options, prefix="", has_shop=False):
     usual = f"""--config={folder}/proxy.cfg --http-address={address} --redirect-url={callback}
         --provider=oidc --oidc-issuer-url={issuer} --client-id=quartet --client-secret={CLIENT_SECRET} --email-domain=*
         --cookie-secret={secrets.token_hex(16)} --cookie-secure=false --skip-provider-button"""
-    with _serving([PROXY, *usual.split(), *options], f"http://{address}/ping", folder / "proxy.log"):
+    with serving([PROXY, *usual.split(), *options], f"http://{address}/ping", folder / "proxy.log"):
         yield f"http://{address}"
 
 
-async def _install_proxy(cache):
+async def _install(package, program, cache):
     import rattler
 
     from host.services.embedded.download import solve
 
-    records = await solve(rattler.Gateway(cache_dir=cache / "index"), ["oauth2-proxy ==7.15.1"])
-    await rattler.install(records, PROXY.parents[1], cache_dir=cache / "packages", show_progress=False)
+    records = await solve(rattler.Gateway(cache_dir=cache / "index"), [package])
+    await rattler.install(records, program.parents[1], cache_dir=cache / "packages", show_progress=False)
 
 
 def main():
     FOLDER.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=FOLDER) as download:
         if not PROXY.exists():
-            asyncio.run(_install_proxy(Path(download)))
+            asyncio.run(_install("oauth2-proxy ==7.15.1", PROXY, Path(download)))
+        if not GITEA.exists():
+            asyncio.run(_install("gitea ==1.25.5", GITEA, Path(download)))
+        if not DEX.exists():
+            Path(download, "go.mod").write_text(f"module provider\nrequire {DEX_MODULE}\n")
+            build = ["go", "build", "-mod=mod", "-o", DEX, "github.com/dexidp/dex/cmd/dex"]
+            subprocess.run(build, cwd=download, check=True)
         if not KEYCLOAK.exists():
             artifact = f"-Dartifact=org.keycloak:keycloak-quarkus-dist:{KEYCLOAK_VERSION}:tar.gz"
             subprocess.run(["mvn", "-q", "dependency:copy", artifact, f"-DoutputDirectory={download}"], check=True)

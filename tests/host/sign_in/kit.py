@@ -129,21 +129,27 @@ class SimulatedIssuer:
 
 
 @contextmanager
-def simulated_issuer():
+def simulated_issuer(tls=None):
+    """With the server's context `tls`, its name is id.example."""
     issuer = SimulatedIssuer()
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
             issuer.requests += 1
             self.send_response(200 if issuer.is_up else 502)
+            body = json.dumps(issuer.document(self.path)).encode()
+            self.send_header("content-length", str(len(body)))
             self.end_headers()
-            self.wfile.write(json.dumps(issuer.document(self.path)).encode())
+            self.wfile.write(body)
 
         def log_message(self, *_):
             pass
 
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
         issuer.url = f"http://127.0.0.1:{server.server_port}"
+        if tls is not None:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            issuer.url = f"https://id.example:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
             yield issuer

@@ -15,6 +15,7 @@ from host.config.settings import SignInSettings
 from host.sign_in.discovery import IssuerFault, metadata_in
 from host.testing import running_host
 from tests.closed_port import CLOSED
+from tests.host.http.client.outbound_proxy import outbound_proxy
 from tests.host.sign_in.kit import ADMIN_TOKEN, secret_set, simulated_issuer
 from tests.host.sign_in.openid.kit import CLIENT_SECRET, DISCOVERY, certified_provider, signing_host
 from tests.waiting import eventually
@@ -90,6 +91,26 @@ def test_the_doctors_advice_makes_an_own_authority_trusted(tmp_path, monkeypatch
         assert "SSL_CERT_FILE" in finding_for(issuer).mend
         monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "authority.pem"))
         assert "it answers 501" in finding_for(issuer).found
+
+
+async def test_the_doctor_the_health_check_and_the_keys_use_the_outbound_proxy(tmp_path, monkeypatch):
+    authority = trustme.CA()
+    authority.cert_pem.write_to_path(tmp_path / "authority.pem")
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "authority.pem"))
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    authority.issue_cert("id.example").configure_cert(context)
+    with simulated_issuer(context) as issuer, outbound_proxy(tmp_path) as port:
+        settings = SignInSettings(issuer=issuer.url, audience="quartet")
+        monkeypatch.setenv("https_proxy", f"http://me:wrong@127.0.0.1:{port}")
+        finding = await trio.to_thread.run_sync(check_sign_in, settings)
+        assert ("the proxy answered 407" in finding.found, "NO_PROXY" in finding.mend) == (True, True)
+        monkeypatch.setenv("https_proxy", f"http://me:p%40ss@127.0.0.1:{port}")
+        assert (await trio.to_thread.run_sync(check_sign_in, settings)).state == "ok"
+        sets = (*issuer.sets, secret_set(tmp_path, "admin.token", ADMIN_TOKEN))
+        async with running_host({}, data_dir=tmp_path, sets=sets) as host:
+            seen = await host.http.get("/-/person", headers={"authorization": f"Bearer {issuer.token()}"})
+            assert seen.json()["person"]["id"] == "ada"
+            await wait_for_health(host, "[+] plugin quartet_sign_in: ready")
 
 
 def test_an_issuer_with_tls_gets_no_secret_without_tls():

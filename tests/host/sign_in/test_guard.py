@@ -162,3 +162,16 @@ def test_the_manuals_proxy_lets_the_doctor_and_programs_through():
     assert [path for path in (front_door.PATH, "/mcp", "/v1/models", "/") if not re.match("|".join(routes), path)] == [
         "/"
     ]
+
+
+@pytest.mark.parametrize(
+    ("fetch_site", "is_own"), [("same-origin", True), ("same-site", False), ("cross-site", False), (None, False)]
+)
+async def test_a_hidden_origin_counts_only_if_the_browser_calls_it_the_same(tmp_path, fetch_site, is_own):
+    headers = signed_in("Ada") | {"origin": "null"} | ({"sec-fetch-site": fetch_site} if fetch_site else {})
+    async with running_host(plugin_file(tmp_path), data_dir=tmp_path, sets=proxy_sets(tmp_path)) as host:
+        assert (await host.http.post("/who", headers=headers)).is_success == is_own
+        seen = (await host.http.post("/keyed", headers=headers)).json()
+        assert (seen["id"] == "ada") == is_own
+        # A mounted framework has a check of its own.
+        assert (f"(b'origin', b'{host.url}')" in seen["headers"]) == is_own

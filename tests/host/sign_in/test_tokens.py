@@ -4,6 +4,8 @@ import hmac
 import time
 
 import pytest
+from cryptography.hazmat.primitives.asymmetric import padding
+from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from trio_websocket import ConnectionClosed
 
@@ -59,6 +61,13 @@ async def test_only_a_valid_token_lets_a_person_in(tmp_path, issuer):
         assert not seen["administrator"]
         nameless = bearer(issuer.token(name=None, email="ada@example.org"))
         assert (await host.http.get("/-/person", headers=nameless)).json()["person"]["name"] == "ada@example.org"
+
+
+async def test_a_key_that_names_no_algorithm_may_sign_with_each_of_rsa(tmp_path, issuer):
+    scheme = padding.PSS(padding.MGF1(SHA256()), padding.PSS.DIGEST_LENGTH)
+    token = issuer.token({"alg": "PS256"}, lambda text: issuer.key.sign(text, scheme, SHA256()))
+    async with site(tmp_path, issuer) as host:
+        assert (await host.http.get("/who", headers=bearer(token))).json()["id"] == "ada"
 
 
 async def test_the_operator_chooses_the_header_and_the_claims(tmp_path, issuer):

@@ -98,7 +98,17 @@ async def test_what_the_plugin_said_beside_the_document_is_kept(made: Dispatcher
     assert (await ask(made, "GET", "/own", BROWSER)).headers[b"x-own"] == b"1"
 
 
-async def test_other_methods_get_the_document_whatever_they_accept(made: Dispatcher) -> None:
+@pytest.mark.parametrize(
+    ("origin", "status"), [(b"https://other.example", 403), (b"null", 403), (b"http://localhost", 500)]
+)
+async def test_a_form_gets_a_page_that_does_not_lead_to_its_action(made: Dispatcher, origin, status) -> None:
+    page = await ask(made, "POST", "/crash", BROWSER, (b"origin", origin), (b"host", b"localhost"))
+    assert (page.status, page.headers[b"content-type"]) == (status, b"text/html; charset=utf-8")
+    assert b"Back button" in page.body
+    assert b'href="/crash"' not in page.body
+
+
+async def test_other_methods_without_an_origin_get_the_document_whatever_they_accept(made: Dispatcher) -> None:
     got = await ask(made, "DELETE", "/nowhere", BROWSER)
     assert got.headers[b"content-type"] == b"application/problem+json"
 

@@ -12,6 +12,7 @@ from html import unescape
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from urllib.parse import parse_qsl
 
 import httpx
 import jwt
@@ -39,6 +40,9 @@ DISCOVERY = "/.well-known/openid-configuration"
 class Answer:
     status: int
     document: object
+    form: dict
+    """What the request has sent."""
+    authorization: str
 
 
 class CertifiedProvider:
@@ -56,7 +60,32 @@ class CertifiedProvider:
         self.changes = {}
         self.is_up = True
         self.asked = []
+        self.grants = []
+        self.keeps_one_grant = False
         self.accounts_file.write_text(json.dumps(ACCOUNTS))
+
+    def note_grant(self, form, tokens):
+        """Keep the newest refresh token of each sign-in in `grants`. With `keeps_one_grant`, behave as Dex does."""
+        if "refresh_token" not in tokens:
+            return
+        if "refresh_token" in form:
+            self.grants = [tokens["refresh_token"] if each == form["refresh_token"] else each for each in self.grants]
+            return
+        if self.keeps_one_grant and self.grants:
+            self.revoke(self.grants[-1])
+        self.grants.append(tokens["refresh_token"])
+
+    def revoke(self, refresh_token):
+        self._ask_as_client("revocation", refresh_token)
+
+    def live_grants(self):
+        """The numbers of the sign-ins, from 0, whose refresh tokens work."""
+        answers = [self._ask_as_client("introspection", token).json() for token in self.grants]
+        return [number for number, answer in enumerate(answers) if answer["active"]]
+
+    def _ask_as_client(self, step, token):
+        form = {"token": token, "client_id": "quartet", "client_secret": CLIENT_SECRET}
+        return httpx.post(f"http://127.0.0.1:{self.port}/token/{step}", data=form, trust_env=False).raise_for_status()
 
     def edit_account(self, name, claims):
         """None disables the account."""
@@ -70,6 +99,8 @@ class CertifiedProvider:
         """From now on, ID tokens get these members, and lose those that are None."""
 
         def change(answer):
+            if "id_token" not in answer.document:
+                return
             old_header, old_claims = (_decoded(part) for part in answer.document["id_token"].split(".")[:2])
             parts = [_without_none(old_header | (header or {})), _without_none(old_claims | claims)]
             text = ".".join(map(encoded, parts)).encode()
@@ -112,6 +143,7 @@ def _relay_to(provider):
         def do_GET(self):
             body = self.rfile.read(int(self.headers.get("content-length", 0)))
             path = self.path.partition("?")[0]
+            form = dict(parse_qsl(body.decode()))
             provider.asked.append(path)
             if not provider.is_up:
                 return
@@ -121,8 +153,10 @@ def _relay_to(provider):
             body = real.read()
             connection.close()
             status = real.status
+            if path == "/token":
+                provider.note_grant(form, json.loads(body))
             if change := provider.changes.get(path):
-                answer = Answer(status, json.loads(body))
+                answer = Answer(status, json.loads(body or "{}"), form, self.headers.get("authorization", ""))
                 change(answer)
                 status = answer.status
                 body = json.dumps(answer.document).encode()

@@ -27,6 +27,8 @@ const provider = new Provider(given.issuer, {
   },
   features: {
     devInteractions: { enabled: false },
+    introspection: { enabled: true },
+    revocation: { enabled: true },
     rpInitiatedLogout: {
       enabled: given.hasSignOut,
       logoutSource(context, form) {

@@ -5,11 +5,14 @@ import json
 import time
 
 import httpx
+import trio
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from tests.host.sign_in.openid.kit import DISCOVERY, Browser, certified_provider, signing_host, sql
+from host.descriptors import RateLimit
+from host.sign_in.openid import routes
+from tests.host.sign_in.openid.kit import DISCOVERY, Browser, age_sessions, certified_provider, signing_host, sql
 
 HTML = {"accept": "text/html"}
 
@@ -161,6 +164,44 @@ async def test_no_wrong_callback_signs_anybody_in(provider, postgres_url, tmp_pa
         assert (await browser.get(used)).json()["id"] == "ada"
         browser.cookies = before
         await assert_refused(used, 403, "invalid_grant")
+
+
+async def test_invented_codes_cannot_flood_the_provider_and_real_sign_ins_do_not_count(
+    provider, postgres_url, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(routes, "_FAILURES", RateLimit(per_s=0.001, burst=3))
+    behind_proxy = 'server.trusted_proxies=["127.0.0.1"]'
+    async with (
+        signing_host(provider, postgres_url, tmp_path, behind_proxy) as host,
+        Browser(host.url, headers={"x-forwarded-for": "192.0.2.1"}) as stranger,
+        Browser(host.url, headers={"x-forwarded-for": "192.0.2.2"}) as school,
+    ):
+        begun = await stranger.get("/-/sign-in", follow_redirects=False)
+        query = {"state": begun.next_request.url.params["state"], "code": "invented", "iss": provider.url}
+        invented = stranger.build_request("GET", "/-/sign-in/callback", params=query)
+        statuses = []
+
+        async def call_back():
+            statuses.append((await stranger.send(invented)).status_code)
+
+        async with trio.open_nursery() as nursery:
+            for _ in range(20):
+                nursery.start_soon(call_back)
+        assert sorted(statuses) == [403] * 3 + [429] * 17
+        assert provider.asked.count("/token") == 3
+        for _ in range(5):
+            assert (await school.sign_in("ada")).json()["id"] == "ada"
+
+
+async def test_only_the_members_of_an_allowed_group_are_admitted(provider, postgres_url, tmp_path):
+    allowed = 'sign_in.allowed_groups=["research", "desk"]'
+    async with signing_host(provider, postgres_url, tmp_path, allowed) as host, Browser(host.url) as browser:
+        for name in ("bob", "eve"):
+            assert "you are in none of them" in (await browser.sign_in(name)).json()["detail"]
+        assert (await browser.sign_in("ada")).json()["id"] == "ada"
+        provider.edit_account("ada", {"groups": ["sales"]})
+        age_sessions(postgres_url, 61)
+        assert (await browser.get("/who")).status_code == 401
 
 
 async def test_a_sign_in_returns_only_to_this_site(provider, postgres_url, tmp_path):

@@ -2,6 +2,7 @@
 
 import signal
 import threading
+import time
 
 import pytest
 import trio
@@ -10,7 +11,7 @@ from trio_websocket import ConnectionClosed
 
 from host.testing import host_process
 from tests.host.sign_in.kit import ADMIN_TOKEN, open_socket, plugin_file
-from tests.host.sign_in.openid.kit import Browser, age_sessions, certified_provider, signing_host, sql
+from tests.host.sign_in.openid.kit import DISCOVERY, Browser, age_sessions, certified_provider, signing_host, sql
 from tests.waiting import PATIENCE_S, eventually
 
 DUE_S = 61
@@ -46,7 +47,12 @@ async def test_a_renewal_cannot_change_the_person(provider, postgres_url, tmp_pa
         signing_host(provider, postgres_url, tmp_path, "sign_in.id_claim=email") as host,
         Browser(host.url) as browser,
     ):
-        for forgery in ({"sub": "bob"}, {"nonce": "other"}, {"aud": "other"}, {"sign": lambda text: b"forged"}):
+        for forgery in (
+            {"sub": "bob"},
+            {"iss": "https://other.example"},
+            {"aud": "other"},
+            {"sign": lambda text: b"forged"},
+        ):
             assert (await browser.sign_in("ada")).json()["id"] == "Ada@Example.org"
             provider.forge(**forgery)
             age_sessions(postgres_url, DUE_S)
@@ -179,6 +185,53 @@ async def test_without_a_refresh_token_a_session_is_short_and_the_log_says_why(p
             assert (await browser.get("/who")).status_code == 200
             age_sessions(postgres_url, UNCONFIRMED_S)
             assert (await browser.get("/who")).status_code == 401
+
+
+async def test_the_operator_sets_the_length_of_a_session_that_cannot_be_renewed(provider, postgres_url, tmp_path):
+    provider.amend("/token", refresh_token=None)
+    long_sessions = "sign_in.unrenewable_session_max_age=8h"
+    async with signing_host(provider, postgres_url, tmp_path, long_sessions) as host, Browser(host.url) as browser:
+        await browser.sign_in("ada")
+        age_sessions(postgres_url, 7 * 3600)
+        assert (await browser.get("/who")).status_code == 200
+        age_sessions(postgres_url, 3600)
+        assert (await browser.get("/who")).status_code == 401
+        await browser.sign_in("ada")
+    age_sessions(postgres_url, UNCONFIRMED_S)
+    async with signing_host(provider, postgres_url, tmp_path) as host:
+        assert (await host.http.get("/who", headers=browser.session_cookie)).status_code == 401
+
+
+@pytest.mark.parametrize("renewal", ["no ID token", "an old ID token", "no ID token and no userinfo"])
+async def test_a_renewal_confirms_no_group_that_the_provider_has_not_just_named(
+    provider, postgres_url, tmp_path, renewal
+):
+    provider.forge(groups=["admins"], name="Ada", iat=int(time.time()) - 120)
+    provider.amend("/me", groups=None, name=None, email=None)
+    if "userinfo" in renewal:
+        provider.amend(DISCOVERY, userinfo_endpoint=None)
+    admins = 'sign_in.admin_groups=["admins"]'
+    async with signing_host(provider, postgres_url, tmp_path, admins) as host, Browser(host.url) as browser:
+        await browser.sign_in("ada")
+        assert (await browser.get("/-/admin")).status_code == 200
+        if "no ID token" in renewal:
+            provider.amend("/token", id_token=None)
+        age_sessions(postgres_url, DUE_S)
+        seen = (await browser.get("/-/person")).json()
+        assert (seen["person"], seen["administrator"]) == ({"id": "ada", "name": "Ada", "groups": []}, False)
+        assert "has not named the groups again" in seen["missing_groups"]
+
+
+async def test_a_person_whose_grant_only_fails_can_sign_in_again(provider, postgres_url, tmp_path):
+    """Dex answers 500 for good if it cannot renew a grant at the provider behind it."""
+    async with signing_host(provider, postgres_url, tmp_path) as host, Browser(host.url) as browser:
+        await browser.sign_in("ada")
+        provider.amend("/token", status=500)
+        age_sessions(postgres_url, UNCONFIRMED_S)
+        page = await browser.get("/who", headers={"accept": "text/html"})
+        assert (page.status_code, 'href="/-/sign-in?next=%2Fwho"' in page.text) == (503, True)
+        provider.reset()
+        assert (await browser.sign_in("ada")).json()["id"] == "ada"
 
 
 @pytest.mark.parametrize("is_damaged", [False, True])

@@ -2,9 +2,6 @@
 
 import socket
 import ssl
-import subprocess
-import sys
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NoReturn
@@ -14,7 +11,8 @@ import trio
 import trustme
 from pydantic_core import to_json
 
-from plugins.gateway.providers.proxies import directly, proxy_of
+from host.api import directly, proxy_of
+from tests.host.http.client.outbound_proxy import outbound_proxy
 from tests.host.http.client.peers import answering, serving
 from tests.plugins.gateway.kit import open_house
 
@@ -22,32 +20,12 @@ MESSAGE = {"role": "assistant", "content": "from afar"}
 CHOICE = {"index": 0, "finish_reason": "stop", "message": MESSAGE}
 ANSWER = to_json({"id": "x", "object": "chat.completion", "created": 1, "model": "m", "choices": [CHOICE]})
 OK = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%b" % (len(ANSWER), ANSWER)
-START_S = 30
 
 
 @pytest.fixture
 def proxy(tmp_path: Path) -> Iterator[int]:
-    """The port of a proxy that wants a name and a password, and takes every name for this machine's."""
-    port_file = tmp_path / "port"
-    options = ["--hostname", "127.0.0.1", "--port", "0", "--port-file", str(port_file), "--num-workers", "1"]
-    plugin = "tests.plugins.gateway.proxy_names.EveryNameIsLocal"
-    command = [sys.executable, "-m", "proxy", *options, "--basic-auth", "me:p@ss", "--plugins", plugin]
-    with (tmp_path / "proxy.log").open("w") as log:
-        running = subprocess.Popen(command, stdout=log, stderr=log)
-        try:
-            yield _port_in(port_file)
-        finally:
-            running.terminate()
-            running.wait(START_S)
-
-
-def _port_in(port_file: Path) -> int:
-    """The port, once the proxy has written it."""
-    deadline_s = time.monotonic() + START_S
-    while not (port_file.exists() and port_file.read_text().strip()):
-        assert time.monotonic() < deadline_s, (port_file.parent / "proxy.log").read_text()
-        time.sleep(0.05)
-    return int(port_file.read_text())
+    with outbound_proxy(tmp_path) as port:
+        yield port
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-"""For the proxy of test_proxies.py: every name is this machine, so that providers may have real names."""
+"""For the proxy of outbound_proxy.py: every name is this machine, so that providers may have real names."""
 
 from typing import Any
 

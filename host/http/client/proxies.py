@@ -1,25 +1,29 @@
-"""Providers behind the proxy of a company: `HTTPS_PROXY` and `NO_PROXY` of the environment.
+"""The operator's outbound proxy, for model providers and the sign-in's provider: `HTTPS_PROXY` and `NO_PROXY`.
 
 Requests to `https://` addresses go through a tunnel (CONNECT, RFC 9110 section 9.3.6): the proxy sees the name of the
 provider and nothing of what is said. Addresses without TLS are on the operator's own network, and asked directly.
 """
 
 import ipaddress
+import os
 from base64 import b64encode
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Any, Final
 from urllib.parse import unquote, urlsplit
 
+import httpx
 import structlog
 import trio
+
+from host.http.client.transport import DEFAULT_CLOCKS, TrioTransport, open_client
 
 VARIABLES: Final = ("https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY")
 """The first that is set is taken, as curl does."""
 _EXCEPTIONS: Final = ("no_proxy", "NO_PROXY")
 _HEAD_BYTES_MAX: Final = 64 * 1024
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,6 +79,13 @@ class Proxy:
         if not status.startswith("2"):
             log.warning("the proxy refused a provider", proxy=f"{self.host}:{self.port}", host=target, answer=status)
             raise OSError(f"the proxy answered {status}")
+
+
+def open_outbound_client(**options: Any) -> httpx.AsyncClient:
+    """A client that goes through the environment's proxy. `options` are those of `httpx.AsyncClient`."""
+    proxy = proxy_of(os.environ)
+    transport = TrioTransport(clocks=DEFAULT_CLOCKS, connect=None if proxy is None else proxy.connect)
+    return open_client(transport=transport, **options)
 
 
 def proxy_of(environment: Mapping[str, str]) -> Proxy | None:
