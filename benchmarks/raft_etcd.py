@@ -34,6 +34,9 @@ ETCD_TIMING: Final = ("--election-timeout-ms", "1000", "--heartbeat-ms", "100")
 ETCD_TUNING: Final = ("--log-level=error", "--snapshot-count=100000")
 ETCD_BATCHES: Final = ("--backend-batch-interval=1s", "--backend-batch-limit=100000")
 """These help ranges and transactions, but not puts. A write is durable in etcd's log, however late its batch ends."""
+_LOOK_S: Final = 0.1
+_LOOKS_MAX: Final = 30
+_IDLE_SHARE: Final = 0.15
 
 
 class EtcdGroup(LocalGroup):
@@ -158,3 +161,13 @@ def _many_puts(group: LocalGroup, port: int, seconds: float) -> tuple[int, int]:
 
 def group_cpu_seconds(group: LocalGroup) -> float:
     return sum(cpu_seconds(group.pid(number)) for number in group.running)
+
+
+def cpu_seconds_once_idle(group: LocalGroup) -> float:
+    """Wait up to some seconds for the nodes to finish their work, and return their processor time until then."""
+    for _ in range(_LOOKS_MAX):
+        used_s = group_cpu_seconds(group)
+        time.sleep(_LOOK_S)
+        if group_cpu_seconds(group) - used_s < _IDLE_SHARE * _LOOK_S:
+            break
+    return used_s

@@ -9,11 +9,10 @@ import argparse
 import json
 import subprocess
 import sys
-import time
 from contextlib import ExitStack
 from typing import Final
 
-from benchmarks.raft_etcd import ETCD_BATCHES, group_cpu_seconds, ready_port, start_group
+from benchmarks.raft_etcd import ETCD_BATCHES, cpu_seconds_once_idle, group_cpu_seconds, ready_port, start_group
 from benchmarks.rounds import Rounds
 from plugins.raft.process.local import LocalGroup
 from tests.plugins.raft.clients.installed import ETCD, GO_PROGRAMS
@@ -30,9 +29,6 @@ LOADS: Final = {
 }
 BATCHED_LOADS: Final = ("pages", "transactions")
 """etcd is faster under these loads with `ETCD_BATCHES`."""
-_LOOK_S: Final = 0.1
-_LOOKS_MAX: Final = 30
-_IDLE_SHARE: Final = 0.15
 
 
 def _run(group: LocalGroup, *arguments: str, is_spread: bool = False) -> dict[str, int]:
@@ -41,11 +37,7 @@ def _run(group: LocalGroup, *arguments: str, is_spread: bool = False) -> dict[st
     before_s = group_cpu_seconds(group)
     calls, elapsed_s = map(float, subprocess.check_output([PROGRAM, f"-endpoints={endpoints}", *arguments]).split())
     # A snapshot under way counts for this store, and must not slow the other one.
-    for _ in range(_LOOKS_MAX):
-        after_s = group_cpu_seconds(group)
-        time.sleep(_LOOK_S)
-        if group_cpu_seconds(group) - after_s < _IDLE_SHARE * _LOOK_S:
-            break
+    after_s = cpu_seconds_once_idle(group)
     return {"per_s": round(calls / elapsed_s), "per_cpu_s": round(calls / (after_s - before_s))}
 
 

@@ -443,7 +443,7 @@ MOVED_NAMES: Final = {
     "quartet_raft.comparison:Comparison.is_reordered": "quartet.former.digests",
     "quartet_raft.core.node:Base Elections Follower Leader": "quartet_raft.core.node:Node",
     "quartet_raft.core.node:Membership Reads Replication ResponsiveNode Snapshots": "quartet_raft.core.node:Node",
-    "quartet_raft.core.store.history:History.copy_from": "quartet.former.raft",
+    "quartet_raft.core.store.history:History.copy_from History.first_change_of": "quartet.former.raft",
     "quartet_raft.digests:ALIKE JSON_BYTES_MAX UNPACKED_BYTES_MAX": "quartet.former.digests",
     "quartet_raft.network.forward:Forwarder.propose": "quartet.former.raft",
     "quartet_raft.network.joining:decide probe probe_all": "quartet.former.raft",

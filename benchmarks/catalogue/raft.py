@@ -98,6 +98,35 @@ RAFT: Final = (
         module="raft_grpc",
     ),
     Entry(
+        "raft_watches",
+        "raft",
+        "Quiet watches after a restart",
+        "One node has 50,000 keys of 256 bytes, and then gets 100,000 puts of other keys, which is more than our "
+        "history keeps. After a kill, etcd's Go client resumes 300 watches from before those puts. Each has its own "
+        "range of nearly all the keys. Meanwhile another watch of that client gets an event every 10 ms.",
+        (
+            Measure(
+                "processor time to resume 300 quiet watches",
+                "ours.cpu_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("etcd", "etcd.cpu_ms"),),
+                times=0.5,
+            ),
+            Measure(
+                "slowest event of another watch meanwhile",
+                "ours.slowest_event_ms",
+                "ms",
+                is_less_better=True,
+                beside=(Beside("etcd", "etcd.slowest_event_ms"),),
+            ),
+        ),
+        quick=("--rounds", "1", "--keys", "1000", "--puts", "2000", "--history-bytes", "100000"),
+        limit_s=600,
+        brief=("--rounds", "2"),
+        run="bench",
+    ),
+    Entry(
         "raft_commits",
         "raft",
         "Commits, fail-over and the simulation",

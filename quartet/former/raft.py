@@ -137,6 +137,12 @@ def copy_from(self: History, revision: int) -> History:
     return twin
 
 
+def first_change_of(self: History, key: bytes, end: bytes) -> int:
+    """The first revision from `compacted` on that changed a range; 0 if there is none."""
+    changes = (stretch.first_change_of(key, end) for stretch in self.stretches_from(self.compacted))
+    return next((change[0] for change in changes if change), 0)
+
+
 async def propose(self: Forwarder, leader: int, command: bytes, timeout_s: float) -> Applied:
     """Send one command to the leader and wait for its result."""
     return await self.propose_all(leader, (command,), timeout_s)

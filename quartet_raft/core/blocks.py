@@ -81,6 +81,11 @@ class Blocks:
             for key in keys[bisect_left(keys, first) :]:
                 yield key, block[key]
 
+    def places_of(self, first: bytes, end: bytes | None) -> range:
+        """The places in `freeze()` of the blocks that may hold the keys that `count` counts."""
+        stop = len(self._blocks) if end is None else bisect_left(self._firsts, end)
+        return range(bisect_right(self._firsts, first) - 1, stop)
+
     def count(self, first: bytes, end: bytes | None) -> int:
         """The number of keys from `first` up to, but without, `end`; for None, up to the last."""
         return self.page(first, end, 0)[2]

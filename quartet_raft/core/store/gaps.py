@@ -1,19 +1,21 @@
 """Takes a watcher across revisions that the store has dropped by itself, if it can prove that none is missed.
 
 The keys of the range, as they were where the history begins, show their last puts. `traces` shows the deletions.
+Both come from a `Baseline`, which all watchers share.
 """
 
-from collections.abc import Iterator
+from collections.abc import Generator, Iterator
 from operator import itemgetter
 from typing import Final, NamedTuple
 
+from quartet_raft.core.store.baseline import Baseline, LastPut
 from quartet_raft.core.store.history import STAMP, Change
 from quartet_raft.core.store.keyspace import Keyspace
 from quartet_raft.core.store.records import StoreError
 from quartet_raft.core.store.traces import Trace
 
 STEP_KEYS: Final = 1000
-"""The keys that one step looks at, which takes about 1 ms."""
+"""A step ends once it has indexed so many keys. It finishes their block or stretch, which takes up to 3 ms."""
 
 
 class Interest(NamedTuple):
@@ -21,6 +23,7 @@ class Interest(NamedTuple):
 
     puts: bool = True
     deletions: bool = True
+    previous_values: bool = False
 
 
 class Crossing(NamedTuple):
@@ -34,34 +37,57 @@ def cross(keys: Keyspace, key: bytes, end: bytes, start: int, interest: Interest
     """Yield None after each step, and then the result. Raises StoreError if a change from `start` on may be lost.
 
     The changes of `start` itself are rebuilt where that is possible, in the order of their keys. They lack their log
-    index and the previous value, which etcd also leaves out once it is compacted.
+    index and the previous value. So a watcher that needs previous values gets only creations, unless a client has
+    compacted at `start`: then etcd has no previous values either.
     etcd's Go client resumes a watch "from now" at the revision that was the latest then, which often wrote its key.
     """
     history = keys.history
-    while start >= history.traces.since and history.index_a_stretch():
+    while start >= history.traces.since and not history.has_baseline and history.index_a_stretch():
         yield None
     if start < history.traces.since:
         raise StoreError("compacted")
 
-    # All that follows reads the store as it is in this step.
-    kept_from = history.compacted
-    traces = history.traces.within(key, end)
-    next_revision = history.first_change_of(key, end) or keys.revision + 1
-    then = keys.stamped(key, end, kept_from - 1, is_frozen=bool(end))
-
-    puts: list[Change] = []
-    for step, (name, stamped) in enumerate(then if interest.puts or not end else (), start=1):
-        _, modified, _, _ = STAMP.unpack_from(stamped)
-        if modified < start and not end:
+    # All that follows reads the store as it was when the baseline was made.
+    baseline = history.baseline(keys.values, keys.revision)
+    needs_previous = interest.previous_values and start != history.requested_compaction
+    traces = baseline.traces_from(start, key, end)
+    puts: list[LastPut] = []
+    if end and interest.puts:
+        puts = yield from _puts_in_range(baseline, start, key, end)
+    elif not end and (only := baseline.last_put_of(key)):
+        if only.revision < start:
             traces = []  # The only key has been there all the time, whatever happened to its neighbours.
-        if modified >= start and interest.puts:
-            if modified > start:
-                raise StoreError("compacted")
-            puts.append((start, 0, name, stamped, b""))
-        if step % STEP_KEYS == 0:
+        elif interest.puts:
+            puts = [only]
+    if any(put.revision > start for put in puts):
+        raise StoreError("compacted")
+
+    deletions = list(_deletions_at(start, traces, interest))
+    if needs_previous and (deletions or not all(map(_is_creation, puts))):
+        raise StoreError("compacted")
+    changes = deletions + [(start, 0, put.key, put.stamped, b"") for put in puts]
+    yield Crossing(sorted(changes, key=itemgetter(2)), baseline.next_change_of(key, end))
+
+
+def _puts_in_range(baseline: Baseline, start: int, key: bytes, end: bytes) -> Generator[None, None, list[LastPut]]:
+    """The last puts from `start` on. It stops at the first that is later, because that one ends the watch."""
+    puts: list[LastPut] = []
+    indexed = 0
+    for look in baseline.look_for_puts(start, key, end):
+        if look.puts:
+            puts += look.puts
+            if any(put.revision > start for put in look.puts):
+                break
+        indexed += look.indexed
+        if indexed >= STEP_KEYS:
+            indexed = 0
             yield None
-    changes = [*_deletions_at(start, traces, interest), *puts]
-    yield Crossing(sorted(changes, key=itemgetter(2)), next_revision)
+    return puts
+
+
+def _is_creation(put: LastPut) -> bool:
+    created: int = STAMP.unpack_from(put.stamped)[0]
+    return created == put.revision
 
 
 def _deletions_at(start: int, traces: list[Trace], interest: Interest) -> Iterator[Change]:

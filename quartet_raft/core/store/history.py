@@ -3,18 +3,18 @@
 They are part of the replicated state and of its snapshots, so every node can serve the same watches.
 """
 
-import struct
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
+from quartet_raft.core.blocks import Blocks
+from quartet_raft.core.store.baseline import Baseline
 from quartet_raft.core.store.records import FROM_KEY, Event, Record
+from quartet_raft.core.store.records import STAMP as STAMP
 from quartet_raft.core.store.stretch import Change as Change
 from quartet_raft.core.store.stretch import Stretch
 from quartet_raft.core.store.traces import Trace, Traces, trace_of
 
-STAMP: Final = struct.Struct("<qqqq")
-"""The store keeps these before each value: create revision, mod revision, version and lease."""
 CHANGE_OVERHEAD_BYTES: Final = 256
 """An estimate of the memory that a change takes beside its key and values."""
 BUMP: Final = 1_000_000_000
@@ -70,6 +70,9 @@ class History:
         self._dropped = 0
         """By how much the list was shortened. A place plus this is the number of a change, which stays."""
         self._stretches: dict[tuple[int, int], Stretch] = {}
+        self._baseline: Baseline | None = None
+        self._is_baseline_used = False
+        """Whether a watcher has asked for the baseline since the last `release`."""
         self._next_release = (0, compacted)
         self._fading = (0, 0)
         """The number of the first change that does not fade, and the size of all before it."""
@@ -117,7 +120,10 @@ class History:
             self._free(self._dropped + first, self.compacted)
 
     def release(self) -> None:
-        """Free the changes that were forgotten before the previous call."""
+        """Free the changes that were forgotten before the previous call, and a baseline that was not used since."""
+        if not self._is_baseline_used:
+            self._baseline = None
+        self._is_baseline_used = False
         self._free(*self._next_release)
         self._next_release = (self._dropped + self._first, self.compacted)
 
@@ -130,6 +136,8 @@ class History:
             del self._changes[:held]
             self._first, self._dropped, held = self._first - held, self._dropped + held, 0
         self._held, self.held_from = held, max(self.held_from, revision)
+        if self._baseline is not None and self._baseline.kept_from < self.held_from:
+            self._baseline = None  # It could send a watcher to a change that is gone.
 
     def compact(self, revision: int) -> None:
         """Forget the changes before a revision, and their traces. The changes may have been dropped already."""
@@ -170,12 +178,18 @@ class History:
                 return True
         return False
 
-    def first_change_of(self, key: bytes, end: bytes) -> int:
-        """The first revision from `compacted` on that changed a range; 0 if there is none."""
-        for stretch in self._stretches_in(self._first, len(self._changes)):
-            if places := stretch.places_in(key, end):
-                return stretch.changes[places[0]][0]
-        return 0
+    @property
+    def has_baseline(self) -> bool:
+        """Whether `baseline` returns at once. Otherwise it indexes what `index_a_stretch` has left."""
+        return self._baseline is not None
+
+    def baseline(self, values: Blocks, revision: int) -> Baseline:
+        """The baseline that watchers share. If there is none, the store's `values` at its `revision` make a new one."""
+        if self._baseline is None:
+            stretches = list(self._stretches_in(self._first, len(self._changes)))
+            self._baseline = Baseline(values.copy(), stretches, self.traces.copy(), self.compacted, revision)
+        self._is_baseline_used = True
+        return self._baseline
 
     def _stretches_in(self, place: int, end: int) -> Iterator[Stretch]:
         while place < end:

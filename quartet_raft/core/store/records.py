@@ -4,10 +4,13 @@ A range is `key` and `end`. An empty `end` means that key alone, `FROM_KEY` ever
 the keys from `key` up to, but without, `end`.
 """
 
+import struct
 from collections.abc import Iterator, Sequence
 from typing import Final, Literal, NamedTuple
 
 FROM_KEY: Final = b"\0"
+STAMP: Final = struct.Struct("<qqqq")
+"""The store keeps these before each value: create revision, mod revision, version and lease."""
 
 KEY, VERSION, CREATE, MOD, VALUE, LEASE = range(6)
 """The fields of a key that a `Compare` tests or a `Range` sorts by."""

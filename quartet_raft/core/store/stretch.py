@@ -35,6 +35,21 @@ class Stretch:
         """The places in `changes` that concern a range, oldest first."""
         return sorted(self._order[slice(*self._span(first, end))])
 
+    def touches(self, first: bytes, end: bytes) -> bool:
+        """Whether any change concerns a range."""
+        low, high = self._span(first, end)
+        return low < high
+
+    def first_change_of(self, first: bytes, end: bytes) -> Change | None:
+        """The oldest change that concerns a range."""
+        low, high = self._span(first, end)
+        return self.changes[min(self._order[low:high])] if low < high else None
+
+    def keys_and_values_before(self) -> tuple[list[bytes], list[bytes]]:
+        """The key of each change, in the order of the keys, and its stamped value before that change."""
+        changes = self.changes
+        return list(self._keys), [changes[place][4] for place in self._order]
+
     def growth_of(self, first: bytes, end: bytes) -> int:
         """How many keys a range has gained."""
         low, high = self._span(first, end)

@@ -75,11 +75,20 @@ class Traces:
 
     def within(self, key: bytes, end: bytes) -> list[Trace]:
         """The traces that may concern a range."""
+        return self._traces[self.places_of(key, end)]
+
+    def places_of(self, key: bytes, end: bytes) -> slice:
+        """Where those traces stand among all."""
         low = bisect_left(self._traces, key[:TRACED_KEY_BYTES], key=_last_of)
         if end == FROM_KEY:
-            return self._traces[low:]
-        high = bisect_left(self._traces, end or key + b"\0", key=_first_of)
-        return self._traces[low:high]
+            return slice(low, None)
+        return slice(low, bisect_left(self._traces, end or key + b"\0", key=_first_of))
+
+    def copy(self) -> "Traces":
+        """The same traces, which later changes leave alone."""
+        twin = Traces(self.since)
+        twin._traces = list(self._traces)
+        return twin
 
     def encode(self) -> bytes:
         """All traces, without `since`."""

@@ -5,6 +5,7 @@ from collections.abc import Callable, Collection
 
 import trio
 
+from plugins.raft.process.etcd.searches import Searches
 from plugins.raft.process.watch import Feed
 from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.records import FROM_KEY
@@ -19,6 +20,8 @@ class IdleWatches:
     def __init__(self, store: Store, feed: Feed) -> None:
         self._store = store
         self._feed = feed
+        self.searches = Searches()
+        """For the watches that sleep until a search has ended."""
         self._checked = 0
         """Up to this revision, every change has woken its sleepers."""
         self._by_key: dict[KeyRange, set[Wake]] = {}
@@ -63,6 +66,11 @@ class IdleWatches:
 
     async def run(self) -> None:
         """Wake sleepers until cancelled."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.searches.run)
+            await self._follow_changes()
+
+    async def _follow_changes(self) -> None:
         while True:
             if not self._by_key and not self._by_range:
                 self._needed = trio.Event()

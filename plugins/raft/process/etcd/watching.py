@@ -3,11 +3,11 @@
 import math
 from bisect import bisect_right
 from collections import OrderedDict
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import lru_cache, partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import trio
 
@@ -15,6 +15,7 @@ from plugins.raft.process.etcd.calls import Channel
 from plugins.raft.process.etcd.idle import IdleWatches, Wake
 from plugins.raft.process.etcd.member import LeaderGuard, Member
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT, WatchCancel, WatchCreate, WatchRequest, read_watches
+from plugins.raft.process.etcd.searches import Search
 from plugins.raft.process.watch import STEPS_MAX, Feed
 from quartet_raft.core.store import Store, Watcher
 from quartet_raft.core.store.gaps import Interest
@@ -37,6 +38,14 @@ _KEPT_BYTES_MAX: Final = 8192
 """So many written events of up to this size are kept for the other watchers."""
 
 
+class _Taken(NamedTuple):
+    """A watch gets `changes` and goes on at `next_revision`, unless it has ended with a `compact_revision`."""
+
+    changes: list[Change]
+    next_revision: int
+    compact_revision: int | None = None
+
+
 @dataclass(slots=True)
 class _Watch:
     id: int
@@ -46,8 +55,8 @@ class _Watch:
     """Whether it began behind a compaction. The changes that linger are only for watches that were running."""
     wake: Wake | None = None
     """Set while the watch sleeps."""
-    crossing: Watcher | None = None
-    """Set while the watch searches for changes that the store has dropped."""
+    search: Search[_Taken] | None = None
+    """Set while the watch waits for the search among the revisions that the store has dropped."""
 
 
 def _size_of(request: WatchCreate) -> int:
@@ -134,7 +143,10 @@ class WatchStream:
         """Name a revision after all events up to it, and before any later one. Clients resume from there."""
         promised, watches = self._store.revision, self._watches.values()
         while behind := [watch for watch in watches if watch.next_revision <= promised]:
-            await self._advance_each(behind, promised)
+            if ready := [watch for watch in behind if watch.wake or watch.id in self._awake]:
+                await self._advance_each(ready, promised)
+            else:
+                await self._sender.park()  # They all wait for their searches.
         # As in etcd, a client whose watch begins in the future gets no answer. It would go back, and get events twice.
         if watches and all(watch.request.start_revision <= promised for watch in watches):
             for _ in range(times):
@@ -172,7 +184,10 @@ class WatchStream:
 
     def _remove(self, watch: _Watch) -> None:
         self._wake(watch)
-        del self._watches[watch.id], self._awake[watch.id]
+        del self._watches[watch.id]
+        self._awake.pop(watch.id, None)
+        if watch.search is not None:
+            self._idle.searches.cancel(watch.search)
         self._progress_at.pop(watch.id, None)
         self._size_bytes -= _size_of(watch.request)
 
@@ -198,17 +213,15 @@ class WatchStream:
         """Send a watch its next events up to a revision, its progress or its end. It sleeps once it has caught up."""
         request, store = watch.request, self._store
         self._wake(watch)
-        watcher = watch.crossing or self._watcher_of(watch, watch.next_revision)
-        try:
-            changes = None if watch.is_too_late else watcher.take_changes()
-        except StoreError:
-            changes = None
-        if changes is None:
-            self._remove(watch)
-            await self._send(0, watch.id, canceled=True, compact_revision=await self._compact_revision(watch))
+        taken = self._take(watch)
+        if taken is None:
             return
-        watch.crossing = watcher if watcher.is_crossing else None
-        served = min(last_revision, watcher.next_revision - 1)
+        if taken.compact_revision is not None:
+            self._remove(watch)
+            await self._send(0, watch.id, canceled=True, compact_revision=taken.compact_revision)
+            return
+        changes = taken.changes
+        served = min(last_revision, taken.next_revision - 1)
         del changes[bisect_right(changes, served, key=lambda change: change[0]) :]
         watch.next_revision = max(watch.next_revision, served + 1)
         has_caught_up = watch.next_revision > store.revision
@@ -222,23 +235,51 @@ class WatchStream:
                 await self._send(served, watch.id)
             self._note_message(watch)
 
-    def _watcher_of(self, watch: _Watch, revision: int) -> Watcher:
-        request = watch.request
-        interest = Interest(NOPUT not in request.filters, NODELETE not in request.filters)
-        return Watcher(self._store, request.key, request.range_end, revision, interest)
+    def _take(self, watch: _Watch) -> _Taken | None:
+        """The next changes of a watch that is awake. None means that it now waits for a search, which wakes it."""
+        if watch.search is not None:
+            taken, watch.search = watch.search.found, None
+            return taken
+        if not watch.is_too_late and watch.next_revision >= self._store.history.held_from:
+            watcher = self._watcher_of(watch, watch.next_revision)
+            return _Taken(watcher.take_changes(), watcher.next_revision)
+        del self._awake[watch.id]
+        self._progress_at.pop(watch.id, None)
+        watch.search = Search(self._search(watch), partial(self._end_search, watch))
+        self._idle.searches.add(watch.search)
+        return None
 
-    async def _compact_revision(self, watch: _Watch) -> int:
-        """Where a watch that has ended can begin again. As in etcd, that is the client's compaction, if it will do."""
+    def _end_search(self, watch: _Watch) -> None:
+        self._awake[watch.id] = watch
+        self._note_message(watch)
+        self._sender.unpark()
+
+    def _search(self, watch: _Watch) -> Generator[None, None, _Taken]:
+        """Take a watch across dropped revisions, or find out where it can begin again."""
+        if not watch.is_too_late:
+            with suppress(StoreError):
+                return (yield from self._cross(watch, watch.next_revision))
+        # As in etcd, it begins again at the client's compaction, if that will do.
         compaction = self._store.history.traces.since
         if watch.next_revision < compaction:
-            watcher = self._watcher_of(watch, compaction)
             with suppress(StoreError):
-                watcher.take_changes()
-                while watcher.is_crossing:
-                    await self._feed.take_turn()
-                    watcher.take_changes()
-                return compaction
-        return self._store.compacted
+                yield from self._cross(watch, compaction)
+                return _Taken([], watch.next_revision, compaction)
+        return _Taken([], watch.next_revision, self._store.compacted)
+
+    def _cross(self, watch: _Watch, revision: int) -> Generator[None, None, _Taken]:
+        """Raises StoreError if the watch would miss something from this revision on."""
+        watcher = self._watcher_of(watch, revision)
+        changes = watcher.take_changes()
+        while watcher.is_crossing:
+            yield
+            changes = watcher.take_changes()
+        return _Taken(changes, watcher.next_revision)
+
+    def _watcher_of(self, watch: _Watch, revision: int) -> Watcher:
+        request = watch.request
+        interest = Interest(NOPUT not in request.filters, NODELETE not in request.filters, request.prev_kv)
+        return Watcher(self._store, request.key, request.range_end, revision, interest)
 
     async def _send_events(self, watch: _Watch, changes: list[Change], served: int) -> bool:
         """Send whole revisions, and say whether there were any events.

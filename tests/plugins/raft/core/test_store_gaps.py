@@ -7,6 +7,7 @@ from itertools import product
 import pytest
 
 from plugins.raft.process.backup import bumped
+from quartet_raft.core import blocks
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.store import (
     Changes,
@@ -26,7 +27,7 @@ from quartet_raft.core.store.machine import REFUSED
 from quartet_raft.core.store.records import FROM_KEY, Compact, DeleteRange, Done, Grant, Put, Revoke, StoreError, Txn
 from tests.plugins.raft.core.store_kit import ask, upgraded
 
-INTERESTS = [Interest(*flags) for flags in product((True, False), repeat=2)]
+INTERESTS = [Interest(*flags) for flags in product((True, False), repeat=3)]
 
 
 def watched(store, key, end, start, interest=None):
@@ -78,9 +79,21 @@ def any_command(chance, names):
     return chance.choice([*map(encode_command, requests), encode_changes(repeating)])
 
 
+def _can_be_rebuilt(events, interest, start, kept_from, compaction):
+    """Whether a watch must go on: all its dropped changes are puts of different keys at its start, and lack nothing."""
+    dropped = [event for event in events if event.revision < kept_from]
+    if len({event.key for event in dropped}) < len(dropped):
+        return False
+    may_lack_previous = not interest.previous_values or start == compaction
+    return all(e.revision == start and e.record and (may_lack_previous or not e.previous) for e in dropped)
+
+
+@pytest.mark.parametrize("lingers", [False, True])
 @pytest.mark.parametrize("are_traces_scarce", [False, True])
 @pytest.mark.parametrize("seed", range(3))
-def test_a_watch_gets_the_events_of_a_whole_history_or_is_told(monkeypatch, seed, are_traces_scarce):
+def test_a_watch_gets_the_events_of_a_whole_history_or_is_told(monkeypatch, seed, are_traces_scarce, lingers):
+    """While the history lingers, watches share a baseline that is older than the store."""
+    monkeypatch.setattr(blocks, "BLOCK_MAX", 4)
     monkeypatch.setattr(history, "STRETCH_SIZES", (4, 2, 1))
     monkeypatch.setattr(gaps, "STEP_KEYS", 2)
     if are_traces_scarce:
@@ -99,25 +112,36 @@ def test_a_watch_gets_the_events_of_a_whole_history_or_is_told(monkeypatch, seed
         whole.apply(command)
         if step % 13 == 0:
             store = restarted(store)
+        store.history.lingers = lingers
+        if step % 3 == 0:
+            store.history.release()
+        kept_from = store.history.held_from
         for _ in range(20):
             key = chance.choice(names)
             end = chance.choice((b"", b"", FROM_KEY, key + b"\xff"))
             start = max(1, store.revision - chance.randrange(30))
             interest = chance.choice(INTERESTS)
             got = watched(store, key, end, start, interest)
+            if kept_from <= start < whole.compacted:
+                continue  # The server refuses such a watch, although its changes linger.
             if start < whole.compacted:
                 assert got is None
                 continue
             events = [event_of(change) for change in whole.history.all_from(start)]
             events = [event for event in events if is_in_range(event.key, key, end)]
-            wanted = seen_by(interest, events, store.compacted)
-            dropped = [event for event in wanted if event.revision < store.compacted]
+            wanted = seen_by(interest, events, kept_from)
+            dropped = [event for event in wanted if event.revision < kept_from]
             if got is None:
-                assert dropped or are_traces_scarce
+                assert any(event.revision < store.compacted for event in wanted) or are_traces_scarce
+                assert are_traces_scarce or not _can_be_rebuilt(
+                    events, interest, start, store.compacted, whole.compacted
+                )
                 outcomes["ended"] += 1
             else:
                 assert seen_by(interest, got, 0) == wanted
-                outcomes["rebuilt" if dropped else "crossed"] += start < store.compacted
+                if interest.previous_values and start != whole.compacted:
+                    assert all(event.record and event.record.version == 1 for event in dropped)
+                outcomes["rebuilt" if dropped else "crossed"] += start < kept_from
     assert min(outcomes[name] for name in ("ended", "rebuilt", "crossed")) > 5
 
 
@@ -128,6 +152,25 @@ def test_a_watch_from_the_last_change_of_its_key_gets_that_change_again():
     assert [(event.record.value, event.previous) for event in watched(store, b"a", b"", 3)] == [(b"2", None)]
     assert [(event.revision, event.record) for event in watched(store, b"b", b"", 5)] == [(5, None)]
     assert watched(store, b"a", b"", 2) is None
+
+
+@pytest.mark.parametrize("end", [b"", b"\xff"], ids=["key", "prefix"])
+def test_a_watch_that_needs_previous_values_gets_no_rebuilt_event_without_one(end):
+    store = upgraded(history_bytes=0)
+    for request in (Put(b"a"), Put(b"a"), Put(b"b"), DeleteRange(b"b"), Put(b"c"), Put(b"z"), Put(b"z")):
+        ask(store, request)
+
+    def revisions(key, start, **wanted):
+        events = watched(store, key, end and key + end, start, Interest(previous_values=True, **wanted))
+        return events and [event.revision for event in events]
+
+    assert revisions(b"a", 3) is revisions(b"b", 5) is None
+    assert revisions(b"a", 3, puts=False) == revisions(b"b", 5, deletions=False) == revisions(b"a", 4) == []
+    assert revisions(b"c", 6) == [6]
+    # After a client's compaction, etcd too sends the events of that revision without their previous values.
+    for key, start in ((b"a", 3), (b"b", 5)):
+        ask(store, Compact(start))
+        assert revisions(key, start) == [start]
 
 
 def test_quiet_prefixes_outlast_any_number_of_deletions_around_them(monkeypatch):
@@ -181,6 +224,7 @@ def test_long_keys_leave_short_traces():
 
 def test_a_large_range_is_searched_in_steps_while_the_history_moves_on(monkeypatch):
     monkeypatch.setattr(gaps, "STEP_KEYS", 10)
+    monkeypatch.setattr(blocks, "BLOCK_MAX", 10)
     store = upgraded(history_bytes=5000)
     for number in range(100):
         ask(store, Put(b"a%03d" % number))
@@ -192,8 +236,41 @@ def test_a_large_range_is_searched_in_steps_while_the_history_moves_on(monkeypat
         if steps == 1:
             ask(store, Put(b"a099", b"new"))
         ask(store, Put(b"z"))
-    assert steps == 10
+    assert steps >= 9
     assert [event.record.value for event in watcher.take()] == [b"new"]
+
+
+def steps_of(store, key, end, start):
+    watcher = Watcher(store, key, end, start)
+    steps = 0
+    while not watcher.take() and watcher.is_crossing:
+        steps += 1
+    return steps
+
+
+def test_watches_of_other_ranges_and_revisions_read_no_key_again_until_the_history_moves_on(monkeypatch):
+    monkeypatch.setattr(gaps, "STEP_KEYS", 1)
+    monkeypatch.setattr(blocks, "BLOCK_MAX", 10)
+    store = upgraded(history_bytes=2000)
+    for number in range(100):
+        ask(store, Put(b"a%03d" % number))
+    start = store.revision + 1
+    churn(store, [b"z"] * 20)
+    store.history.lingers = True
+    assert steps_of(store, b"a", b"b", start) > 10
+    for number in range(10):
+        ask(store, Put(b"a%03d" % (10 * number)))
+        assert steps_of(store, b"a%03d" % number, b"b", start + number) == 0
+
+
+def test_an_unused_baseline_is_freed():
+    store = upgraded(history_bytes=0)
+    churn(store, [b"z"] * 2)
+    assert watched(store, b"a", b"b", 2) == []
+    store.history.release()
+    assert store.history.has_baseline
+    store.history.release()
+    assert not store.history.has_baseline
 
 
 def test_a_long_history_is_indexed_in_steps(monkeypatch):

@@ -1,15 +1,17 @@
 """Watches whose keys do not change while the store drops or compacts its history."""
 
 import re
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 import trio
 
-from plugins.raft.process.etcd import watching
+from plugins.raft.process.etcd import searches, watching
 from plugins.raft.process.etcd.messages import NODELETE, NOPUT
-from quartet_raft.core.store import Limits, gaps
+from quartet_raft.core import blocks
+from quartet_raft.core.store import Limits, baseline, gaps, watcher
 from quartet_raft.core.store.records import Put
 from tests.plugins.raft.core.store_kit import ask
 from tests.plugins.raft.etcd.grpc_kit import Stream, connected
@@ -67,6 +69,7 @@ async def test_only_dropped_changes_that_a_watch_wants_end_it(tmp_path: Path, mo
         await group.put("a")
         put = await group.put("a")
         await group.ask("kv/deleterange", {"key": b64("b")})
+        created = await group.put("c")
         await overflow(group)
         last = await group.put("b")
         await group.ask("kv/deleterange", {"key": b64("a")})
@@ -75,7 +78,10 @@ async def test_only_dropped_changes_that_a_watch_wants_end_it(tmp_path: Path, mo
             (b"a", put - 1, {}, []),
             (b"a", put - 1, {"filters": [NOPUT]}, [last + 1]),
             (b"a", put, {}, [put]),
-            (b"a", put, {"prev_kv": True}, [put]),
+            (b"a", put, {"prev_kv": True}, []),
+            (b"c", created, {"prev_kv": True}, [created]),
+            (b"b", put + 1, {}, [put + 1]),
+            (b"b", put + 1, {"prev_kv": True}, []),
             (b"b", put, {}, []),
             (b"b", put, {"filters": [NODELETE]}, [last]),
         ):
@@ -131,6 +137,79 @@ async def test_a_watch_that_is_still_searching_reports_no_progress(tmp_path: Pat
         last = await overflow(group)
         message = await outcome_of(group, key=b"a", range_end=b"b", start_revision=start, progress_notify=True)
         assert message.header.revision == last
+
+
+async def test_a_search_delays_no_other_watch_of_its_stream(tmp_path: Path, monkeypatch: Any) -> None:
+    def held_cross(*arguments: Any) -> Iterator[gaps.Crossing | None]:
+        while not may_end:
+            steps.append(arguments[1])
+            yield None
+        yield from gaps.cross(*arguments)
+
+    may_end = False
+    steps: list[bytes] = []
+    monkeypatch.setattr(watcher, "cross", held_cross)
+    async with served(tmp_path, limits=SHORT) as group:
+        start = await group.put("a1") + 1
+        await overflow(group)
+        with connected(group.nodes[1].http_url) as client:
+            stream = Stream(client, "Watch")
+            for watch_id, key, revision in ((1, b"a", start), (2, b"a0", start), (3, b"b", 0)):
+                stream.send(
+                    create_request={
+                        "key": key,
+                        "range_end": key + b"z",
+                        "start_revision": revision,
+                        "watch_id": watch_id,
+                    }
+                )
+                assert (await stream.next()).created
+            quiet = await group.put("a2")
+            live = await group.put("b")
+            assert revisions_in(await stream.next()) == [live]
+
+            stream.send(cancel_request={"watch_id": 2})
+            assert (await stream.next()).canceled
+            steps.clear()
+            stream.send(progress_request={})
+            # A search takes its steps while the node answers other calls, and a canceled one takes none.
+            await group.ask("kv/range", {"key": b64("b")})
+            assert set(steps) == {b"a"}
+
+            may_end = True
+            assert revisions_in(await stream.next()) == [quiet]
+            progress = await stream.next()
+            assert (progress.watch_id, progress.header.revision) == (watching.NO_WATCH, live)
+
+
+async def test_all_searches_together_take_one_turn_between_two_looks_at_the_sockets(tmp_path, monkeypatch) -> None:
+    class Looks(trio.abc.Instrument):
+        def before_io_wait(self, timeout: float) -> None:
+            parts.append(0)
+
+    def counted(*arguments: Any) -> Any:
+        parts[-1] += 1
+        return part(*arguments)
+
+    parts = [0]
+    part = baseline._Part
+    monkeypatch.setattr(baseline, "_Part", counted)
+    monkeypatch.setattr(searches, "TURN_S", 0)
+    monkeypatch.setattr(gaps, "STEP_KEYS", 1)
+    monkeypatch.setattr(blocks, "BLOCK_MAX", 4)
+    async with served(tmp_path, limits=SHORT) as group:
+        await group.ask("kv/txn", {"success": [{"request_put": {"key": b64(f"a{n}")}} for n in range(100)]})
+        start = await group.put("y")
+        await overflow(group)
+        last = await group.put("b")
+        trio.lowlevel.add_instrument(Looks())
+        with connected(group.nodes[1].http_url) as client:
+            creation = {"key": b"a", "range_end": b"c", "start_revision": start}
+            for watch in [client.start("Watch", create_request=creation) for _ in range(5)]:
+                assert (await watch.next()).created
+                assert revisions_in(await watch.next()) == [last]
+    assert sum(parts) > 25
+    assert max(parts) == 1
 
 
 async def test_requests_that_etcd_refuses_or_ignores_get_no_other_answer(tmp_path: Path) -> None:
