@@ -4,6 +4,7 @@ import json
 import re
 import signal
 import subprocess
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -14,6 +15,7 @@ from google.protobuf.descriptor_pb2 import DescriptorProto, FileDescriptorSet
 
 from benchmarks import raft_etcd
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
+from plugins.raft.process.local import LocalGroup
 from tests.plugins.raft.clients.installed import ETCD, ETCDCTL, GO_PROGRAMS, installed
 from tests.plugins.raft.clients.operators_tools import REPORTED_DESCRIPTORS, REPORTED_ETCD
 from tests.plugins.raft.clients.stores import NEWER_STATUS, USER, Etcdctl, store, wait_for
@@ -92,6 +94,13 @@ def test_etcdctl_prints_what_it_prints_for_etcd(
             printed[kind] = [VARYING.sub("", text) for text in session(Etcdctl(group))]
     assert printed["etcd"][1] == "put a 1: OK\n"
     assert [pair for pair in zip(printed["ours"], printed["etcd"], strict=True) if pair[0] != pair[1]] == []
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /proc")
+def test_etcdctl_measures_the_memory_that_data_takes(tmp_path: Path) -> None:
+    with LocalGroup(tmp_path, 1) as group:
+        command = [installed(ETCDCTL), f"--endpoints={group.urls[group.leader()]}", "check", "datascale"]
+        assert "PASS: Approximate system memory used" in subprocess.check_output(command, text=True)
 
 
 @pytest.mark.parametrize(

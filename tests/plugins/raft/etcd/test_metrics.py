@@ -1,5 +1,6 @@
 """etcd's metrics count what happens on running nodes. `clients/test_alerts.py` runs etcd's alerts on them."""
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -47,6 +48,13 @@ async def test_each_grpc_call_counts_once_under_its_status(tmp_path: Path, size_
         assert await value_of(group, "grpc_server_handling_seconds_sum", **put) > 0
         assert await value_of(group, "etcd_disk_wal_fsync_duration_seconds_count") >= fsyncs + 2
         assert await value_of(group, "etcd_server_proposals_failed_total") == 0
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /proc")
+@pytest.mark.parametrize("size", [1, 3], ids=["running", "starting"])
+async def test_a_node_gives_the_memory_of_its_process(tmp_path: Path, size: int) -> None:
+    async with served(tmp_path, size, started=1) as group:
+        assert await value_of(group, "process_resident_memory_bytes") > 1_000_000
 
 
 async def test_a_wait_for_a_lock_is_not_a_slow_call(tmp_path: Path) -> None:
