@@ -11,9 +11,12 @@ import trio
 from structlog.testing import capture_logs
 
 from host.api import HostError, MutualTls, tls_context
+from plugins.raft.process.backup_commands import BACKUP
 from plugins.raft.process.local import LocalGroup
 from quartet_raft.network.tls import Answerer, TlsFailed, tls_failure
 from quartet_raft.network.transport import PAUSE_S, connect
+from tests.closed_port import CLOSED
+from tests.plugins.raft.process.kit import run
 from tests.plugins.raft.process.nodes import nodes_in
 from tests.tls.kit import Authority, in_days, intermediate
 from tests.waiting import eventually, wait_until
@@ -136,6 +139,13 @@ async def test_a_node_with_a_foreign_certificate_and_its_peers_each_log_why_once
         assert len(failures()) == 7
 
 
+@pytest.mark.parametrize(("scheme", "code"), [("http", 1), ("https", 2)])
+async def test_a_command_names_a_wrong_ssl_cert_file_only_if_it_needs_it(scheme, code, tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "missing.pem"))
+    assert await run(BACKUP, tmp_path / "backup", f"--url={scheme}://{CLOSED}") == code
+    assert ("SSL_CERT_FILE" in capsys.readouterr().err) == (scheme == "https")
+
+
 def expiries_at(client: httpx.Client, url: str) -> dict[str, float]:
     pattern = r'^quartet_certificate_expiry_timestamp_seconds\{certfile=".*/(.*)"\} (.*)$'
     return {name: float(value) for name, value in re.findall(pattern, client.get(f"{url}/metrics").text, re.MULTILINE)}
@@ -150,7 +160,7 @@ def test_processes_on_an_intermediate_authority_serve_commands_and_pick_up_renew
     options += (f"--http-cert={port}", f"--http-key={port}", f"--http-client-ca={ca}")
     trust = tls_context(authority=ca, certfile=port)
 
-    def run(*words: str) -> subprocess.CompletedProcess[str]:
+    def call(*words: str) -> subprocess.CompletedProcess[str]:
         command = [sys.executable, "-P", "-m", "quartet", "raft", *words, f"--cert={port}"]
         return subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False, timeout=120)
 
@@ -163,11 +173,11 @@ def test_processes_on_an_intermediate_authority_serve_commands_and_pick_up_renew
         authority.issue(peer, ends=(renewed := in_days(5)))
         group.leader(90)
         assert expiries_at(client, url) == expiries | {"peer.pem": renewed.timestamp()}
-        assert run("backup", "backup", f"--url={url}", f"--http-ca={ca}").returncode == 0
-        assert run("member", "list", f"--url={url}", f"--http-ca={ca}").returncode == 0
-        assert run("import", url, "--peers=1=127.0.0.1:0", "--data-dir=new", f"--cacert={ca}").returncode == 0
+        assert call("backup", "backup", f"--url={url}", f"--http-ca={ca}").returncode == 0
+        assert call("member", "list", f"--url={url}", f"--http-ca={ca}").returncode == 0
+        assert call("import", url, "--peers=1=127.0.0.1:0", "--data-dir=new", f"--cacert={ca}").returncode == 0
 
-        refused = run("member", "list", f"--url={url}", f"--http-ca={intermediate().write(tmp_path / 'other.pem')}")
+        refused = call("member", "list", f"--url={url}", f"--http-ca={intermediate().write(tmp_path / 'other.pem')}")
         assert refused.returncode == 1
         assert len(refused.stderr.splitlines()) == 1
         assert "not trusted" in refused.stderr

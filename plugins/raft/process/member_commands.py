@@ -13,7 +13,7 @@ import httpx
 import trio
 
 from host.api import Command, PluginContext, https_context, open_client, print_result, tls_context
-from plugins.raft.process.client_tls import explain_refusal, show_certificate
+from plugins.raft.process.client_tls import explain_refusal, is_https, show_certificate
 from plugins.raft.process.command import address, secret_of, url_of, users_of
 from quartet_raft.core.store.history import BUMP
 
@@ -55,7 +55,13 @@ def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> No
 
 def load_certificate(given: Namespace) -> bool:
     """Make `open_node_client` show `--cert`. Returns False after it has printed an error."""
-    given.http_ca = given.http_ca or https_context(logs_failures=False)
+    if not given.cert and not given.key and not is_https(given.url):
+        return True
+    try:
+        given.http_ca = given.http_ca or https_context(logs_failures=False)
+    except OSError as error:
+        sys.stderr.write(f"the authorities in SSL_CERT_FILE cannot be used: {error}. Correct it, or give --http-ca\n")
+        return False
     return show_certificate(given.http_ca, given, given.url)
 
 
