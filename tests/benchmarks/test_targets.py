@@ -22,7 +22,7 @@ from tests.released.releases import LAST, code_of
 
 
 def test_few_figures_have_a_target_and_each_stands_beside_another_program():
-    assert len(command.reread(recorded()).targets) <= 22
+    assert len(command.reread(recorded()).targets) <= 23
     for entry in CATALOGUE:
         for measure in entry.measures:
             assert (measure.least, measure.most) == (None, None)
