@@ -1,4 +1,4 @@
-"""Serves the site's own scripts without JSDoc comments and comment lines, and its style sheets without comments.
+"""Serves the site's own scripts and style sheets without comments, and the scripts without most of their indentation.
 
 These comments make up more than a quarter of the compressed bytes. Line numbers stay, for stack traces. The
 pattern would also match inside a string, so it applies only to scripts that our tests compare with a real parser.
@@ -11,7 +11,9 @@ from typing import Final
 
 _WEB: Final = os.path.realpath(Path(__file__).parents[3] / "web") + os.sep
 _JSDOC: Final = re.compile(rb"/\*\*\s.*?\*/", re.DOTALL)
-_COMMENTS: Final = re.compile(rb"^ *// [^\n]*|" + _JSDOC.pattern, re.DOTALL | re.MULTILINE)
+# After other line ends, the spaces may belong to a string of several lines.
+_INDENTATION: Final = rb"(?<=[;,{}(\[/]\n) +"
+_COMMENTS: Final = re.compile(rb"^ *// [^\n]*|" + _JSDOC.pattern + rb"|" + _INDENTATION, re.DOTALL | re.MULTILINE)
 _STYLE_COMMENTS: Final = re.compile(rb"/\*\s.*?\*/", re.DOTALL)
 
 
