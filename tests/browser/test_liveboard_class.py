@@ -45,7 +45,8 @@ def test_work_in_progress_is_saved_after_the_freeze(join, tmp_path) -> None:
     writing.keyboard.press("t")
     writing.mouse.click(600, 500)
     writing.keyboard.type("forty")
-    expect(writing.locator("#state")).to_have_text("Saving …")
+    expect(writing.locator("#state")).to_have_text("Saved")
+    written = settle(writing, teacher)
     switch(teacher, FREEZE)
     for pupil in (drawing, writing):
         expect(pupil.locator("#frozen")).to_contain_text("The owner has frozen the board")
@@ -56,13 +57,14 @@ def test_work_in_progress_is_saved_after_the_freeze(join, tmp_path) -> None:
     writing.reload()
     draw(teacher, (700, 300), (800, 400))
     for pupil in (drawing, writing):
-        expect_revision(pupil, 1)
-        expect(pupil.locator("#state")).to_have_text("Frozen · 1 waiting")
+        expect_revision(pupil, written + 1)
+    expect(drawing.locator("#state")).to_have_text("Frozen · 1 waiting")
+    expect(writing.locator("#state")).to_have_text("Frozen")
     switch(teacher, FREEZE)
-    assert settle(teacher, drawing, writing) == 3
+    assert settle(teacher, drawing, writing) == written + 2
     assert sorted(mark.get("text", "") for mark in marks(teacher, tmp_path)) == ["", "", "forty"]
     draw(drawing, (500, 400), (520, 420))
-    expect_revision(teacher, 4)
+    expect_revision(teacher, written + 3)
 
 
 def test_open_text_takes_no_keys_during_a_freeze(join, tmp_path) -> None:
@@ -83,33 +85,25 @@ def test_open_text_takes_no_keys_during_a_freeze(join, tmp_path) -> None:
     assert [mark["text"] for mark in marks(teacher, tmp_path)] == ["forty-two"]
 
 
-def test_export_names_the_pupil_whose_new_text_it_lacks(join, tmp_path) -> None:
+def test_export_during_a_freeze_has_the_text_that_a_pupil_is_still_typing(join, tmp_path) -> None:
     teacher, pupil = join("owner"), join("edit")
-    pupil.evaluate("localStorage.setItem('liveboard-name', 'Zoë')")
-    pupil.reload()
-    expect(pupil.locator("#state")).to_have_text("Saved")
     pupil.keyboard.press("t")
     pupil.mouse.click(600, 500)
-    pupil.locator("#words[aria-label]").fill("forty")
-    for _ in ("frozen", "unfrozen"):
-        switch(teacher, FREEZE)
-        assert marks(teacher, tmp_path) == []
-        expect(teacher.locator("#say")).to_contain_text("Ask Zoë to")
-    pupil.keyboard.press("Escape")
-    settle(teacher, pupil)
-    pupil.mouse.dblclick(610, 500)
-    expect(pupil.locator("#words")).to_have_value("forty")
-    assert len(marks(teacher, tmp_path)) == 1
+    pupil.locator("#words").fill("forty")
+    expect_revision(teacher, 1)
+    switch(teacher, FREEZE)
+    assert [mark["text"] for mark in marks(teacher, tmp_path)] == ["forty"]
     expect(teacher.locator("#say")).to_have_text("Saved the whole board: one object.")
 
 
 def test_export_names_the_pupil_whose_finished_work_waits(join, tmp_path) -> None:
     teacher, pupil = join("owner"), join("edit")
-    pupil.keyboard.press("t")
-    pupil.mouse.click(600, 500)
-    pupil.locator("#words[aria-label]").fill("forty")
+    pupil.mouse.move(500, 300)
+    pupil.mouse.down()
     switch(teacher, FREEZE)
     expect(pupil.locator("#frozen")).to_contain_text("The owner has frozen the board")
+    pupil.mouse.move(600, 350)
+    pupil.mouse.up()
     pupil.reload()
     expect(pupil.locator("#state")).to_have_text("Frozen · 1 waiting")
     name = pupil.locator("#name").input_value()
@@ -201,33 +195,18 @@ def test_choosing_a_protected_object_in_the_list_ends_the_earlier_selection(join
         assert len(marks(teacher, tmp_path)) == left
 
 
-@pytest.mark.parametrize(("key", "form"), [("t", "text"), ("n", "note")])
-def test_new_text_outlives_a_tab_that_dies_without_warning(join, tmp_path, key, form) -> None:
-    pupil = join("edit")
-    add_note(pupil, "Finished", 400)
-    pupil.keyboard.press(key)
-    pupil.mouse.click(800, 500)
-    pupil.locator("#words").fill("forty")
-    expect(pupil.locator("#unapplied")).to_be_hidden()
-    # The storage as a killed tab leaves it, without `blur` or `pagehide`.
-    again = join("edit", storage_state=pupil.context.storage_state())
-    expect(again.get_by_label("Your text")).to_have_text("forty")
-    again.get_by_role("button", name="Put back").click()
-    assert [(mark["form"], mark["text"]) for mark in marks(again, tmp_path)] == [("note", "Finished"), (form, "forty")]
-    pupil.reload()
-    assert "forty" not in pupil.evaluate("Object.entries(localStorage).filter(([key]) => /unapplied/.test(key)).join()")
-
-
-def test_second_tab_does_not_offer_a_text_that_is_still_being_typed(join) -> None:
+def test_second_tab_does_not_offer_a_comment_that_is_still_being_typed(join) -> None:
     pupil = join("edit")
     other = pupil.context.new_page()
     other.goto(pupil.url)
     settle(pupil, other)
     add_note(other, "Finished", 400)
+    expect(other.locator("#unapplied")).to_be_attached()
     other.evaluate("addEventListener('storage', ({ newValue }) => (window.hasHeard ||= /forty/.test(newValue)))")
-    pupil.keyboard.press("t")
-    pupil.mouse.click(800, 500)
-    pupil.locator("#words").fill("forty")
+    settle(other, pupil)
+    pupil.keyboard.press("Control+a")
+    pupil.keyboard.press("c")
+    pupil.locator("#comment-text").fill("forty")
     wait_until(other, "() => window.hasHeard")
     assert other.locator("#unapplied").is_hidden()
 

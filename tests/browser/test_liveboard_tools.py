@@ -70,33 +70,6 @@ def test_every_tool_leaves_its_mark_and_others_see_the_same(open_page: Open) -> 
     ]
 
 
-def test_late_preview_does_not_draw_a_saved_text_twice(open_page: Open) -> None:
-    page, other = enter(open_page, "late-preview"), open_page("/livez").page
-    received = []
-
-    def relay(route) -> None:
-        route.connect_to_server().on_message(lambda data: (received.append((route, data)), route.send(data)))
-
-    other.route_web_socket("**/socket", relay)
-    other.goto("/liveboard/late-preview")
-    expect(other.locator(BOARD)).to_have_attribute("data-state", "live")
-    empty = picture(other)
-    page.keyboard.press("t")
-    page.mouse.click(600, 300)
-    page.locator("#words[aria-label]").fill("draft")
-    other_picture(other, empty)
-    page.locator("#words").fill("final")
-    page.keyboard.press("Escape")
-    assert expect_revision(page, 1) == expect_revision(other, 1)
-    saved = picture(page)
-
-    route, preview = next(each for each in received if b"draft" in each[1])
-    route.send(preview)
-    other.evaluate("new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))")
-
-    assert picture(other) == saved
-
-
 def test_what_is_selected_is_moved_restyled_doubled_and_deleted_and_each_step_undone(open_page: Open) -> None:
     page, late = enter(open_page, "select"), None
     page.keyboard.press("r")

@@ -161,7 +161,7 @@ test("offline work finds its moved page after the board was closed", () => {
   assert.equal(later.stored, "");
 });
 
-test("a text that is being typed is carried with its page", () => {
+test("a field that has no letter yet is carried with its page", () => {
   const { teacher, pupil, keys } = lesson();
   pupil.follow();
   pupil.editor.draft = [draftOf({ kind: "text", form: "note", ...STYLE, x: 800, y: 12_000, width: 1600, text: "" })];

@@ -64,6 +64,11 @@ export class UndoHistory {
     if (joined[0]) this.#done.push(Object.assign(joined[0], { sites: bySite(joined.flatMap(idsOf)) }));
   }
 
+  /** Drops a step that has left nothing to undo. @param {Step | undefined} step */
+  forget(step) {
+    this.#done = this.#done.filter((each) => each !== step);
+  }
+
   /** What was done last took back an earlier step: it is not to be undone, but that step can be done again. */
   tookBack() {
     const step = this.#done.pop();

@@ -11,6 +11,9 @@ export const LETTERS_MAX = TEXT_BYTES_MAX / 4;
 const INSERTS_MAX = 5;
 const CUTS_MAX = 512;
 
+/** An operation cannot hold half a surrogate pair, which a paste can bring. @param {string} text */
+export const wellFormed = (text) => text.replace(/\p{Surrogate}/gu, "\ufffd");
+
 /**
  * Takes letters out of a mark's text and puts others in. For what a person types, see editor/typing.js.
  * @param {OpId} mark @param {Write["cuts"]} cuts @param {OpId & {at: number}} place that the new letters follow @param {string} text

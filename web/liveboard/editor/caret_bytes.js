@@ -5,11 +5,11 @@ import { CodecError, Reader, SITE_BYTES, Writer } from "../core/bytes.js";
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
 /**
  * `ends` are the letters before the selection's fixed end and before its caret; null is the beginning.
- * A new text has no `mark` and no ids yet: `at` + 1 is then an offset in its preview.
+ * A page of 0.3.0 sends no `mark` and no ids for a new text. `at` + 1 is then an offset in the text's preview.
  * @typedef {{mark: OpId | null, ends: ((OpId & {at: number}) | null)[]}} Caret
  */
 
-export const NO_ID = { site: "0".repeat(2 * SITE_BYTES), seq: 0 };
+const NO_ID = { site: "0".repeat(2 * SITE_BYTES), seq: 0 };
 
 /** @param {Caret} caret */
 export function encodeCaret({ mark, ends }) {

@@ -4,7 +4,6 @@
 import { keyOf } from "../core/operations.js";
 import { boxOf } from "../geometry/boxes.js";
 import { pageAt } from "../geometry/page_contents.js";
-import { shiftApart } from "../geometry/page_layout.js";
 import { coveredBy, pagesOf } from "../geometry/page_order.js";
 import { sceneOf } from "../geometry/page_past.js";
 import { followsItsShapes, isLockedPage, settleTies, tieOf, tiesOn } from "./page_ties.js";
@@ -51,7 +50,7 @@ export class PageFollowers {
     this.#follow();
   }
 
-  /** A stroke ends, and follows as an object. A new text goes along in its field. @param {Page[]} next @param {() => void} finishGesture */
+  /** A stroke ends, and follows as an object. A field without a letter goes along. @param {Page[]} next @param {() => void} finishGesture */
   #carryDraft(next, finishGesture) {
     const editor = this.#editor;
     const [draft] = editor.draft;
@@ -60,16 +59,9 @@ export class PageFollowers {
     if (!page) return;
     const after = next.find((each) => each.key === page.key);
     const shift = after ? shiftBetween(page.box, after.box) : null;
-    if (after ? !shift : !isLockedPage(page)) return;
     if (draft.operation.kind !== "text") {
-      if (isLockedPage(page)) finishGesture();
-      return;
-    }
-    // The text of an existing object moves with that object.
-    if (draft.operation.site) return;
-    const apart = pageAt(box, next) ? shiftApart(page.box, next) : 0;
-    editor.dispatchEvent(new CustomEvent("carried", { detail: shift ?? { dx: apart, dy: 0 } }));
-    editor.say(shift ? MOVED : `${GONE} ${whereWorkIs("What you are writing", apart !== 0)}`);
+      if (isLockedPage(page) && (shift || !after)) finishGesture();
+    } else if (shift && !draft.operation.site) editor.dispatchEvent(new CustomEvent("carried", { detail: shift }));
   }
 
   #tieUnsaved() {

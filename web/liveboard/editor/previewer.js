@@ -28,7 +28,7 @@ export class Previewer {
     if (isSame || (this.#isEmpty && !lists.length)) return false;
     [this.#sources, this.#isEmpty] = [sources, !lists.length];
     const lamport = editor.board.replica.nextLamport;
-    // New texts, and all previews of older pages, come without names.
+    // The new texts of 0.3.0's pages, and all previews of older pages, come without names.
     const named = lists.flatMap((list, person) =>
       expanded(editor, list).map((each, at) =>
         each.site === UNNAMED ? { ...each, site: `preview${person}`, seq: at + 1, lamport } : each,
@@ -48,7 +48,7 @@ export class Previewer {
     });
   }
 
-  /** A new text has no name yet, so its author and its place identify it. @param {Operation} preview @param {string} [site] */
+  /** The new text of a 0.3.0 page has no name yet, so its author and its place identify it. @param {Operation} preview @param {string} [site] */
   #isSaved(preview, site) {
     const { board, stage } = this.#editor;
     if (preview.site !== UNNAMED || preview.kind !== "text") return Boolean(board.replica.saved.get(preview));

@@ -2,6 +2,7 @@
 
 import { idOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { isOpenLine } from "../geometry/shapes.js";
+import { fontSizeOf } from "./new_text.js";
 import { HIGHLIGHTER_WIDTHS } from "./tools/ink.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -9,17 +10,6 @@ import { HIGHLIGHTER_WIDTHS } from "./tools/ink.js";
 /** @typedef {{color?: number, width?: number, fill?: number, letters?: number, dash?: number, heads?: number}} Wish width in pixels at zoom 1, letters in units */
 
 export { HIGHLIGHTER_WIDTHS };
-/** A note has paper, also when no fill was chosen; a fill is the colour + 1. */
-export const NOTE_FILL = 0xfbe7a1 + 1;
-/** Heights of letters for widths of the pen, in units. */
-const LETTERS = [
-  [3, 144],
-  [7, 208],
-  [Infinity, 352],
-];
-
-/** The height of letters that goes with a width of the pen. @param {number} width in pixels */
-export const fontSizeOf = (width) => Number(LETTERS.find(([most]) => width <= Number(most))?.[1]);
 
 /** The size that a mark takes of a width. @param {Shown} shown @param {number} width in pixels */
 export function sizeOf({ operation }, width) {

@@ -101,9 +101,21 @@ export class SharedText extends EventTarget {
     this.#isPaused = isPaused;
   }
 
+  /** The visit has begun by making the mark, so its first word continues that step. @param {Step | undefined} step */
+  continueStep(step) {
+    this.steps.add(step);
+    this.#run = { type: "insertText", caret: this.#selection[1], ...(step && { step }) };
+    this.hasWritten = true;
+  }
+
   /** Sends what was typed, and leaves the field as it is. */
   release() {
     this.#closed.abort();
+    this.flush();
+  }
+
+  /** Sends even a half-composed word, and makes the visit so far one undo step. */
+  flush() {
     if (this.#composition) this.#read("insertCompositionText");
     this.#composition = null;
     this.#send();
@@ -239,7 +251,9 @@ export class SharedText extends EventTarget {
 
   /** Puts the board's text into the field. Returns whether the letters are others. */
   #show() {
-    const [field, slots, old] = [this.#field, this.#slots, this.#letters];
+    const [field, old] = [this.#field, this.#letters];
+    // Undo in the field can take back the new mark itself.
+    const slots = this.#board.replica.picture.isHidden(keyOf(this.#mark)) ? [] : this.#slots;
     const letters = slots.filter(isInField);
     const isSame = (/** @type {Letter} */ { site, seq, at, letter }, /** @type {number} */ index) =>
       old[index]?.site === site && old[index].seq === seq && old[index].at === at && old[index].letter === letter;

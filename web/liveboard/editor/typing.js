@@ -1,6 +1,6 @@
 // Makes the operations for text that a person types, so that two people's runs at one place do not interleave.
 
-import { LETTERS_MAX, writesOf } from "../client/writing.js";
+import { LETTERS_MAX, wellFormed, writesOf } from "../client/writing.js";
 import { keyOf } from "../core/operations.js";
 import { runsOf } from "./text_diff.js";
 
@@ -35,9 +35,6 @@ export function typing({ identity: { site }, seq: last }, mark, gone, place, typ
   }
   return { bodies, letters };
 }
-
-/** An operation cannot hold half a surrogate pair, which a paste can bring. @param {string} text */
-export const wellFormed = (text) => text.replace(/\p{Surrogate}/gu, "\ufffd");
 
 function leadIn() {
   const chance = crypto.getRandomValues(new Uint16Array(LEAD_IN_LETTERS));

@@ -16,8 +16,8 @@ export function announceChanges(board, region) {
   let timer = 0;
   const say = async () => {
     timer = 0;
-    const { together } = await import("./describe.js");
-    const parts = [...heard].map(([who, operations]) => `${who}: ${together(operations)}.`);
+    const { together, withTypedTexts } = await import("./describe.js");
+    const parts = [...heard].map(([who, operations]) => `${who}: ${together(withTypedTexts(operations, board.replica.picture))}.`);
     heard.clear();
     region.textContent = parts.join(" ");
   };

@@ -57,13 +57,13 @@ export function commandsOf(app) {
     pages: () => void import("../panels/page_list.js").then(({ showPageList }) => showPageList(app)),
     listing: () => void panel(import("../panels/object_list.js")).then(({ showObjectList }) => showObjectList(app)),
     proof: () => void proof().then((drawer) => drawer.toggle()),
-    comments: () => typeAhead(app.meeting().then(({ comments }) => comments.open())),
+    comments: () => typeAhead(editor, app.meeting().then(({ comments }) => comments.open())),
     vote: () => void app.meeting().then(({ voting }) => voting.open()),
     timer: () => void app.meeting().then(({ timer }) => timer.open()),
     templates: () => void import("../meeting/templates.js").then(({ showTemplates }) => showTemplates(app)),
     help: () => void panel(import("../panels/help.js")).then(({ showHelp }) => showHelp()),
-    link: () => typeAhead(panel(import("../panels/link_dialog.js")).then(({ showLinkDialog }) => showLinkDialog(editor))),
-    search: () => typeAhead(search().then((bar) => bar.open())),
+    link: () => typeAhead(editor, panel(import("../panels/link_dialog.js")).then(({ showLinkDialog }) => showLinkDialog(editor))),
+    search: () => typeAhead(editor, search().then((bar) => bar.open())),
     ...Object.fromEntries(ARRANGED.map((name) => [name, () => void import("../editor/arrange.js").then(({ arrange }) => arrange(editor, name))])),
   };
 }
@@ -126,8 +126,7 @@ function editing(app) {
     },
     "edit-words": () => {
       const { unfinished } = app.toolOf(editor.tool);
-      if (unfinished) typeAhead(unfinished.then(() => editWords(app)));
-      else void editWords(app);
+      typeAhead(editor, Promise.resolve(unfinished).then(() => editWords(app)));
     },
     "deselect": () => {
       pointers.cancel();

@@ -1,7 +1,7 @@
 // Describes marks and operations for screen readers and the history bar.
 
 import { fieldsOf } from "../client/attachments.js";
-import { isServers } from "../core/operations.js";
+import { isServers, keyOf } from "../core/operations.js";
 
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 
@@ -71,6 +71,18 @@ export function together(all) {
   }
   const names = /** @type {Record<string, string>} */ ({ visibility: "step undone or done again", erase: "erasure", move: "move", restyle: "restyling", clear: "clearing", write: "change of words", resize: "resizing", reshape: "resizing", arrange: "arrangement", bind: "tie", attach: "remark" });
   return [...counts].map(([kind, count]) => counted(count, names[kind] ?? kind)).join(", ");
+}
+
+/**
+ * A new text arrives letter by letter. This puts the whole text in place of those operations.
+ * @param {Operation[]} operations @param {import("../core/picture.js").Picture} picture @returns {Operation[]}
+ */
+export function withTypedTexts(operations, picture) {
+  const made = new Set(operations.filter(({ kind }) => kind === "text").map(keyOf));
+  return operations.flatMap((operation) => {
+    if (operation.kind === "write" && operation.targets.every((target) => made.has(keyOf(target)))) return [];
+    return (operation.kind === "text" && picture.get(keyOf(operation))?.operation) || operation;
+  });
 }
 
 /** The name of a colour, 0xRRGGBB, as a person would say it. @param {number} value */

@@ -47,12 +47,21 @@ export const panel = async (module) => (await Promise.all([module, panelStyles()
 /** @template T @param {Promise<T>} module */
 export const popup = async (module) => (await Promise.all([module, loadStyle(new URL("../styles/popups.css", import.meta.url))]))[0];
 
-/** Text that is typed while a field's script loads goes into that field, and not to the shortcuts. @param {Promise<unknown>} opening focuses the field */
-export function typeAhead(opening) {
+/**
+ * Text that is typed while a field's script loads goes into that field, and not to the shortcuts. Until then it counts as unsaved.
+ * @param {EventTarget} editor @param {Promise<unknown>} opening focuses the field
+ */
+export function typeAhead(editor, opening) {
   const early = html("input", { class: "visually-hidden", "aria-label": "Loading" });
+  const tell = (/** @type {boolean} */ detail) => editor.dispatchEvent(new CustomEvent("writing", { detail }));
+  const warn = (/** @type {Event} */ event) => early.value && event.preventDefault();
+  early.oninput = () => tell(true);
+  addEventListener("beforeunload", warn);
   byId("above").before(early);
   early.focus({ preventScroll: true });
   void opening.finally(() => {
+    removeEventListener("beforeunload", warn);
+    tell(false);
     if (document.activeElement === early) byId("above").focus();
     else if (early.value) document.execCommand("insertText", false, early.value);
     early.remove();

@@ -37,6 +37,7 @@ function contentOf(editor, isSelection) {
   const poll = pollOf(editor.picture);
   const notes = [];
   if (!board.replica.isSynced) notes.push("This page is not up to date, so the latest changes may be missing.");
+  // A page of 0.3.0 keeps a new text off the board until its field closes.
   const writers = [...board.others.carets].filter(([, { bytes }]) => decodeCaret(bytes)?.mark === null);
   const namesOf = (/** @type {number[]} */ numbers) =>
     numbers.flatMap((number) => board.others.people.get(number)?.name ?? []).join(", ");

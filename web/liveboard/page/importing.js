@@ -9,7 +9,7 @@ import { clipboardFields } from "../editor/copy_lacks.js";
 import { pasteCut, wordsAboutCopy } from "../editor/cutting.js";
 import { texts } from "../geometry/long_text.js";
 import { bounded } from "./board_images.js";
-import { fontSizeOf } from "../editor/restyle.js";
+import { fontSizeOf } from "../editor/new_text.js";
 import { ballotsIn } from "../formats/relations.js";
 import { CELLS_MAX, rowsOf, tableOf } from "../formats/tables.js";
 import { reportImport } from "./import_report.js";

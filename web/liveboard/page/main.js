@@ -9,7 +9,7 @@ import { Board } from "../client/board.js";
 import { RefusedEdit } from "../client/edit_rules.js";
 import { hasDrawing } from "../client/greeting.js";
 import { commandsOf } from "./commands.js";
-import { byId, fieldById, panel, popup, showTitle } from "./elements.js";
+import { byId, fieldById, panel, popup, showTitle, typeAhead } from "./elements.js";
 import { announceChanges } from "./announcements.js";
 import { keepContentInSight } from "./first_view.js";
 import { offerNaming } from "../panels/own_name.js";
@@ -17,12 +17,14 @@ import { People } from "../panels/people.js";
 import { asksForDemo, credentialsOf, placeOf, recall, remember, signedIn } from "./address.js";
 import { chooseLanding, rejoin, watchShared } from "./landing.js";
 import { createScreen, lazy } from "./screen.js";
-import { isComposing, isTyping, shortcutOf } from "./shortcuts.js";
+import { isTyping, shortcutOf } from "./shortcuts.js";
 import { statusOf } from "./status.js";
 import { Toolbar } from "../panels/toolbar.js";
 import { LazyTool } from "../editor/tools/lazy.js";
 import { HandTool, LaserTool } from "../editor/tools/pointing.js";
 import { TOOLS } from "../editor/tools/table.js";
+import { TextField } from "../editor/text_field.js";
+import { marksAt } from "../geometry/hit_test.js";
 import { acceptPasteAndDrop } from "./paste_and_drop.js";
 
 const SAID_MS = 2800;
@@ -68,14 +70,15 @@ remember(pastItem, "", session);
 if (past) board.continueAs(JSON.parse(past));
 const screen = createScreen(frame, board, place.room, isDemo);
 const { editor, editor: { stage, view }, tools, pointers, look } = screen;
-const editing = lazy(async () => (await import("./editing_tools.js")).editingOf(app, /** @type {HTMLTextAreaElement} */ (byId("words"))));
+const textField = new TextField(editor, /** @type {HTMLTextAreaElement} */ (byId("words")));
+const editing = lazy(async () => (await import("./editing_tools.js")).editingOf(app, textField));
 const meeting = lazy(async () => (await import("../meeting/meeting.js")).startMeeting(app));
 const minimap = lazy(async () => new (await import("../panels/minimap.js")).Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map"))));
 const unapplied = lazy(async () => (await import("./unapplied.js")).unappliedOf(app));
 const linkBadges = lazy(async () => (await popup(import("../panels/link_badges.js"))).showLinkBadges(editor));
-Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor) });
-for (const [tool, { kind }] of Object.entries(TOOLS)) {
-  tools[tool] ??= new LazyTool(async () => /** @type {import("../editor/editor_state.js").Tool} */ ((await editing()).tools[tool]), kind === "text" ? captureTyping : undefined);
+Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor), text: textField.toolFor("text"), note: textField.toolFor("note") });
+for (const tool of Object.keys(TOOLS)) {
+  tools[tool] ??= new LazyTool(async () => /** @type {import("../editor/editor_state.js").Tool} */ ((await editing()).tools[tool]), writeEarly);
 }
 const people = new People(editor, byId("people"), byId("follow"), look, byId("open-class"));
 const toolbar = new Toolbar(frame, editor);
@@ -85,15 +88,16 @@ const commands = commandsOf(app);
 let [sayTimer, stallTimer, isWatchingText, isPostponed] = [0, 0, false, false];
 const status = { state: "connecting", isDemo, isViewer: false, waiting: 0, isWriting: false, isStalled: false, isRefused: false, isCommenting: false };
 
-/** What is typed before its script is there goes into the field, and not to the keys of the tools. */
-function captureTyping() {
-  const field = byId("words");
-  field.hidden = false;
-  field.focus({ preventScroll: true });
-  field.onkeydown = (event) => {
-    // Once the tool has opened what it was used for.
-    if (event.key === "Escape" && !isComposing(event)) void editing().then(({ textEditor }) => setTimeout(() => (textEditor.close(), above.focus({ preventScroll: true }))));
-  };
+/**
+ * A double click before the select tool has loaded. The next keys are letters, and must not act as shortcuts.
+ * @param {import("../editor/editor_state.js").Spot} spot @param {() => Promise<unknown>} passOn to the tool, once it is there
+ */
+function writeEarly(spot, passOn) {
+  const { x, y } = spot;
+  const around = stage.scene.in({ x0: x, y0: y, x1: x, y1: y }).filter(({ features }) => !features?.values.frame);
+  const hasWords = [...around, ...marksAt(stage.scene, x, y, 0)].some(({ operation }) => ["text", "shape"].includes(operation.kind));
+  if (hasWords) typeAhead(editor, passOn());
+  else textField.openAt(spot);
 }
 
 /** Offers to keep a drawing that will not last, before `go` leaves it. Without `go`, keeps it. @type {typeof app.leave} */
@@ -333,7 +337,8 @@ editor.addEventListener("menu", async (event) => {
   const [{ showContextMenu }] = await Promise.all([popup(import("../panels/context_menu.js")), editing()]);
   showContextMenu(app, commands, /** @type {CustomEvent} */ (event).detail);
 });
-editor.addEventListener("writing", async () => showStatus({ isWriting: (await editing()).textEditor.hasUnsavedText }));
+editor.addEventListener("writing", (event) => showStatus({ isWriting: /** @type {CustomEvent} */ (event).detail }));
+editor.addEventListener("tool", () => TOOLS[editor.tool]?.kind === "text" && editing().catch(() => {}));
 editor.addEventListener("commenting", (event) => showStatus({ isCommenting: /** @type {CustomEvent} */ (event).detail }));
 for (const each of [editor, board]) each.addEventListener("say", (event) => showMessage(/** @type {CustomEvent} */ (event).detail));
 // A refused edit is no fault of the page, and the board has said why.
@@ -345,12 +350,14 @@ above.addEventListener("pointerdown", () => Promise.all([editing(), toolbar.pane
 addEventListener("online", () => signedIn && board.link.state === "offline" && board.link.connect());
 addEventListener("hashchange", () => location.reload());
 addEventListener("beforeunload", (event) => {
+  editor.dispatchEvent(new Event("leaving"));
   // What the browser keeps is sent by the next page.
   const isLastCopy = (board.replica.unsaved.length && !board.outbox?.isKept) || (frame.dataset.keepable === "last-copy" && stage.scene.size);
   if (isLastCopy && /** @type {HTMLDialogElement} */ (byId("keeping")).returnValue !== "leave") event.preventDefault();
 });
 addEventListener("pagehide", () => {
   pointers.finish();
+  editor.dispatchEvent(new Event("leaving"));
   remember(pastItem, JSON.stringify(board.past), session);
 });
 // The browser kept the page as it was, and it goes on.

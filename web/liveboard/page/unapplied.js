@@ -7,7 +7,8 @@ import { marksOf } from "../client/board_file.js";
 import { wordsOf } from "../client/links.js";
 import { withSettings } from "../client/settings.js";
 import { LostWrites } from "../editor/lost_writes.js";
-import { addTexts, emptyText, NOTE_UNITS } from "../editor/notes.js";
+import { emptyText, NOTE_UNITS } from "../editor/new_text.js";
+import { addTexts } from "../editor/notes.js";
 import { revealSelection } from "../editor/sight.js";
 import { randomKey, recall, remember } from "./address.js";
 import { byId } from "./elements.js";
@@ -51,9 +52,7 @@ export class Unapplied extends EventTarget {
   #writes;
   /** @type {Loss[]} */
   #losses = [];
-  /** The new text in this page's field. Only later pages offer it. @type {Loss} */
-  #draft = { mark: `draft ${randomKey()}`, reason: "refused", text: "" };
-  /** The same for the comment in this page's field. @type {Loss} */
+  /** The comment in this page's field. Only later pages offer it. @type {Loss} */
   #comment = { mark: `draft ${randomKey()}`, reason: "unposted", text: "" };
   #headline = html("p", { role: "alert" });
   #text = html("blockquote", { dir: "auto", tabindex: 0, "aria-label": "Your text" });
@@ -122,13 +121,7 @@ export class Unapplied extends EventTarget {
     this.#withdraw();
   }
 
-  /** Stores a new text while it is typed, because a tab can die without an event. @param {import("../core/types.d.ts").Text | null} body */
-  keepDraft(body) {
-    this.#draft = { ...this.#draft, text: body?.text ?? "", marks: body?.form === "text" ? [body] : undefined };
-    this.#set(this.#losses);
-  }
-
-  /** Stores a comment while it is typed. @param {string} text */
+  /** Stores a comment while it is typed, because a tab can die without an event. @param {string} text */
   keepComment(text) {
     this.#comment = { ...this.#comment, text };
     this.#set(this.#losses);
@@ -151,12 +144,15 @@ export class Unapplied extends EventTarget {
   /** @param {Loss[]} losses */
   #set(losses) {
     this.#losses = losses;
-    const stored = [...losses, ...[this.#draft, this.#comment].filter(({ text }) => text.trim())];
+    const stored = [...losses, ...(this.#comment.text.trim() ? [this.#comment] : [])];
     remember(this.#item, stored.length ? JSON.stringify(stored) : "");
     this.#show();
   }
 
-  /** @param {Loss[]} [known] if given, any other draft is still being typed */
+  /**
+   * A draft is an unposted comment, or a new text that a page of 0.3.0 has stored.
+   * @param {Loss[]} [known] if given, any other draft is still being typed
+   */
   #load(known) {
     const isOpen = (mark = "") => mark.startsWith("draft ") && known?.every((each) => each.mark !== mark);
     try {

@@ -6,7 +6,7 @@
 /** What is done before the script is there is done when it has come. @implements {Tool} */
 export class LazyTool {
   #load;
-  #meanwhile;
+  #twiceEarly;
   /** @type {Tool | null} */
   #tool = null;
   /** What waits for the script, in its order; null before somebody asked for it. @type {((tool: Tool) => void)[] | null} */
@@ -15,10 +15,13 @@ export class LazyTool {
   #loading;
   #hasLifted = false;
 
-  /** @param {() => Promise<Tool>} load @param {() => void} [meanwhile] done when it was used and is not there yet */
-  constructor(load, meanwhile = () => {}) {
+  /**
+   * @param {() => Promise<Tool>} load
+   * @param {(spot: Spot, passOn: () => Promise<unknown>) => void} [twiceEarly] answers a double click before the script is there
+   */
+  constructor(load, twiceEarly) {
     this.#load = load;
-    this.#meanwhile = meanwhile;
+    this.#twiceEarly = twiceEarly;
   }
 
   get cursor() {
@@ -43,7 +46,6 @@ export class LazyTool {
   lift(spot) {
     this.#do((tool) => tool.lift(spot));
     this.#hasLifted = !this.#tool;
-    if (!this.#tool) this.#meanwhile();
   }
 
   cancel() {
@@ -52,7 +54,12 @@ export class LazyTool {
 
   /** @param {Spot} spot */
   twice(spot) {
-    this.#do((tool) => tool.twice?.(spot));
+    const passOn = async () => {
+      this.#do((tool) => tool.twice?.(spot));
+      await this.#loading;
+    };
+    if (this.#tool) this.#tool.twice?.(spot);
+    else this.#twiceEarly?.(spot, passOn);
   }
 
   /** @param {Spot | null} spot */

@@ -1,70 +1,38 @@
-// The text and note tools, and the field that edits text in place.
+// Edits a text or a label in place: lays the field over it, shares the typing, and follows what others do to the object.
 
+import { marksOf } from "../../client/board_file.js";
 import { NOT_YOURS } from "../../client/edit_rules.js";
 import { wordsOf } from "../../client/links.js";
+import { wellFormed } from "../../client/writing.js";
 import { keyOf } from "../../core/operations.js";
-import { piecesOf } from "../../geometry/long_text.js";
-import { isComposing } from "../../page/shortcuts.js";
-import { encodeCaret, NO_ID } from "../caret_bytes.js";
+import { labelOf } from "../../geometry/labels.js";
+import { encodeCaret } from "../caret_bytes.js";
 import { caretsOf } from "../carets.js";
+import { readableColor } from "../contrast.js";
 import { draftOf, LOCKED } from "../editor_state.js";
 import { boxFor, fitted } from "../fit_text.js";
-import { readableColor } from "../contrast.js";
-import { addTexts, emptyText } from "../notes.js";
 import { restyled } from "../restyle.js";
-import { marksOf } from "../../client/board_file.js";
-import { labelOf } from "../../geometry/labels.js";
 import { SharedText } from "../shared_text.js";
 import { panToField, placeField, textBoxOf, zoomToText } from "../text_box.js";
 import { commonEnds } from "../text_diff.js";
-import { wellFormed } from "../typing.js";
 
 /** @typedef {import("../editor_state.js").EditorState} EditorState */
-/** @typedef {import("../editor_state.js").Tool} Tool */
-/** @typedef {import("../editor_state.js").Spot} Spot */
 /** @typedef {import("../../core/types.d.ts").Shown} Shown */
-/** @typedef {import("../../core/types.d.ts").Text} Text */
 /** @typedef {import("../lost_writes.js").Loss} Loss */
 
 /**
- * The text in the field. A new text has a `body`, and an existing one has `shared`. When the mark can take no more edits,
- * the field stays open, so that further keys are not lost or taken for shortcuts. `loss` then has the text on offer,
- * until the mark is back or unlocked.
- * @typedef {{mark: Shown, body?: Text, shared?: SharedText, loss?: Loss}} Writing
+ * The text in the field. A new text lacks `shared` until its first letter, or its first composed word, is complete.
+ * When the mark can take no more edits, the field stays open, so that further keys are not lost or taken for shortcuts.
+ * `loss` then has the text on offer, until the mark is back or unlocked.
+ * @typedef {{mark: Shown, shared?: SharedText, loss?: Loss}} Writing
  */
 
-/** Other pages drop a preview or a caret that is not repeated. */
+/** Other pages drop a caret that is not repeated. */
 const TELL_EVERY_MS = 2000;
 
-/** @implements {Tool} */
-export class TextTool {
-  cursor = "text";
-  #form;
-  #textEditor;
-
-  /** @param {EditorState} _editor @param {"text" | "note"} form @param {TextEditor} textEditor */
-  constructor(_editor, form, textEditor) {
-    this.#form = form;
-    this.#textEditor = textEditor;
-  }
-
-  press() {
-    this.#textEditor.close();
-  }
-
-  drag() {}
-
-  /** @param {Spot} spot */
-  lift(spot) {
-    this.#textEditor.openAt(spot, this.#form);
-  }
-
-  cancel() {}
-}
-
-/** The field in which a text is written, over the place where it will stand. */
 export class TextEditor {
   #editor;
+  #textField;
   #field;
   #unapplied;
   /** @type {Writing | null} */
@@ -73,15 +41,22 @@ export class TextEditor {
   #paper = [];
   #rightsAtStart;
 
-  /** @param {EditorState} editor @param {HTMLTextAreaElement} field @param {import("../../page/unapplied.js").Unapplied} [unapplied] */
-  constructor(editor, field, unapplied) {
+  /** @param {EditorState} editor @param {import("../text_field.js").TextField} textField @param {import("../../page/unapplied.js").Unapplied} [unapplied] */
+  constructor(editor, textField, unapplied) {
+    const field = textField.element;
     this.#editor = editor;
+    this.#textField = textField;
     this.#field = field;
     this.#unapplied = unapplied;
     this.#rightsAtStart = editor.board.rights;
+    textField.addEventListener("new", () => this.#takeNewText());
+    textField.addEventListener("closing", () => editor.board.finishWork(this.#rightsAtStart, () => this.#close()));
     // On the parent, this runs after the listener of `SharedText`.
     field.parentElement?.addEventListener("input", ({ target }) => target === field && this.#typed());
     document.addEventListener("selectionchange", () => this.#open && this.#tell());
+    // A phone may stop the timers of a hidden tab at once.
+    document.addEventListener("visibilitychange", () => this.#open?.shared?.sync());
+    editor.addEventListener("leaving", () => this.#open?.shared?.flush());
     editor.addEventListener("looked", () => this.place());
     editor.addEventListener("carried", (event) => this.#carry(/** @type {CustomEvent} */ (event).detail));
     editor.board.addEventListener("picture", (event) => this.#follow(/** @type {CustomEvent} */ (event).detail));
@@ -93,69 +68,74 @@ export class TextEditor {
     field.parentElement?.addEventListener("scroll", () => this.#panInstead());
     globalThis.visualViewport?.addEventListener("resize", () => this.#open && panToField(field, editor));
     setInterval(() => this.#open && this.#tell(), TELL_EVERY_MS);
-    // The page remembers its steps in an earlier listener of `pagehide`. Phones may send only that event.
-    for (const name of ["beforeunload", "pagehide"]) addEventListener(name, () => this.close());
-    field.addEventListener("blur", () => this.close());
-    field.addEventListener("keydown", (event) => {
-      event.stopPropagation();
-      // The key belongs to the word that an input method is composing.
-      if (isComposing(event)) return;
-      if (event.key === "Escape" || (event.key === "Enter" && (event.ctrlKey || event.metaKey))) {
-        event.preventDefault();
-        this.close();
-        document.getElementById("above")?.focus({ preventScroll: true });
-      }
-    });
-  }
-
-  /** Whether the field has text that is no operation yet. The editor dispatches `writing` when this may have changed. */
-  get hasUnsavedText() {
-    const { body, shared, loss } = this.#open ?? {};
-    return body ? this.#field.value !== "" : !loss && Boolean(shared?.hasUnsent);
-  }
-
-  /** Begins a new text at a point of the board. @param {{x: number, y: number}} point @param {Text["form"]} [form] */
-  openAt(point, form = "text") {
-    const body = emptyText(this.#editor, form, point);
-    if (this.#editor.canEdit) this.open({ ...body, color: readableColor(this.#editor, { ...body, text: "A word" }) }, null);
-  }
-
-  /** @param {Text | null} body of a new text @param {Shown | null} mark whose text is edited instead */
-  open(body, mark) {
-    this.close();
-    const field = this.#field;
-    // The page's stand-in for Escape, from before this script was there, would close the next text too.
-    field.onkeydown = null;
-    field.readOnly = !this.#editor.canEdit;
-    this.#rightsAtStart = this.#editor.board.rights;
-    if (mark) {
-      /** @type {SharedText} */
-      const shared = new SharedText(this.#editor.board, mark.operation, field, () => this.#fit(keyOf(shared.mark), mark));
-      shared.addEventListener("synced", () => this.#open && (this.place(), this.#tell()));
-      this.#open = { mark, shared };
-      this.#hideText(mark);
-    } else if (body) this.#open = { mark: draftOf(body), body };
-    else return;
-    const { operation } = this.#open.mark;
-    const form = operation.kind === "text" ? operation.form : "text";
-    field.hidden = false;
-    field.setAttribute("aria-label", operation.kind !== "text" ? "Label" : form === "note" ? "Note" : "Text");
-    field.dataset.form = form;
-    zoomToText(this.#open.mark, this.#editor);
-    this.place();
-    panToField(field, this.#editor);
-    field.focus({ preventScroll: true });
-    // A new text keeps what was typed before this script was there.
-    if (mark) field.select();
-    else if (field.value) this.#typed();
-    this.#tell();
+    // The person may have begun a text while this script was loading.
+    textField.write();
   }
 
   /** @param {Shown} shown a text, a note, or a shape that has words or gets some */
   edit(shown) {
     const { operation } = shown;
     if (!this.#editor.mayChange(operation)) return this.#editor.say(this.#editor.isLocked(operation) ? LOCKED : NOT_YOURS);
-    if (operation.kind === "shape" || operation.kind === "text") this.open(null, shown);
+    if (operation.kind !== "shape" && operation.kind !== "text") return;
+    this.#textField.close();
+    this.#open = { mark: shown, shared: this.#share(shown) };
+    this.#hideText(shown);
+    this.#showField(shown);
+    this.#field.focus({ preventScroll: true });
+    this.#field.select();
+    this.#tell();
+  }
+
+  /** Shows the field's new text, and shares it once it is an object. That must wait while an input method composes a word. */
+  #takeNewText() {
+    const textField = this.#textField;
+    const { newText } = textField;
+    if (!newText) return;
+    const isOpening = !this.#open;
+    if (isOpening) this.#makeReadable(newText);
+    const { shown } = newText;
+    this.#open = { mark: shown ?? draftOf(newText.body) };
+    if (shown) this.#hideText(shown);
+    if (shown && !textField.isComposing) {
+      textField.isShared = true;
+      this.#open.shared = this.#share(shown);
+      this.#open.shared.continueStep(newText.step);
+    }
+    if (isOpening) this.#showField(this.#open.mark);
+    else this.place();
+    this.#tell();
+  }
+
+  /** Lightens a black text on a dark ground. @param {import("../new_text.js").NewText} newText */
+  #makeReadable(newText) {
+    const { body, shown } = newText;
+    const color = readableColor(this.#editor, { ...body, text: "A word" });
+    newText.body = { ...body, color };
+    if (shown && color !== body.color) newText.add(restyled([shown], { color }));
+  }
+
+  /** @param {Shown} mark */
+  #share(mark) {
+    /** @type {SharedText} */
+    const shared = new SharedText(this.#editor.board, mark.operation, this.#field, () => this.#fit(keyOf(shared.mark), mark));
+    shared.addEventListener("synced", () => this.#open && (this.place(), this.#tell()));
+    return shared;
+  }
+
+  /** @param {Shown} mark */
+  #showField(mark) {
+    const field = this.#field;
+    const { operation } = mark;
+    const form = operation.kind === "text" ? operation.form : "text";
+    this.#rightsAtStart = this.#editor.board.rights;
+    field.readOnly = !this.#editor.canEdit;
+    field.hidden = false;
+    field.setAttribute("aria-label", operation.kind !== "text" ? "Label" : form === "note" ? "Note" : "Text");
+    field.dataset.form = form;
+    delete field.dataset.early;
+    zoomToText(mark, this.#editor);
+    this.place();
+    panToField(field, this.#editor);
   }
 
   /** Keeps the field where the text will stand, and as large; after every change of view too. */
@@ -176,28 +156,19 @@ export class TextEditor {
     editor.draw();
   }
 
-  /** Makes what is written part of the board; nothing written is no mark. */
-  close() {
-    this.#editor.board.finishWork(this.#rightsAtStart, () => this.#close());
-  }
-
   #close() {
     const open = this.#open;
     if (!open) return;
-    const [editor, field] = [this.#editor, this.#field];
-    const { body, shared } = open;
+    const editor = this.#editor;
+    const { shared } = open;
     this.#open = caretsOf(editor).open = null;
     shared?.close();
-    const text = wellFormed(field.value).trimEnd();
-    field.hidden = true;
-    field.value = "";
     if (editor.draft === this.#paper) editor.draft = [];
-    if (body) editor.preview = [];
-    else editor.stage.restoreAppearance();
+    editor.stage.restoreAppearance();
     this.#tell();
-    if (body) addTexts(editor, [{ ...body, text }]);
-    if (body) this.#unapplied?.keepDraft(null);
-    if (!shared?.hasWritten || open.loss || text || open.mark.operation.kind !== "text") return;
+    // A new text removes itself if it is empty.
+    const isEmptied = shared?.hasWritten && !this.#field.value.trim() && !this.#textField.newText;
+    if (!isEmptied || open.loss || open.mark.operation.kind !== "text") return;
     const { undoHistory } = editor.board;
     const before = undoHistory.nextUndo;
     editor.erase([keyOf(shared.mark)]);
@@ -218,25 +189,36 @@ export class TextEditor {
 
   #typed() {
     if (!this.#open) return;
-    const { mark, body, shared, loss } = this.#open;
+    const { mark, shared, loss } = this.#open;
     const text = wellFormed(this.#field.value);
-    // Others see a new text as it is written.
-    if (body) this.#editor.preview = piecesOf(text).slice(0, 1).map((piece) => ({ ...body, text: piece }));
-    if (body) this.#unapplied?.keepDraft({ ...body, text });
-    if (loss) this.#offer({ ...loss, text }, loss.text);
+    if (text && this.#isTakenBack) this.#beginAgain();
+    else if (loss) this.#offer({ ...loss, text }, loss.text);
     if (shared && boxFor(mark, this.#editor.stage.measure, text)) shared.sync();
     this.place();
     panToField(this.#field, this.#editor);
     this.#tell();
   }
 
-  /** Moves a new text with its page. @param {{dx: number, dy: number}} shift */
+  /** Whether Undo in the field has taken back all of a new text, and so its object. */
+  get #isTakenBack() {
+    const mark = this.#open?.shared && this.#textField.newText?.mark;
+    return Boolean(mark && this.#editor.board.replica.picture.isHidden(keyOf(mark)));
+  }
+
+  /** The letters that follow such an Undo make another object in the same place. */
+  #beginAgain() {
+    const { mark, shared } = /** @type {Writing} */ (this.#open);
+    const { body } = /** @type {import("../new_text.js").NewText} */ (this.#textField.newText);
+    shared?.abandon();
+    this.#textField.begin({ ...body, x: body.x + mark.dx, y: body.y + mark.dy });
+  }
+
+  /** Moves a field that has no letter yet with its page. @param {{dx: number, dy: number}} shift */
   #carry({ dx, dy }) {
-    const before = this.#open?.body;
-    if (!before) return;
-    const body = { ...before, x: before.x + dx, y: before.y + dy };
-    this.#open = { mark: draftOf(body), body };
-    this.place();
+    const { newText } = this.#textField;
+    if (!newText) return;
+    const { body } = newText;
+    this.#textField.begin({ ...body, x: body.x + dx, y: body.y + dy });
     // The view may still follow the page by itself.
     queueMicrotask(() => this.#typed());
   }
@@ -249,7 +231,7 @@ export class TextEditor {
   /** Follows changes of the mark that is being edited. @param {Set<string>} changed keys of marks */
   #follow(changed) {
     const open = this.#open;
-    if (!open || open.body) return;
+    if (!open || this.#isTakenBack) return;
     const key = keyOf(open.shared?.mark ?? open.mark.operation);
     if (!changed.has(key)) return;
     const mark = this.#editor.stage.scene.get(key);
@@ -296,13 +278,10 @@ export class TextEditor {
   }
 
   #tell() {
-    const { body, shared } = this.#open ?? {};
-    const { selectionStart, selectionEnd, selectionDirection } = this.#field;
-    const offsets = selectionDirection === "backward" ? [selectionEnd, selectionStart] : [selectionStart, selectionEnd];
-    const ends = shared?.anchors ?? offsets.map((offset) => (offset ? { ...NO_ID, at: offset - 1 } : null));
-    const detail = body || shared ? encodeCaret({ mark: shared?.mark ?? null, ends }) : new Uint8Array();
-    this.#editor.dispatchEvent(new CustomEvent("caret", { detail }));
-    this.#editor.dispatchEvent(new Event("writing"));
+    const { shared, loss } = this.#open ?? {};
+    const caret = shared ? encodeCaret({ mark: shared.mark, ends: shared.anchors }) : new Uint8Array();
+    this.#editor.dispatchEvent(new CustomEvent("caret", { detail: caret }));
+    this.#editor.dispatchEvent(new CustomEvent("writing", { detail: !loss && Boolean(shared?.hasUnsent) }));
   }
 
   /** The browser scrolls the board's frame to show the caret, which would take the toolbars along. */
