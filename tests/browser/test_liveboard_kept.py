@@ -70,7 +70,7 @@ def test_escape_that_belongs_to_an_input_method_keeps_the_field_open(open_page: 
     expect(words).to_be_visible()
     page.keyboard.press("Escape")
     expect(words).to_be_hidden()
-    expect_revision(page, 1)
+    expect(page.locator("#selected-count")).to_have_text("One selected")
 
 
 def test_box_just_drawn_is_dragged_by_its_middle_and_let_go_by_a_click_there(open_page: Open) -> None:

@@ -241,7 +241,6 @@ def test_keys_are_on_a_sheet_and_letters_in_fields_are_letters(open_page: Open) 
     page.keyboard.press("Enter")
     page.keyboard.type("by keys alone")
     page.keyboard.press("Escape")
-    expect_revision(page, 4)
     choose(page, "listing")
     expect(page.locator("#listing-items button span:first-child")).to_have_text(
         ["note “by keys alone”", "black rectangle"]

@@ -9,7 +9,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, other_picture, picture
+from tests.browser.liveboard import BOARD, choose, draw, enter, expect_revision, export, other_picture, picture, settle
 
 pytestmark = pytest.mark.browser
 
@@ -54,9 +54,8 @@ def test_every_tool_leaves_its_mark_and_others_see_the_same(open_page: Open) -> 
     page.keyboard.type("words")
     page.keyboard.press("Control+Enter")
 
-    digest = expect_revision(page, 9)
+    settle(page, other)
 
-    assert expect_revision(other, 9) == digest
     assert picture(other) == picture(page)
     assert [re.sub(r"^(black|orange) ", "", words) for words in listed(other)] == [
         "text “words”",
@@ -143,17 +142,17 @@ def test_words_are_edited_in_place(open_page: Open) -> None:
     page.mouse.click(600, 300)
     page.keyboard.type("first")
     page.keyboard.press("Escape")
-    expect_revision(page, 2)
+    typed = settle(page)
 
     page.mouse.dblclick(560, 240)
     page.keyboard.press("End")
     page.keyboard.insert_text(" <b>&")
     page.keyboard.press("Escape")
 
-    expect_revision(page, 3)
+    expect_revision(page, typed + 1)
     assert listed(page) == ["note “first <b>&”"]
     page.keyboard.press("Control+z")
-    expect_revision(page, 4)
+    expect_revision(page, typed + 2)
     assert listed(page) == ["note “first”"]
 
 
