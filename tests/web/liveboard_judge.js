@@ -52,10 +52,16 @@ class Trial {
     return placeOf(this.me.scene.get(key));
   }
 
-  /** An arrow from the middle of a mark to another mark. @param {string} from @param {string} to */
+  /** An arrow from the middle of a mark, or from the edge of a picture, to another mark. @param {string} from @param {string} to */
   connect(from, to) {
     this.me.editor.style.route = this.pick(["straight", "elbow"]);
-    this.drag(this.place(from).centre, this.place(to).centre, {}, new ShapeTool(this.me.editor, "arrow"));
+    const isPicture = this.me.scene.get(from)?.operation.kind === "image";
+    this.drag(
+      this.place(from).at([isPicture ? 0.95 : 0, 0]),
+      this.place(to).centre,
+      {},
+      new ShapeTool(this.me.editor, "arrow"),
+    );
   }
 
   /** A whole gesture. The drop must change neither screen. @param {Point} from @param {Point} to @param {object} keys @param {Tool} [tool] */

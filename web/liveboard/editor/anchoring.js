@@ -1,22 +1,29 @@
 // Finds the shape that a line's end binds to, and highlights it.
 
-import { keyOf } from "../core/operations.js";
+import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
 import { grown, rotationOf, middleOf, turned } from "../geometry/boxes.js";
 import { outlineOf, uprightOf } from "../geometry/bindings.js";
 import { isPage } from "../geometry/groups.js";
 import { encloses, nearestOnSegment } from "../geometry/hit_test.js";
 import { isOpenLine } from "../geometry/shapes.js";
+import { NOTE_UNITS } from "./new_text.js";
 
 /** @typedef {import("../core/types.d.ts").Anchor} Anchor */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 /** @typedef {import("../geometry/boxes.js").Point} Point */
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
+/** What an end would be tied to. `isInside`: it stays at that place, and does not stop at the outline. @typedef {{anchor: Anchor, isInside: boolean}} Target */
 
-/** So near to an edge, in thousandths, a line is tied to it; farther in, to the middle. */
+/** So near to an edge, in thousandths, a line is tied to it; farther into a small shape, to the middle. */
 const MIDDLE = 250;
 /** An end binds so far outside of an outline. */
 const REACH_PX = 12;
 const TOUCH_REACH_PX = 20;
+/** From the inside, an outline attracts an end this much farther than from the outside. */
+const INNER_REACH_PX = 8;
+/** A large shape has more area than a note, and no shorter side than this. Smaller shapes are the nodes of diagrams. */
+const LARGE_SIDE_PX = 150;
+const NOTE_AREA_PX = (NOTE_UNITS / UNITS_PER_PIXEL) ** 2;
 const HIGHLIGHT_PX = 8;
 
 /**
@@ -53,12 +60,38 @@ export function anchorAt(stage, x, y, reach = 0, other = undefined) {
   return best?.anchor ?? null;
 }
 
-/** The anchor for an end that a gesture holds. @param {EditorState} editor @param {import("./editor_state.js").Spot} spot @param {Point} end @param {Point} [other] */
-export const anchorFor = ({ stage, pixel }, { isFree, isTouch }, end, other) => (isFree ? null : anchorAt(stage, ...end, (isTouch ? TOUCH_REACH_PX : REACH_PX) * pixel, other));
-
-/** @param {CanvasRenderingContext2D} context @param {EditorState} editor @param {Anchor | null} anchor */
-export function highlight(context, { stage, view }, anchor) {
+/**
+ * The target for an end that a gesture holds.
+ * @param {EditorState} editor @param {import("./editor_state.js").Spot} spot @param {Point} end @param {Point} [other]
+ * @returns {Target | null}
+ */
+export function targetFor({ stage, pixel }, { isFree, isTouch }, end, other) {
+  const reachPx = isTouch ? TOUCH_REACH_PX : REACH_PX;
+  const anchor = isFree ? null : anchorAt(stage, ...end, reachPx * pixel, other);
   const shown = anchor && stage.scene.get(keyOf(anchor));
+  if (!anchor || !shown) return null;
+  const box = uprightOf(shown, stage.measure);
+  const point = turned(end, middleOf(box), -rotationOf(shown));
+  const isNearEdge = nearestOn(outlineOf(shown, box, 0), point).far <= (reachPx + INNER_REACH_PX) * pixel;
+  if (isNearEdge || !hasDetails(shown, box, pixel)) return { anchor, isInside: false };
+  const place = { x: share(point[0], box.x0, box.x1), y: share(point[1], box.y0, box.y1) };
+  return { anchor: { ...anchor, ...place }, isInside: true };
+}
+
+/**
+ * Whether people point at places within a mark. A shape must be large both on the board and on the screen.
+ * @param {Shown} shown @param {import("../geometry/boxes.js").Box} box @param {number} pixel units in a pixel of the screen
+ */
+function hasDetails({ operation }, box, pixel) {
+  if (operation.kind !== "shape") return operation.kind === "image";
+  const width = (box.x1 - box.x0) / Math.max(pixel, UNITS_PER_PIXEL);
+  const height = (box.y1 - box.y0) / Math.max(pixel, UNITS_PER_PIXEL);
+  return width * height > NOTE_AREA_PX && Math.min(width, height) >= LARGE_SIDE_PX;
+}
+
+/** Shows the outline at which an end will stop. @param {CanvasRenderingContext2D} context @param {EditorState} editor @param {Target | null} target */
+export function highlight(context, { stage, view }, target) {
+  const shown = target && !target.isInside && stage.scene.get(keyOf(target.anchor));
   if (!shown) return;
   const box = uprightOf(shown, stage.measure);
   context.save();
@@ -74,6 +107,11 @@ export function highlight(context, { stage, view }, anchor) {
 /** The point of an area that is nearest to a point. @param {Point[]} outline @param {Point} point */
 function nearestIn(outline, point) {
   if (encloses([...outline, ...outline.slice(0, 1)], ...point)) return { point, far: 0 };
+  return nearestOn(outline, point);
+}
+
+/** The point of an outline that is nearest to a point. @param {Point[]} outline @param {Point} point */
+function nearestOn(outline, point) {
   const all = outline.map((corner, at) => nearestOnSegment(point, corner, outline.at(at - 1) ?? corner));
   return all.map((each) => ({ point: each, far: Math.hypot(each[0] - point[0], each[1] - point[1]) })).reduce((one, other) => (other.far < one.far ? other : one));
 }

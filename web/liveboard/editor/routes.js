@@ -3,7 +3,7 @@
 import { looksAfter } from "../client/trial.js";
 import { bounded, keyOf } from "../core/operations.js";
 import { middleOf, rotationOf, turned } from "../geometry/boxes.js";
-import { isElbow } from "../geometry/elbows.js";
+import { isElbow, routeFieldsOf } from "../geometry/elbows.js";
 import { boxOfPoints, isOpenLine, pairsOf, pointsOf } from "../geometry/shapes.js";
 import { stamped } from "./proposals.js";
 
@@ -20,17 +20,17 @@ export function reroute(editor, route) {
   const lines = editor.movable(editor.selected).filter(isOpenLine);
   const bodies = lines.flatMap((line) => [
     ...reshaping(line, endsOnly(verticesOf(line))),
-    routing(line.operation, route),
+    routing(line.operation, route, routeFieldsOf(line).inside),
   ]);
   if (bodies.length) editor.board.doAll(settled(editor, bodies));
 }
 
-/** @param {import("../core/types.d.ts").OpId} line @param {string} route @returns {Body} */
-export const routing = ({ site, seq }, route) => ({
+/** @param {import("../core/types.d.ts").OpId} line @param {string} route @param {unknown} [inside] its inner ends, which stay @returns {Body} */
+export const routing = ({ site, seq }, route, inside) => ({
   kind: "attach",
   targets: [{ site, seq }],
   key: "route",
-  value: JSON.stringify({ route }),
+  value: JSON.stringify({ route, inside }),
 });
 
 /** @param {Point[]} points */

@@ -3,11 +3,11 @@
 import { extraStyle } from "../client/attachments.js";
 import { toBase64 } from "../client/board_file.js";
 import { linkOf } from "../client/links.js";
-import { alphaOf, hexOf } from "../render/colours.js";
+import { alphaOf, edgeOf, hexOf } from "../render/colours.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
 import { boxOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
-import { dashOf, trace } from "../render/painter.js";
+import { dashOf, NOTE_EDGE, trace } from "../render/painter.js";
 import { escaped, escapedJson } from "./svg/xml.js";
 
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
@@ -82,7 +82,8 @@ function elementOf(shown, measure, files) {
   if (operation.kind === "text") {
     const { lines, places, margin, width, height } = layoutOf({ align, ...operation }, size, measure);
     const [x, y] = [operation.x + dx, operation.y + dy];
-    const paper = fill ? `<rect x="${x}" y="${y}" width="${short(width)}" height="${short(height)}" rx="${operation.form === "note" ? 48 : 0}" fill="${hexOf(fill - 1)}"/>` : "";
+    const edge = fill && operation.form === "note" ? ` stroke="${edgeOf(fill - 1).slice(0, 7)}" stroke-opacity="${short(parseInt(edgeOf(fill - 1).slice(7), 16) / 255)}" stroke-width="${NOTE_EDGE}"` : "";
+    const paper = fill ? `<rect x="${x}" y="${y}" width="${short(width)}" height="${short(height)}" rx="${operation.form === "note" ? 48 : 0}" fill="${hexOf(fill - 1)}"${edge}/>` : "";
     const words = places.map((place, at) => {
       const reading = place.direction === "rtl" ? ' direction="rtl" unicode-bidi="embed"' : "";
       // Right-to-left text ends at its left edge.

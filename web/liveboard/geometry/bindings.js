@@ -1,9 +1,9 @@
-// Makes bound lines end at the outlines of their marks.
+// Makes bound lines end at the outlines of their marks, or at a place inside them.
 
 import { extraStyle } from "../client/attachments.js";
 import { keyOf } from "../core/operations.js";
 import { boxAround, boxBetween, boxOf, cornersOf, grown, meets, middleOf, turned, rotationOf } from "./boxes.js";
-import { elbowOf, isElbow, isRightAngled } from "./elbows.js";
+import { elbowOf, isElbow, isRightAngled, routeFieldsOf } from "./elbows.js";
 import { boxOfPoints, isOpenLine, isPolygon, pairsOf, pointsOf } from "./shapes.js";
 
 /** @typedef {import("../core/types.d.ts").Anchor} Anchor */
@@ -111,6 +111,7 @@ export class Bindings {
  */
 function endOf(line, at, place, towards) {
   const name = at ? "end" : "start";
+  if (endsInside(line, name)) return place.point;
   const [x, y] = edgeOf(place, towards);
   const [gap, anchor] = [Object(extraStyle(line).gaps)[name], line.features?.[name]];
   const [dx, dy] = [towards[0] - place.point[0], towards[1] - place.point[1]];
@@ -119,14 +120,25 @@ function endOf(line, at, place, towards) {
   return [x + share * dx, y + share * dy];
 }
 
+/** Whether a tied end goes all the way to its place. That holds until the end is tied to another place. @param {Shown} line @param {"start" | "end"} name */
+export function endsInside(line, name) {
+  const anchor = line.features?.[name];
+  const place = Object(routeFieldsOf(line).inside)[name];
+  return Boolean(anchor && place?.[0] === anchor.x && place[1] === anchor.y);
+}
+
 /** A line on its right-angled route. One that is tied to nothing keeps the route it has. @param {Shown} line @param {(Place | null)[]} places @returns {Shown} */
 function elbowed(line, places) {
   const { operation, features, dx, dy } = line;
   const own = pairsOf(pointsOf(line));
   if (!features || operation.kind !== "shape" || (!places.some(Boolean) && isRightAngled(own))) return line;
-  const tipOf = (/** @type {Place | null | undefined} */ place, /** @type {Point} */ [x, y] = [0, 0]) =>
-    place ? portsOf(place) : /** @type {import("./elbows.js").End} */ ({ box: null, ports: [{ point: [x + dx, y + dy], side: [0, 0] }] });
-  const points = elbowOf(tipOf(places[0], own[0]), tipOf(places[1], own.at(-1))).flatMap(([x, y]) => [x - dx, y - dy]);
+  /** @param {"start" | "end"} name @param {Place | null | undefined} place @param {Point} [stored] @returns {import("./elbows.js").End} */
+  const tipOf = (name, place, stored = [0, 0]) => {
+    if (place && !endsInside(line, name)) return portsOf(place);
+    const [x, y] = place?.point ?? [stored[0] + dx, stored[1] + dy];
+    return { box: null, ports: [{ point: [Math.round(x), Math.round(y)], side: [0, 0] }] };
+  };
+  const points = elbowOf(tipOf("start", places[0], own[0]), tipOf("end", places[1], own.at(-1))).flatMap(([x, y]) => [x - dx, y - dy]);
   const [x0 = 0, y0 = 0, x1 = 0, y1 = 0] = [...points.slice(0, 2), ...points.slice(-2)];
   return { ...line, operation: { ...operation, x0, y0, x1, y1 }, features: { ...features, points } };
 }

@@ -15,9 +15,11 @@ const BEND_COST = 400;
 /** So does a route through a shape, or one that leaves a shape in the wrong direction. */
 const FAULT_COST = 2 ** 34;
 
+/** The fields of a line's attachment `route`. @param {import("../core/types.d.ts").Shown} shown */
+export const routeFieldsOf = ({ features }) => fieldsOf(features?.said.findLast(({ key }) => key === "route")?.value);
+
 /** @param {import("../core/types.d.ts").Shown} shown */
-export const isElbow = ({ features }) =>
-  fieldsOf(features?.said.findLast(({ key }) => key === "route")?.value).route === "elbow";
+export const isElbow = (shown) => routeFieldsOf(shown).route === "elbow";
 
 /** @param {Point[]} points */
 export const isRightAngled = (points) => segmentsOf(points).every(([[x0, y0], [x1, y1]]) => x0 === x1 || y0 === y1);

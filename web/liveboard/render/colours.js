@@ -6,6 +6,9 @@ export const DARK_PAPER = 0x191b20;
 /** Whether a colour is nearly white. @param {number} color */
 export const isPale = (color) => (color & 0xc0c0c0) === 0xc0c0c0;
 
+/** The line around a note, which sets it off from other notes of its colour. @param {number} paper the note's colour */
+export const edgeOf = (paper) => (paper & 0x808080 ? "#00000052" : "#ffffff80");
+
 /** @param {number} value `#rrggbb` */
 export const hexOf = (value) => `#${value.toString(16).padStart(6, "0")}`;
 

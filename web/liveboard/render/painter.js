@@ -2,7 +2,7 @@
 
 import { extraStyle, natural } from "../client/attachments.js";
 import { keyOf } from "../core/operations.js";
-import { alphaOf, hexOf } from "./colours.js";
+import { alphaOf, edgeOf, hexOf } from "./colours.js";
 import { boxOf, headOf, middleOf, rotationOf } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
@@ -19,6 +19,8 @@ import { drawStroke, traceStroke } from "./strokes.js";
 
 const PATHS_MAX = 30_000;
 const NOTE_CORNER = 48;
+/** A note's edge lies within the note. Zoomed out, it stays one pixel wide, up to the width of the corner. */
+export const NOTE_EDGE = 8;
 /** Of dashed and of dotted lines: how much is drawn and how much is not, in widths of the line and units. */
 const DASHES = [[], [3, 60], [0.01, 30]];
 
@@ -60,7 +62,7 @@ export class Painter {
     const ink = hexOf(color);
     if (operation.kind === "stroke" && !shown.features && !fill) return drawStroke(context, operation, shown, ink, scale);
     const { align, noOutline, evenOdd, fillOpacity } = extraStyle(shown);
-    if (operation.kind === "text") return this.#text(context, { align, ...operation }, shown, ink);
+    if (operation.kind === "text") return this.#text(context, { align, ...operation }, shown, ink, scale);
     const { path, heads, isArea } = this.#traced(shown);
     if (fill) {
       context.fillStyle = hexOf(fill - 1) + alphaOf(shown, fillOpacity);
@@ -93,8 +95,8 @@ export class Painter {
     context.translate(originX + shown.dx - x, originY + shown.dy - y);
   }
 
-  /** @param {Context} context @param {Text & {align: unknown}} text @param {Shown} shown @param {string} ink */
-  #text(context, text, shown, ink) {
+  /** @param {Context} context @param {Text & {align: unknown}} text @param {Shown} shown @param {string} ink @param {number} scale */
+  #text(context, text, shown, ink, scale) {
     const { size, fill } = shown;
     const { lines, places, margin, width, height } = layoutOf(text, size, this.#measure);
     if (fill) {
@@ -102,6 +104,14 @@ export class Painter {
       context.beginPath();
       context.roundRect(0, 0, width, height, text.form === "note" ? NOTE_CORNER : 0);
       context.fill();
+    }
+    if (fill && text.form === "note") {
+      const edge = Math.min(Math.max(NOTE_EDGE, 1 / scale), NOTE_CORNER);
+      context.strokeStyle = edgeOf(fill - 1);
+      context.lineWidth = edge;
+      context.beginPath();
+      context.roundRect(edge / 2, edge / 2, width - edge, height - edge, NOTE_CORNER - edge / 2);
+      context.stroke();
     }
     context.fillStyle = ink;
     context.font = `${size}px ${this.font}`;

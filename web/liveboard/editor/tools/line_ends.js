@@ -3,7 +3,8 @@
 import { keyOf } from "../../core/operations.js";
 import { isElbow } from "../../geometry/elbows.js";
 import { distanceToSegment } from "../../geometry/hit_test.js";
-import { anchorFor, highlight } from "../anchoring.js";
+import { highlight, targetFor } from "../anchoring.js";
+import { withInnerEnds } from "../inner_ends.js";
 import { propose } from "../proposals.js";
 import { endsOnly, reshaping, settled, verticesOf } from "../routes.js";
 import { Snapping } from "../snapping.js";
@@ -55,8 +56,8 @@ export function stepped([x, y], [toX, toY]) {
  */
 function vertexMover(editor, line, points, at, from) {
   const snapping = new Snapping(editor);
-  /** @type {import("../../core/types.d.ts").Anchor | null} */
-  let anchor = null;
+  /** @type {import("../anchoring.js").Target | null} */
+  let target = null;
 
   /** @param {Spot} spot */
   function drag(spot) {
@@ -72,17 +73,19 @@ function vertexMover(editor, line, points, at, from) {
   /** @param {CanvasRenderingContext2D} context */
   function draw(context) {
     snapping.draw(context);
-    highlight(context, editor, anchor);
+    highlight(context, editor, target);
   }
 
   /** @param {Spot} spot @param {Point} to @returns {import("../../core/types.d.ts").Body[]} */
   function moveEnd(spot, to) {
     const { operation: { site, seq }, features } = line;
     const other = at ? features?.start : features?.end;
-    const near = anchorFor(editor, spot, to, points.at(at ? 0 : -1));
-    anchor = near && other && keyOf(near) === keyOf(other) ? null : near;
-    const end = snapping.snap(to, spot.isFree || spot.isStraight || anchor !== null);
-    return [...reshaping(line, points.with(at, end)), { kind: "bind", targets: [{ site, seq }], ends: at ? 2 : 1, anchor }];
+    const near = targetFor(editor, spot, to, points.at(at ? 0 : -1));
+    target = near && other && keyOf(near.anchor) === keyOf(other) ? null : near;
+    const end = snapping.snap(to, spot.isFree || spot.isStraight || target !== null);
+    const bodies = reshaping(line, points.with(at, end));
+    bodies.push({ kind: "bind", targets: [{ site, seq }], ends: at ? 2 : 1, anchor: target?.anchor ?? null });
+    return withInnerEnds(editor, { site, seq }, bodies, at ? { end: target } : { start: target });
   }
 
   /** @param {Spot} spot @param {Point} to */

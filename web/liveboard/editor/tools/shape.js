@@ -2,8 +2,9 @@
 
 import { keyOf } from "../../core/operations.js";
 import { boxBetween, middleOf } from "../../geometry/boxes.js";
-import { anchorFor, highlight } from "../anchoring.js";
+import { highlight, targetFor } from "../anchoring.js";
 import { readableColor } from "../contrast.js";
+import { withInnerEnds } from "../inner_ends.js";
 import { commit, propose } from "../proposals.js";
 import { routing, settled } from "../routes.js";
 import { Snapping } from "../snapping.js";
@@ -27,8 +28,8 @@ export class ShapeTool {
   #form;
   /** @type {Spot | null} */
   #from = null;
-  /** Of the start and the end. @type {(import("../../core/types.d.ts").Anchor | null)[]} */
-  #anchors = [];
+  /** Of the start and the end. @type {(import("../anchoring.js").Target | null)[]} */
+  #targets = [];
   #snapping;
   #lamport = 0;
 
@@ -77,14 +78,14 @@ export class ShapeTool {
   /** @param {Spot} spot */
   hover(spot) {
     if (!this.#isLine) return;
-    this.#anchors = [anchorFor(this.#editor, spot, [spot.x, spot.y])];
+    this.#targets = [targetFor(this.#editor, spot, [spot.x, spot.y])];
     this.#editor.draw();
   }
 
   /** @param {CanvasRenderingContext2D} context */
   draw(context) {
     this.#snapping.draw(context);
-    for (const anchor of this.#anchors) highlight(context, this.#editor, anchor);
+    for (const target of this.#targets) highlight(context, this.#editor, target);
     return false;
   }
 
@@ -100,7 +101,7 @@ export class ShapeTool {
 
   #rest() {
     this.#from = null;
-    this.#anchors = [];
+    this.#targets = [];
     this.#snapping = new Snapping(this.#editor);
   }
 
@@ -111,15 +112,17 @@ export class ShapeTool {
     const start = [from.x, from.y];
     /** @type {Point} */
     const held = to.isStraight ? stepped(start, [to.x, to.y]) : [to.x, to.y];
-    const [first, last] = [anchorFor(editor, to, start, held), anchorFor(editor, to, held, start)];
+    const [first, last] = [targetFor(editor, to, start, held), targetFor(editor, to, held, start)];
     // What begins and ends on one mark is drawn on it.
-    this.#anchors = first && last && keyOf(first) === keyOf(last) ? [] : [first, last];
+    this.#targets = first && last && keyOf(first.anchor) === keyOf(last.anchor) ? [] : [first, last];
     const end = this.#snapping.snap(held, to.isFree || to.isStraight || last !== null);
     const targets = [this.#id];
     const bodies = this.#shape(start, end);
-    for (const [at, anchor] of this.#anchors.entries()) if (anchor) bodies.push({ kind: "bind", targets, ends: at + 1, anchor });
-    if (editor.style.route !== "elbow") return bodies;
-    return settled(editor, [...bodies, routing(this.#id, "elbow"), { kind: "reshape", targets, points: [...start, ...end], pressures: null }]);
+    for (const [at, target] of this.#targets.entries()) if (target) bodies.push({ kind: "bind", targets, ends: at + 1, anchor: target.anchor });
+    const isElbow = editor.style.route === "elbow";
+    if (isElbow) bodies.push(routing(this.#id, "elbow"), { kind: "reshape", targets, points: [...start, ...end], pressures: null });
+    const whole = withInnerEnds(editor, this.#id, bodies, { start: this.#targets[0], end: this.#targets[1] });
+    return isElbow ? settled(editor, whole) : whole;
   }
 
   /** @param {Spot} from @param {Spot} to @returns {Body[]} */

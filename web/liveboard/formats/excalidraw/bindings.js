@@ -14,8 +14,9 @@ const GAP_MIN = 1;
  * @param {Record<string, any> | undefined} element that the arrow is tied to
  * @param {Point[]} route in pixels, from the tied end on
  * @param {{x: number, y: number} | null} anchor in thousandths; null for the end itself
+ * @param {boolean} [isInside] the end lies at the anchor, and not at the outline
  */
-export function bindingOf(element, route, anchor) {
+export function bindingOf(element, route, anchor, isInside = false) {
   if (!element || !BINDABLE.includes(element.type) || !element.width || !element.height) return null;
   const { id, type, width, height, angle } = element;
   const middle = [element.x + width / 2, element.y + height / 2];
@@ -31,7 +32,7 @@ export function bindingOf(element, route, anchor) {
     focus: (dy * x - dx * y) / reach || 0,
     gap: Math.max(distanceTo(type, width / 2, height / 2, Math.abs(x), Math.abs(y)), GAP_MIN),
     fixedPoint: anchor ? [anchor.x / 1000, anchor.y / 1000] : [x / width + 0.5, y / height + 0.5],
-    mode: "orbit",
+    mode: isInside ? "inside" : "orbit",
   };
 }
 
