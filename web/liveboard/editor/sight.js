@@ -36,7 +36,9 @@ export function seesContent({ view: { sight }, stage: { scene } }) {
 }
 
 /** Fits all marks into the view. If they lie too far apart, it fits those around the median one. @param {EditorState} editor */
-export function fitContent({ view, stage: { scene } }, zoomMin = OVERVIEW_ZOOM_MIN) {
+export function fitContent(editor, zoomMin = OVERVIEW_ZOOM_MIN) {
+  const { view } = editor;
+  const { scene } = editor.stage;
   const boxes = boxesOf(scene, scene.marks());
   const median = (/** @type {0 | 1} */ axis) =>
     Float64Array.from(boxes, (box) => middleOf(box)[axis]).sort()[boxes.length >> 1] ?? 0;
@@ -49,6 +51,7 @@ export function fitContent({ view, stage: { scene } }, zoomMin = OVERVIEW_ZOOM_M
     if (view.zoomFor(more) >= zoomMin) part = more;
   }
   view.fit(part);
+  editor.dispatchEvent(new Event("fitted"));
 }
 
 /** Scrolls until the whole selection shows, and zooms out if it must. @param {EditorState} editor */

@@ -2,6 +2,7 @@
 
 import { button, html, write } from "/assets/dom.js";
 import { confirmed } from "../panels/confirm.js";
+import { clearViewBeside } from "./clear_view.js";
 import { changeOfResult, pollOf, pollsOf, stateOf, sum, VOTES_MAX, votesInWords } from "./state.js";
 import { captionOf, currentMark, markLink, me, numberForm, panel, randomId, render } from "./widgets.js";
 
@@ -28,6 +29,8 @@ export function createVoting(app, bar) {
   });
   const earlier = html("div", { class: "row" });
   const side = panel(app, "Vote", hint, list, html("div", { class: "row" }, ender, reopener), earlier, starter);
+  side.element.classList.add("vote-panel");
+  editor.addEventListener("fitted", () => side.element.offsetParent && clearViewBeside(app, side.element));
   const opener = button("", open, { id: "vote-status", hidden: true });
   bar.append(opener);
   /** What `changeOfResult` said last; null before the first update. @type {string | null} */
@@ -70,7 +73,9 @@ export function createVoting(app, bar) {
 
   function open() {
     if (editor.canEdit) editor.choose("select");
+    const wasOpen = !side.element.hidden;
     side.open();
+    if (!wasOpen) clearViewBeside(app, side.element);
   }
 
   return { open, update };

@@ -63,7 +63,7 @@ export function panel({ frame }, title, ...content) {
     for (const other of frame.querySelectorAll(".meeting-panel")) other.toggleAttribute("hidden", other !== element);
     closer.focus();
   };
-  return { open, close };
+  return { element, open, close };
 }
 
 /** @type {WeakMap<HTMLElement, string>} */
