@@ -2,17 +2,14 @@
 
 import { mayChangeMark } from "../client/edit_rules.js";
 import { keyOf, TARGETS_MAX } from "../core/operations.js";
-import { middleOf } from "../geometry/boxes.js";
-import { boundsOf } from "../geometry/extents.js";
 import { groupOf } from "../geometry/groups.js";
-import { rotating } from "./transforms.js";
+import { rotateSelection } from "./quarter_turn.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
 /** @typedef {import("../geometry/boxes.js").Box} Box */
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Shown} Shown */
 
-const QUARTER = 9000;
 const RANK_MAX = 2 ** 52 - 1;
 
 /** Where marks go that are aligned: how far, of their box and the box around all. @type {Record<string, (box: Box, all: Box) => [dx: number, dy: number]>} */
@@ -48,7 +45,7 @@ export function arrange(editor, what) {
     const isAllowed = marks.every(({ operation }) => mayChangeMark(board, operation));
     set({ locked: isLocked ? 0 : 1 });
     if (isAllowed) editor.say(isLocked ? "Unlocked." : "Locked.");
-  } else if (what === "turn") rotate(editor, marks);
+  } else if (what === "turn") rotateSelection(editor);
   else if (what.startsWith("spread")) distribute(editor, unitsOf(editor, marks), what === "spread-across" ? 0 : 1);
   else {
     const all = stage.around(selected);
@@ -82,11 +79,6 @@ function unitsOf(editor, marks) {
 
 /** A bound line follows its shapes by itself. @param {Shown} shown */
 const isBound = ({ features }) => Boolean(features?.start || features?.end);
-
-/** Rotates the selection by 90° about its centre. @param {EditorState} editor @param {Shown[]} marks */
-function rotate(editor, marks) {
-  apply(editor, rotating(editor, editor.movable(editor.carried()), middleOf(boundsOf(marks, editor.stage.measure)), QUARTER));
-}
 
 /** Makes the gaps equal; the outermost units stay. @param {EditorState} editor @param {Unit[]} units @param {0 | 1} axis */
 function distribute(editor, units, axis) {

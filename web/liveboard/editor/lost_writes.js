@@ -9,7 +9,7 @@ import { placeAfter } from "./typing.js";
 
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
-/** @typedef {{mark: string, text: string, reason: "deleted" | "locked" | "refused" | "commented" | "unposted" | "undone" | "drawn", marks?: import("../core/types.d.ts").Mark[]}} Loss */
+/** @typedef {{mark: string, text: string, reason: "deleted" | "locked" | "refused" | "commented" | "unposted" | "undone" | "drawn", marks?: import("../core/types.d.ts").Mark[], page?: {key: string, dx: number, dy: number}}} Loss */
 
 /** Reasons of `bye` after which the page can come back: a password, and a site that is in use. */
 const PASSING_BYES = [3, 6, 7];

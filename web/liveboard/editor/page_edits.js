@@ -1,12 +1,16 @@
-// Moves, inserts and deletes pages. Each edit is one undo step, and passes over the locks of a PDF's pages.
+// Moves, inserts, deletes and rotates pages. Each edit is one undo step, and passes over the locks of a PDF's pages.
 
 import { withSettings } from "../client/settings.js";
 import { COORDINATE_MAX, keyOf, partsOf } from "../core/operations.js";
+import { middleOf } from "../geometry/boxes.js";
+import { withGroups } from "../geometry/groups.js";
 import { CLAIM, claimantOf } from "../geometry/page_claims.js";
 import { homesOf } from "../geometry/page_contents.js";
-import { planInsertion, planSwap, shiftOf, siblingsOf } from "../geometry/page_layout.js";
-import { BLANK_PAGE, pagesOf, withParents } from "../geometry/page_order.js";
+import { planGrowth, planInsertion, planSwap, shiftOf, siblingsOf } from "../geometry/page_layout.js";
+import { BLANK_PAGE, overlap, pagesOf, withParents } from "../geometry/page_order.js";
+import { areInLine, DOWN } from "../geometry/reading_order.js";
 import { draftOf } from "./editor_state.js";
+import { QUARTER_TURN, rotating } from "./transforms.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Body} Body */
@@ -71,6 +75,55 @@ export function deletePage(editor, key) {
   const count = gone.size - (page.picture ? 2 : 1);
   const along = count ? ` with ${count} ${count === 1 ? "object" : "objects"}` : "";
   editor.say(`Deleted page ${page.number}${along}. Undo brings it back.`);
+}
+
+/**
+ * Rotates a page with its contents by 90°. It stays in its row and its column, and the pages that it would cover move on.
+ * @param {EditorState} editor @param {string} key of its frame
+ */
+export function rotatePage(editor, key) {
+  const layout = layoutOf(editor);
+  const page = pageIn(layout, key);
+  const old = page.box;
+  const width = old.x1 - old.x0;
+  const height = old.y1 - old.y0;
+  const boxAt = (/** @type {number} */ y0) => ({ x0: old.x0, y0, x1: old.x0 + height, y1: y0 + width });
+  const inLine = boxAt(old.y0 + Math.round(alignmentOf(page, layout.pages) * (height - width)));
+  // Only later pages make room, so the page must not grow into the row above.
+  const isInTheWay = (/** @type {Page} */ other) => other.box.y1 <= old.y0 && overlap(inLine, other.box);
+  page.box = siblingsOf(layout.pages, page).some(isInTheWay) ? boxAt(old.y0) : inLine;
+  const drop = page.box.y0 - old.y0;
+  const plan = planGrowth(layout, page, old);
+  if (!isOnBoard(plan)) return editor.say(NO_ROOM);
+  const belongings = [...layout.homes].filter(([, home]) => withParents(home.page).includes(page));
+  const contents = editor.marksOf(belongings.flatMap(([each, home]) => (home.isInMargin ? [] : each)));
+  const margin = editor.marksOf(belongings.flatMap(([each, home]) => (home.isInMargin ? each : [])));
+  /** About this point, a quarter turn takes the old box to the new one. @type {import("../geometry/boxes.js").Point} */
+  const pivot = [old.x0 + (height - drop) / 2, old.y0 + (height + drop) / 2];
+  const turning = rotating(editor, contents, pivot, QUARTER_TURN);
+  const beside = editor.placing(marginMoves(editor, margin, old, page.box));
+  doPageEdit(editor, [...turning, ...beside, ...placing(editor, layout, plan)]);
+  if (plan.size) editor.say("The following pages have moved on to make room.");
+}
+
+/** Where a frame is level with its row: 0 at the top, 0.5 in the middle, 1 at the bottom. @param {Page} page @param {Page[]} pages */
+function alignmentOf(page, pages) {
+  const row = siblingsOf(pages, page).filter((other) => other !== page && areInLine(page.box, other.box, DOWN));
+  if (page.document || !row.length) return 0;
+  const levelOf = (/** @type {Box} */ { y0, y1 }, /** @type {number} */ share) => y0 + share * (y1 - y0);
+  const missOf = (/** @type {number} */ share) =>
+    Math.min(...row.map((other) => Math.abs(levelOf(other.box, share) - levelOf(page.box, share))));
+  return [0, 0.5, 1].reduce((best, share) => (missOf(share) < missOf(best) ? share : best));
+}
+
+/** Keeps the objects in a margin beside a page that changes its size. @param {EditorState} editor @param {import("../core/types.d.ts").Shown[]} margin @param {Box} old @param {Box} box */
+function marginMoves({ stage }, margin, old, box) {
+  const moves = margin.map((shown) => {
+    const [x, y] = middleOf(/** @type {Box} */ (stage.around(withGroups(stage.scene, [keyOf(shown.operation)]))));
+    const share = Math.min(Math.max((y - old.y0) / (old.y1 - old.y0), 0), 1);
+    return { shown, dx: x > old.x1 ? box.x1 - old.x1 : 0, dy: Math.round(share * (box.y1 - old.y1)) };
+  });
+  return moves.filter(({ dx, dy }) => dx || dy);
 }
 
 /** Undo and Redo of such a step take along what is on its pages by then. @param {EditorState} editor @param {Body[]} bodies */

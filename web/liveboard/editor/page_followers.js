@@ -1,11 +1,14 @@
 // Keeps objects on their page when it moves without them, and off the other pages when it goes without them. That happens
-// to work that the mover has not seen, because it is under way or was done offline, and to later work when a step is undone.
+// to work that the mover has not seen, because it is under way or was done offline, to later work when a step is undone,
+// and to objects that were deleted at the time.
 
+import { needsDropped } from "../client/revival.js";
 import { keyOf } from "../core/operations.js";
 import { boxOf } from "../geometry/boxes.js";
 import { pageAt } from "../geometry/page_contents.js";
 import { coveredBy, pagesOf } from "../geometry/page_order.js";
 import { sceneOf } from "../geometry/page_past.js";
+import { displacedSince, returnToPages } from "./page_returns.js";
 import { followsItsShapes, isLockedPage, settleTies, tieOf, tiesOn } from "./page_ties.js";
 import { StoredTies } from "./stored_ties.js";
 
@@ -28,6 +31,11 @@ export class PageFollowers {
   #unchecked;
   /** The version of the scene and the pages with which the ties were compared last. @type {{version: number, pages: Page[]}} */
   #compared = { version: -1, pages: [] };
+  /**
+   * An Undo or Redo whose objects this page has dropped from its memory. They show once the board has loaded again.
+   * @type {{turns: import("../core/types.d.ts").Operation[], present: Set<string>} | null}
+   */
+  #awaited = null;
 
   /**
    * @param {import("./editor_state.js").EditorState} editor @param {import("../page/pager.js").Pager} pager
@@ -44,8 +52,17 @@ export class PageFollowers {
     pager.addEventListener("moving", (event) => this.#carryDraft(detailOf(event), finishGesture));
     board.addEventListener("picture", () => this.#tieUnsaved());
     board.addEventListener("renamed", (event) => this.#rename(detailOf(event)));
-    board.addEventListener("change", () => this.#follow());
-    editor.addEventListener("turned", (event) => this.#followTurn(detailOf(event)));
+    board.addEventListener("change", () => {
+      this.#takeBackAwaited();
+      this.#follow();
+    });
+    editor.addEventListener("turned", (event) => {
+      const turn = detailOf(event);
+      this.#takeBack(displacedSince(turn.before, editor.stage.scene));
+      this.#followTurn(turn);
+      this.#awaitDropped();
+    });
+    editor.addEventListener("revived", (event) => this.#takeBack(editor.marksOf(detailOf(event))));
     this.#tieUnsaved();
     this.#follow();
   }
@@ -89,6 +106,38 @@ export class PageFollowers {
     }
   }
 
+  /** Puts objects back on their pages. Their ties cover the moves of pages that this screen has not yet heard of. @param {Shown[]} returned */
+  #takeBack(returned) {
+    const { scene } = this.#editor.stage;
+    // The tie of an object whose page is gone already says where the object belongs.
+    const free = returned.filter(({ operation }) => !this.#ties.get(keyOf(operation))?.isOrphaned);
+    for (const [key, page] of returnToPages(this.#editor, free, this.#pager.pages)) {
+      const shown = scene.get(key);
+      const isGone = !scene.get(page.key);
+      if (shown && (isLockedPage(page) || !isGone)) this.#ties.set(key, { ...tieOf(shown, page), isReturning: true });
+    }
+    // The new ties have not been compared yet.
+    this.#compared.version = -1;
+    this.#follow();
+  }
+
+  #awaitDropped() {
+    const { board, stage } = this.#editor;
+    const unsaved = board.replica.unsaved.map(({ operation }) => operation);
+    const turns = unsaved.filter((operation) => needsDropped(board.replica, operation));
+    if (!turns.length) return;
+    this.#awaited = { turns, present: new Set([...stage.scene.marks()].map(({ operation }) => keyOf(operation))) };
+  }
+
+  #takeBackAwaited() {
+    const { replica } = this.#editor.board;
+    if (!this.#awaited || !replica.isSynced || replica.isUndoing || this.#editor.past) return;
+    const { turns, present } = this.#awaited;
+    this.#awaited = null;
+    const keys = new Set(turns.flatMap((turn) => replica.picture.broughtBackBy(turn)));
+    this.#takeBack(this.#editor.marksOf([...keys].filter((key) => !present.has(key))));
+  }
+
   /** It waits until this screen has the whole board and may edit. The mover's own move of an object has the same result. */
   #follow() {
     const editor = this.#editor;
@@ -104,6 +153,9 @@ export class PageFollowers {
       const own = moves.filter(({ shown }) => editor.board.isMine(shown.operation.site));
       if (own.length) editor.say(wordsForWriter(own));
     }
+    // Once the Undo is saved, whoever moves a page sees its objects.
+    if (!editor.board.replica.isUndoing && !this.#unchecked.size)
+      for (const tie of this.#ties.values()) delete tie.isReturning;
     this.#store();
   }
 
@@ -122,9 +174,9 @@ export class PageFollowers {
   #untieUnlocked() {
     const unlocked = new Set(this.#pager.pages.filter((page) => !isLockedPage(page)).map((page) => page.key));
     const present = new Set(this.#pager.pages.map((page) => page.key));
-    for (const [key, { pageKey, isOrphaned }] of this.#ties) {
+    for (const [key, { pageKey, isOrphaned, isReturning }] of this.#ties) {
       const isNoFrame = !present.has(pageKey) && this.#editor.stage.scene.get(pageKey);
-      if (isNoFrame || (unlocked.has(pageKey) && !isOrphaned)) this.#ties.delete(key);
+      if (isNoFrame || (unlocked.has(pageKey) && !isOrphaned && !isReturning)) this.#ties.delete(key);
     }
   }
 
@@ -168,7 +220,8 @@ export class PageFollowers {
     const unsaved = new Set(this.#editor.board.replica.unsaved.map(({ operation }) => keyOf(operation)));
     const { scene } = this.#editor.stage;
     const needed = [...this.#ties].filter(
-      ([key, tie]) => unsaved.has(key) || this.#unchecked.has(key) || (tie.isOrphaned && scene.get(key)),
+      ([key, tie]) =>
+        unsaved.has(key) || tie.isReturning || this.#unchecked.has(key) || (tie.isOrphaned && scene.get(key)),
     );
     this.#stored.write(needed);
   }

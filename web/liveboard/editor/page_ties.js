@@ -11,8 +11,8 @@ import { shiftApart } from "../geometry/page_layout.js";
 /** @typedef {import("../geometry/scene.js").Scene} Scene */
 /**
  * Where an object's page lay, and how far the object had been moved then. Once the page is gone, the tie `isOrphaned`,
- * and its box is where the page would lie beneath the object.
- * @typedef {{pageKey: string, box: Box, dx: number, dy: number, isOrphaned?: boolean}} Tie
+ * and its box is where the page would lie beneath the object. `isReturning`: an unsaved Undo or Redo has brought the object back.
+ * @typedef {{pageKey: string, box: Box, dx: number, dy: number, isOrphaned?: boolean, isReturning?: boolean}} Tie
  */
 /** `cause`: what has happened to the object's page. @typedef {{shown: Shown, dx: number, dy: number, cause: "moved" | "gone" | "back"}} Move */
 
@@ -54,7 +54,7 @@ export function settleTies(ties, scene, pages) {
     const shift = hasFollowed ? { dx: 0, dy: 0 } : { dx, dy };
     if (isOrphaned && !tie.isOrphaned) moves.push({ shown, ...shift, cause: "gone" });
     else if (!hasFollowed) moves.push({ shown, ...shift, cause: tie.isOrphaned ? "back" : "moved" });
-    ties.set(key, { pageKey: tie.pageKey, box, dx: tie.dx + dx, dy: tie.dy + dy, isOrphaned });
+    ties.set(key, { ...tie, box, dx: tie.dx + dx, dy: tie.dy + dy, isOrphaned });
   }
   return moves;
 }

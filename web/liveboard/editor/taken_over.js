@@ -1,4 +1,10 @@
-// Completes an undo of a deletion that somebody's Restore has taken back already, perhaps only for some of its marks.
+// Completes the Undo of a deletion that somebody's Restore has already undone in part.
+//
+// Ann deletes three notes in one step. Bob restores a revision that has only one of them. The server then undoes Ann's
+// deletion in her name, and deletes the other two notes again. Ann's own Undo would now change nothing, because her
+// deletion is undone already. This file notices that, and asks the server for the other two notes.
+//
+// A "turn" is an Undo or a Redo: a `visibility` operation that switches earlier operations off or on.
 
 import { NOT_YOURS } from "../client/edit_rules.js";
 import { byName, isMark, keyOf } from "../core/operations.js";
@@ -9,17 +15,17 @@ import { archivedOf, mayChangeMark, NotRevived, operationsOf, prepareRevival, re
 /** @typedef {import("../client/board.js").Board} Board */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
-/** An operation of the step, whether it counts now, and the clock of the server's turn. @typedef {{operation: Operation, visible: boolean, takenOverAt: number}} Turned */
+/** An operation of the step, whether it is switched on now, and the clock at which the server switched it. @typedef {{operation: Operation, visible: boolean, takenOverAt: number}} Turned */
 
 const SAME_AS_RESTORE = "This step changes nothing, because a Restore has done the same.";
 const DELETED_SINCE = "This step changes nothing, because its objects have been deleted since.";
 const STILL_DELETED = "Some objects of this step are still deleted.";
 
 /**
- * Brings back the marks that this page's last turn of a step should have brought. The next turn removes them again.
- * What somebody has deleted after the Restore stays deleted.
+ * Brings back the marks that this tab's last Undo or Redo of a step should have brought back.
+ * A mark that somebody has deleted after the Restore stays deleted.
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/undo_history.js").Step} step
- * @param {() => void} ifUntouched is called at once if the page knows of no Restore that has touched the step
+ * @param {() => void} ifUntouched is called at once if this tab knows of no Restore that has touched the step
  */
 export async function finishTakenOverTurn(editor, step, ifUntouched) {
   const { board } = editor;
@@ -41,7 +47,11 @@ export async function finishTakenOverTurn(editor, step, ifUntouched) {
   if (allTurned.length) await bringBack(editor, allTurned, operations);
 }
 
-/** A lean page drops a deletion of long ago, and the server's turn with it. @param {Board} board @param {import("../client/undo_history.js").Step} step @param {Operation[]} known */
+/**
+ * Whether this tab lacks some operations of the step. To save memory, a tab forgets an old deletion, and also the operation
+ * with which the server undid it. Only the server's archive can then tell whether a Restore has touched the step.
+ * @param {Board} board @param {import("../client/undo_history.js").Step} step @param {Operation[]} known
+ */
 function isPartlyDropped({ replica }, { sites, hidden }, known) {
   const { site } = replica.identity;
   const own = known.filter((operation) => operation.site === site && operation.kind !== "pruned");
@@ -55,7 +65,10 @@ function missingOf({ replica }, turned, operations) {
   return meant.filter((id) => !replica.picture.get(keyOf(id)));
 }
 
-/** @param {import("./editor_state.js").EditorState} editor @param {Turned[]} turned @param {Operation[]} operations with the archive's */
+/**
+ * @param {import("./editor_state.js").EditorState} editor
+ * @param {Turned[]} turned @param {Operation[]} operations including those from the server's archive
+ */
 async function bringBack(editor, turned, operations) {
   const { board } = editor;
   const isMissing = (/** @type {OpId} */ id) => !board.replica.picture.get(keyOf(id));
@@ -70,6 +83,7 @@ async function bringBack(editor, turned, operations) {
   try {
     const prepared = await prepareRevival(board, { marks });
     board.undoHistory.without(() => revive(board, prepared, () => []));
+    editor.dispatchEvent(new CustomEvent("revived", { detail: marks.map(keyOf) }));
   } catch (error) {
     if (!(error instanceof NotRevived)) throw error;
     return editor.say(`${STILL_DELETED} ${error.message}`);
@@ -79,7 +93,8 @@ async function bringBack(editor, turned, operations) {
 }
 
 /**
- * The step's operations whose last two turns went the same way. The earlier of the two was the server's.
+ * The step's operations that were switched off twice in a row, or on twice in a row. A person's Undo and Redo alternate,
+ * so the earlier of the two switches came from the server.
  * @param {Board} board @param {import("../client/undo_history.js").Step} step @param {Operation[]} operations
  * @returns {Turned[]}
  */
@@ -100,12 +115,12 @@ function turnedTwice({ replica }, { sites, hidden }, operations) {
   });
 }
 
-/** The marks that show by an operation's present state. @param {Turned} turned @param {Operation[]} operations @returns {OpId[]} */
+/** The marks that should be visible, given that an operation is switched on or off. @param {Turned} turned @param {Operation[]} operations @returns {OpId[]} */
 function meantBy({ operation, visible }, operations) {
   if (visible) return isMark(operation) ? [operation] : [];
   if (operation.kind === "erase") return operation.targets.filter(({ ranges }) => ranges.length === 0);
   if (operation.kind !== "clear") return [];
-  // A clearing also covers marks that were deleted before it.
+  // "Clear the board" also names marks that were deleted before. Only those that were visible then should come back.
   const before = new Picture();
   for (const each of operations) if (each.lamport < operation.lamport) before.add(each);
   const seen = new Map(operation.seen);

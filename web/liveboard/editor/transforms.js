@@ -14,6 +14,7 @@ import { reshaping, verticesOf } from "./routes.js";
 
 /** In hundredths of a degree, as `arrange` counts. */
 export const WHOLE_TURN = 36_000;
+export const QUARTER_TURN = WHOLE_TURN / 4;
 
 /**
  * Stretches marks away from a corner of their extent. Only a single mark may have two different factors.

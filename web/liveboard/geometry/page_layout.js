@@ -64,6 +64,34 @@ export function planInsertion(layout, fresh, before) {
 }
 
 /**
+ * Makes room for a page that grows to the right or downwards, as a rotated page does.
+ * @param {Layout} layout in which the page has its new box already @param {Page} page @param {Box} old its box before
+ * @returns {Plan} for the pages that must move on
+ */
+export function planGrowth(layout, page, old) {
+  const axis = lengthOf(page.box, DOWN) > lengthOf(old, DOWN) ? DOWN : ACROSS;
+  const others = siblingsOf(layout.pages, page).filter((other) => other !== page);
+  const covered = others.filter((other) => overlap(page.box, other.box) && !overlap(old, other.box));
+  const [next] = covered.toSorted((one, other) => one.box[axis.start] - other.box[axis.start]);
+  if (!next) return new Map();
+  if (axis === DOWN && page.document?.includes(next)) return placedAfter(layout, next, page, axis);
+  // Whole rows and columns move together, so that their pages stay in line and in order.
+  const isBeyond = (/** @type {Page} */ other) => middleOf(other.box)[axis === DOWN ? 1 : 0] > old[axis.end];
+  const moving = new Set([...covered, ...others.filter(isBeyond)]);
+  const gap = Math.min(Math.max(next.box[axis.start] - old[axis.end], 0), PAGE_GAP_UNITS);
+  let by = page.box[axis.end] + gap - next.box[axis.start];
+  for (;;) {
+    /** @type {Plan} */
+    const plan = new Map([...moving].map((each) => [each, startingAt(each.box, axis, each.box[axis.start] + by)]));
+    const depths = [...plan.values()].flatMap((box) =>
+      obstaclesIn(layout, box, moving).map((obstacle) => obstacle[axis.end] - box[axis.start]),
+    );
+    if (!depths.length) return plan;
+    by += Math.ceil(Math.max(...depths)) + PAGE_GAP_UNITS;
+  }
+}
+
+/**
  * Where a further PDF starts: to the right of everything, with room for the margins of both. It then follows the PDFs that are there.
  * @param {Scene} scene @param {Page[]} pages @param {number} width of the new PDF's widest page
  * @returns {import("./boxes.js").Point | null} null: the board has no PDF

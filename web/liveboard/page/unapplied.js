@@ -6,10 +6,14 @@ import { fieldsOf } from "../client/attachments.js";
 import { marksOf } from "../client/board_file.js";
 import { wordsOf } from "../client/links.js";
 import { withSettings } from "../client/settings.js";
+import { shifted } from "../editor/clipboard.js";
 import { LostWrites } from "../editor/lost_writes.js";
 import { emptyText, NOTE_UNITS } from "../editor/new_text.js";
 import { addTexts } from "../editor/notes.js";
 import { revealSelection } from "../editor/sight.js";
+import { boxOfNew } from "../formats/placement.js";
+import { pageAt } from "../geometry/page_contents.js";
+import { pagesOf } from "../geometry/page_order.js";
 import { randomKey, recall, remember } from "./address.js";
 import { byId } from "./elements.js";
 
@@ -107,7 +111,7 @@ export class Unapplied extends EventTarget {
   /** Adds a text, unless a text of the same mark contains it. @param {Loss} loss @param {string} [earlier] a text of that mark which this one replaces */
   offer(loss, earlier) {
     // An object comes back with its text.
-    if (loss.marks) return this.#set([...this.#losses.filter(({ mark }) => mark !== loss.mark), loss]);
+    if (loss.marks) return this.#set([...this.#losses.filter(({ mark }) => mark !== loss.mark), this.#withPage(loss)]);
     if (this.#losses.some(({ mark, marks, text }) => marks && mark === loss.mark && contains(text, loss.text))) return;
     // Comments are texts of their own, not versions of one text.
     const isOfMark = (/** @type {Loss} */ { mark, reason, text }) =>
@@ -119,6 +123,19 @@ export class Unapplied extends EventTarget {
       loss.text.trim() !== "" && !others.some((each) => isOfMark(each) && contains(each.text, loss.text));
     this.#set(isNeeded ? [...others, loss] : others);
     this.#withdraw();
+  }
+
+  /** Notes the page under a loss's objects, and how far that page had been moved by then. @param {Loss} loss @returns {Loss} */
+  #withPage(loss) {
+    const { scene, measure } = this.#editor.stage;
+    const page = loss.marks?.length ? pageAt(boxOfNew(loss.marks, measure), pagesOf(scene)) : undefined;
+    return page ? { ...loss, page: { key: page.key, dx: page.frame.dx, dy: page.frame.dy } } : loss;
+  }
+
+  /** A loss's objects, moved as far as their page has moved since. @param {Loss} loss */
+  #onTodaysPage({ marks = [], page }) {
+    const frame = page && this.#editor.stage.scene.get(page.key);
+    return frame ? marks.map((mark) => shifted(mark, frame.dx - page.dx, frame.dy - page.dy)) : marks;
   }
 
   /** Stores a comment while it is typed, because a tab can die without an event. @param {string} text */
@@ -183,7 +200,7 @@ export class Unapplied extends EventTarget {
     const [x, y] = editor.view.toBoard(editor.view.width / 2, editor.view.height / 2);
     const step = NOTE_UNITS + NOTE_GAP;
     const { board } = editor;
-    const objects = this.#losses.flatMap(({ marks }) => marks ?? []);
+    const objects = this.#losses.flatMap((loss) => this.#onTodaysPage(loss));
     for (const each of objects) if (each.kind === "image") board.lateImages.set(each.sha256, each.type);
     editor.select(board.doAll(withSettings(objects, board.replica)).slice(0, objects.length));
     const texts = this.#losses.filter(({ marks }) => !marks);
