@@ -21,6 +21,8 @@ export class History {
   #sum = new Digest();
   #picture = new PastPicture();
   #rev = 0;
+  /** The revision of each operation, by key. @type {Map<string, number>} */
+  #revs = new Map();
   /** Keys of the pruned operations, and the lowest number among them by site. @type {Set<string>} */
   #pruned = new Set();
   /** @type {Map<string, number>} */
@@ -42,10 +44,21 @@ export class History {
     return this.#entries.slice(0, rev).map(({ operation }) => operation);
   }
 
+  /** The operations that came after a revision. @param {number} rev */
+  operationsAfter(rev) {
+    return this.#entries.slice(rev).map(({ operation }) => operation);
+  }
+
+  /** Whether an operation was saved by a revision. @param {import("../core/types.d.ts").OpId} id */
+  has(id, rev = this.length) {
+    return (this.#revs.get(keyOf(id)) ?? Infinity) <= rev;
+  }
+
   /** The board has grown. @param {Entry} entry */
   push(entry) {
     const rev = this.#entries.push(entry);
     const { operation } = entry;
+    this.#revs.set(keyOf(operation), rev);
     if (operation.kind === "pruned") {
       this.#pruned.add(keyOf(operation));
       if (!this.#firstPruned.has(operation.site)) this.#firstPruned.set(operation.site, operation.seq);

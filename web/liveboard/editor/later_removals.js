@@ -1,4 +1,8 @@
-// Tells the erasures that only continue a deletion from the deletions that somebody has made after a Restore.
+// Finds out which marks a person has deleted after a Restore.
+//
+// A Restore may want only some of the marks that one deletion removed. The server then undoes the whole deletion, and
+// erases the unwanted marks again. This file calls such an erasure a "substitute": it stands for the first deletion,
+// and is no new decision to delete.
 
 import { keyOf } from "../core/operations.js";
 import { Picture } from "../core/picture.js";
@@ -6,13 +10,13 @@ import { Picture } from "../core/picture.js";
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 
-/** The site under which the server erases the rest of a removal begins with "keep". */
-const KEEPER = "6b656570";
+/** The server makes its substitutes under sites that begin with these hex digits, which spell "keep". */
+export const KEEPER = "6b656570";
 
 /**
  * Those of the missing marks that nobody has deleted in the meantime.
  * @param {OpId[]} marks @param {Operation[]} operations all that are known, each once
- * @param {number} takenOverAt the clock at which the server took the marks' removal back
+ * @param {number} takenOverAt the clock at which the server undid the deletion of the marks
  */
 export function withoutLaterRemovals(marks, operations, takenOverAt) {
   const substitutes = substitutesIn(operations);
@@ -23,16 +27,20 @@ export function withoutLaterRemovals(marks, operations, takenOverAt) {
   const later = operations.filter((each) => isRemoval(each) && each.lamport > takenOverAt && !substitutes.has(each));
   const laterRemovals = later.map(removalOf);
   return marks.filter((mark) => {
-    // The server says what has become of a mark that the archive lacks.
+    // A mark that is missing even without the substitutes was deleted by a person. If no operation of a mark is known, the server decides.
     if (known.has(keyOf(mark)) && !rest.get(keyOf(mark))) return false;
-    // A second Restore has taken a later deletion back, and its substitute continues that one.
+    // After a second Restore, the newest substitute may stand for a deletion that somebody made after the first Restore.
     const clocks = counting.filter(({ covers }) => covers(mark)).map(({ lamport }) => lamport);
     const newest = Math.max(0, ...clocks);
     return !laterRemovals.some(({ covers, lamport }) => lamport <= newest && covers(mark));
   });
 }
 
-/** The keeper's erasures, and those for the Undo of a Restore. Only those are shown before they are first hidden. @param {Operation[]} operations */
+/**
+ * The server's substitutes, and the erasures that a tab prepares for the Undo of its Restore. The tab marks the latter by
+ * switching them on before it first switches them off, which no Undo does.
+ * @param {Operation[]} operations
+ */
 function substitutesIn(operations) {
   /** @type {Map<string, Operation & {kind: "visibility"}>} */
   const firstTurns = new Map();

@@ -3,6 +3,7 @@
 import { keyOf } from "../core/operations.js";
 import { onTodaysPages } from "../geometry/page_past.js";
 import { restoringVote } from "../meeting/results.js";
+import { namesOfSites, sitesLosingWork, telling } from "./later_work.js";
 import { restoringAllowed, whatIsLacking } from "./restore.js";
 import {
   hasOthersErasure,
@@ -16,7 +17,8 @@ import {
 import { avoidDoubledText } from "./doubled_text.js";
 
 /**
- * Says what it has done. `gapWords` say why the revision is partial, if it is.
+ * Restores a revision, and says what it has done. The server may no longer have all objects of an old revision.
+ * `gapWords` then say why.
  * @param {import("./editor_state.js").EditorState} editor @param {import("../client/history.js").History} history
  * @param {number} wantedRev @param {string} gapWords
  */
@@ -24,9 +26,12 @@ export async function restoreRevision(editor, history, wantedRev, gapWords) {
   const { board } = editor;
   const { rev, picture, isPartial } = history.at(wantedRev);
   const marks = [...picture.shown()];
-  // It would delete today's objects and bring nothing back.
+  // If the server has none of the revision's objects, a Restore would only delete today's objects.
   if (isPartial && marks.length === 0) return editor.say(`Nothing was restored. ${gapWords}`);
-  // Objects from the archive can take some seconds.
+  const revBefore = board.replica.rev;
+  // Once the server has brought deleted objects back, the board no longer shows whose deletion that has undone.
+  const losers = sitesLosingWork(board, history, rev);
+  // The server can take some seconds to fetch objects from its archive.
   editor.say("Restoring …");
   let prepared;
   try {
@@ -38,26 +43,36 @@ export async function restoreRevision(editor, history, wantedRev, gapWords) {
   }
   const { purged } = prepared;
   const kept = marks.filter(({ operation }) => !purged.has(keyOf(operation)));
-  // Under the limit, other people's pages stay where they are today.
+  // Where people may edit only their own drawings, other people's pages stay where they are today.
   const isStaying = (/** @type {import("../core/types.d.ts").Shown} */ frame) => !board.isMine(frame.operation.site);
   const wanted = board.mayChangeOthers
     ? kept
     : onTodaysPages(kept, board.replica.picture, editor.stage.measure, isStaying);
   const seqBefore = board.replica.seq;
+  // Other people may have gone on working during the wait for the server.
+  const late = [...sitesLosingWork(board, history, rev)].filter((site) => !losers.has(site));
+  const revWithWork = late.length ? board.replica.rev : revBefore;
+  for (const site of late) losers.add(site);
   const isChanged = revive(board, prepared, () => {
     const bodies = restoringAllowed(board, wanted);
-    return [...bodies, ...restoringVote(picture, board.replica.picture, bodies)];
+    return [
+      ...bodies,
+      ...restoringVote(picture, board.replica.picture, bodies),
+      ...telling(board, losers, revWithWork),
+    ];
   });
   avoidDoubledText(board, seqBefore);
   const staying = whatStays(board, kept);
   const gaps = [isPartial && gapWords, whatIsLacking(board, prepared), staying].filter(Boolean).join(" ");
-  // Under a new limit, the server's half may be all.
+  // The owner may have limited people to their own drawings during the wait. The server has then brought objects back,
+  // although this tab could change nothing.
   if (!isChanged && !whatRulesChanged(board, prepared))
     return editor.say(gaps ? `Nothing was restored. ${gaps}` : unchangedWords(board));
   if (!isChanged) return editor.say(gaps);
-  if (isPartial || purged.size || staying) return editor.say(`The rest of revision ${rev} is back. ${gaps}`);
+  const others = losers.size ? ` This took back later work by ${namesOfSites(board, losers)}.` : "";
+  if (isPartial || purged.size || staying) return editor.say(`The rest of revision ${rev} is back.${others} ${gaps}`);
   const what = board.mayChangeOthers ? "The board is as it was" : "Your own drawings are as they were";
-  editor.say(`${what} at revision ${rev}. Undo takes that back. ${gaps}`.trim());
+  editor.say(`${what} at revision ${rev}.${others} Undo takes that back. ${gaps}`.trim());
 }
 
 /**

@@ -14,6 +14,7 @@ const HUES = [
 const ATTACHED = new Map(Object.entries({
   author: "signed a note", style: "styled a mark", comment: "commented", resolved: "resolved or reopened comments",
   vote: "voted", timer: "set the timer", renamed: "renamed the board", link: "changed a link", route: "rerouted a line",
+  restored: "restored an earlier version",
 }));
 const WORDS_MAX = 80;
 

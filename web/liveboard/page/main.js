@@ -75,6 +75,7 @@ const editing = lazy(async () => (await import("./editing_tools.js")).editingOf(
 const meeting = lazy(async () => (await import("../meeting/meeting.js")).startMeeting(app));
 const minimap = lazy(async () => new (await import("../panels/minimap.js")).Minimap(editor, /** @type {HTMLCanvasElement} */ (byId("map"))));
 const unapplied = lazy(async () => (await import("./unapplied.js")).unappliedOf(app));
+const restoreNotice = lazy(async () => (await import("./restore_notice.js")).watchRestores(app));
 const linkBadges = lazy(async () => (await popup(import("../panels/link_badges.js"))).showLinkBadges(editor));
 Object.assign(tools, { hand: new HandTool(editor), laser: new LaserTool(editor), text: textField.toolFor("text"), note: textField.toolFor("note") });
 for (const tool of Object.keys(TOOLS)) {
@@ -281,6 +282,7 @@ board.addEventListener("picture", (event) => {
 board.addEventListener("people", () => (people.list(), showCounts()));
 board.addEventListener("change", () => {
   if (["comment", "poll", "timer", "renamed"].some((key) => attachmentsOf(board.replica.picture, key).length)) meeting().catch(() => {});
+  if (attachmentsOf(board.replica.picture, "restored").length) restoreNotice().catch(() => {});
   showCounts();
 });
 board.addEventListener("state", (event) => showState(/** @type {CustomEvent} */ (event).detail));

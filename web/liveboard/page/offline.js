@@ -72,7 +72,7 @@ async function loadTools() {
     import("../panels/password.js"), import("../panels/page_list.js"), import("../panels/proof.js"), import("../panels/clear.js"),
     import("../panels/ended.js"), import("../editor/previewer.js"), import("../panels/context_menu.js"), import("../panels/help.js"), import("../panels/export.js"),
     import("../panels/link_badges.js"), import("../panels/link_dialog.js"), import("../panels/search.js"), popup(import("../panels/style.js")),
-    import("../client/revival_request.js"), import("../editor/signatures.js"),
+    import("../client/revival_request.js"), import("../editor/signatures.js"), import("./restore_notice.js"),
     import("./no_space.js"), import("../panels/class.js"), import("./file_picker.js"), import("../panels/minimap.js"), import("../meeting/meeting.js"), import("../meeting/templates.js"),
   ]).catch(offerReload);
 }

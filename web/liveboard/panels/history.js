@@ -1,12 +1,13 @@
 // The history bar: shows, replays and restores earlier revisions.
 
 import "/assets/components/verdict-mark.js";
-import { one } from "/assets/dom.js";
+import { one, write } from "/assets/dom.js";
 import { revisionsOf, withArchived } from "../client/archive.js";
 import { History } from "../client/history.js";
 import { describe } from "../page/describe.js";
 import { byId, fieldById } from "../page/elements.js";
 import { askBoard } from "../page/address.js";
+import { namesOfSites, sitesLosingWork } from "../editor/later_work.js";
 import { restoreRevision } from "../editor/restore_revision.js";
 
 /** @typedef {import("../page/commands.js").App} App */
@@ -19,8 +20,8 @@ const WHEN = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle
 const GONE = "Part of this revision is gone: the server no longer has some objects that were deleted long ago, or before the owner deleted the history.";
 const NOT_LOADED = "Part of this revision is missing, because the server does not answer. Open History again later.";
 
-/** Opens the bar of time. @param {App} app */
-export async function showHistory(app) {
+/** Opens the bar of time. @param {App} app @param {number} [rev] to show first, instead of the latest */
+export async function showHistory(app, rev) {
   const { editor, frame } = app;
   if ("travel" in frame.dataset) return;
   const { replica, role } = editor.board;
@@ -30,7 +31,7 @@ export async function showHistory(app) {
     const entries = await revisionsOf(editor.board);
     if (entries.length === 0) return editor.say("Nothing has happened here yet.");
     const whole = await withArchived(editor.board, entries).catch(() => null);
-    if (!("travel" in frame.dataset)) new HistoryBar(app, new History(whole ?? entries), whole ? GONE : NOT_LOADED).start();
+    if (!("travel" in frame.dataset)) new HistoryBar(app, new History(whole ?? entries), whole ? GONE : NOT_LOADED).start(rev);
   } catch {
     editor.say("The server does not answer just now, and this page does not have the history.");
   }
@@ -54,7 +55,8 @@ class HistoryBar {
     this.#history = history;
   }
 
-  start() {
+  /** @param {number} [rev] */
+  start(rev = Infinity) {
     const { frame, editor, pointers } = this.#app;
     pointers.cancel();
     editor.select([]);
@@ -66,16 +68,17 @@ class HistoryBar {
       this.#stop();
       this.#go(Number(fieldById("travel-rev").value));
     }, { signal });
-    byId("travel-play").addEventListener("click", () => (this.#film ? this.#stop() : this.#play()), { signal });
+    byId("travel-play").addEventListener("click", () => (this.#film ? this.#pause() : this.#play()), { signal });
     byId("travel-close").addEventListener("click", () => this.#close(), { signal });
     byId("travel-restore").addEventListener("click", () => this.#restore(), { signal });
     byId("travel").addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
       if (event.key === "Escape") this.#close();
     }, { signal });
     editor.board.addEventListener("change", () => this.#grow(), { signal });
+    editor.board.addEventListener("arrived", () => this.#warn(), { signal });
     editor.board.addEventListener("bye", (event) => /** @type {CustomEvent} */ (event).detail.retryMs === 0 && this.#close(), { signal });
     this.#grow();
-    this.#go(this.#history.length);
+    this.#go(rev);
     fieldById("travel-rev").focus();
     void this.#loadTimes();
   }
@@ -123,12 +126,20 @@ class HistoryBar {
     const who = operation ? (board.isMine(operation.site) ? "You" : (board.others.names.get(operation.site) ?? "")) : "";
     byId("travel-what").textContent = operation ? `${who ? `${who}: ` : ""}${describe(operation)}` : "the empty board";
     byId("travel-gap").textContent = isPartial ? this.#gapWords : "";
+    this.#warn();
     byId("travel-digest").textContent = `${digest.slice(0, 12)}…`;
     byId("travel-digest").title = digest;
     byId("travel-verdict").setAttribute("verdict", "none");
     clearTimeout(this.#asking);
     if (!this.#film) this.#asking = setTimeout(() => void this.#compare(at, digest), ASK_AFTER_MS);
     look(false);
+  }
+
+  /** Says whose work a Restore of the shown revision would take back. */
+  #warn() {
+    const { board } = this.#app.editor;
+    const sites = this.#film ? new Set() : sitesLosingWork(board, this.#history, this.#rev);
+    write(byId("travel-warning"), sites.size ? `Restoring this takes back later work by ${namesOfSites(board, sites)}.` : "");
   }
 
   /** The server has its own word on the digest at that revision. @param {number} rev @param {string} digest */
@@ -155,6 +166,11 @@ class HistoryBar {
     };
     this.#film = requestAnimationFrame(step);
     this.#say("Pause");
+  }
+
+  #pause() {
+    this.#stop();
+    this.#warn();
   }
 
   #stop() {
