@@ -37,6 +37,18 @@ class Tally:
             raise BrokenLawError(law, differences)
 
 
+async def first_broken_law(judging):
+    """Await a judge. Returns its first `BrokenLawError`, or None."""
+    broken = None
+    try:
+        await judging
+    except* BrokenLawError as errors:
+        broken = errors
+        while isinstance(broken, ExceptionGroup):
+            broken = broken.exceptions[0]
+    return broken
+
+
 async def shrink(actions, breaks):
     """Leave out actions while `await breaks(actions)` stays true."""
     place = len(actions) - 1

@@ -7,6 +7,7 @@ import { Board } from "../client/board.js";
 import { namedMarksOf } from "../client/board_file.js";
 import { isGreeting } from "../client/greeting.js";
 import { Images } from "../client/images.js";
+import { rememberBoard } from "../client/my_boards.js";
 import { withSettings } from "../client/settings.js";
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
@@ -89,8 +90,9 @@ async function copyToNewBoard(app, signal, wish) {
       : "";
     return { made, lacking: `The copy lacks the old board's History.${pictures}` };
   } catch (error) {
-    // Half a copy would use up this person's share. If the host is away, the copy expires.
-    askBoard(copy, "", { method: "DELETE" }).catch(() => {});
+    // Half a copy would use up this person's share. If the host is away, My boards lists it for a later deletion.
+    const known = { owner: made.owner_url, edit: made.edit_url, title: made.title };
+    askBoard(copy, "", { method: "DELETE" }).catch(() => rememberBoard(made.room, known));
     throw error;
   } finally {
     copy.link.setFault("cut", true);

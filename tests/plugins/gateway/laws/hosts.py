@@ -2,14 +2,15 @@
 
 import signal
 import sys
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager, nullcontext
+from functools import partial
 
 import httpx
 import trio
 
 from host.testing import started_host
 from tests.host.review.kit import reload, started
-from tests.host.workers.kit import client_of, whole
+from tests.host.workers.kit import client_of, only, whole
 from tests.waiting import eventually
 
 _APPLIED = "configuration read again"
@@ -20,6 +21,7 @@ class OneWorker:
     def __init__(self, application, http):
         self._application = application
         self._http = http
+        self.url = application.urls[0]
 
     async def reload(self):
         """Whether the host has accepted the file."""
@@ -30,11 +32,16 @@ class OneWorker:
         """One client per worker."""
         yield [self._http]
 
+    async def selectors(self):
+        """One function per worker. That worker takes the connections that are made in the function's block."""
+        return [nullcontext]
+
 
 class SeveralWorkers:
     def __init__(self, process, count):
         self._process = process
         self._count = count
+        self.url = process.url
 
     async def reload(self):
         known = len(self._process.output)
@@ -51,6 +58,10 @@ class SeveralWorkers:
         pids = await whole(self._process, self._count)
         async with AsyncExitStack() as stack:
             yield [await stack.enter_async_context(client_of(self._process, pid, pids)) for pid in pids.values()]
+
+    async def selectors(self):
+        pids = await whole(self._process, self._count)
+        return [partial(only, pid, pids) for pid in pids.values()]
 
 
 @asynccontextmanager

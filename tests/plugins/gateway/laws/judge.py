@@ -2,7 +2,7 @@
 
 import copy
 
-from tests.laws import BrokenLawError
+from tests.laws import first_broken_law
 from tests.plugins.gateway.laws.actions import CreateKey, Irreversible, SetTeam, UploadPrices
 from tests.plugins.gateway.laws.provider import providers
 from tests.plugins.gateway.laws.site import NOBODY, Site, Surroundings, Typed
@@ -10,15 +10,9 @@ from tests.plugins.gateway.laws.site import NOBODY, Site, Surroundings, Typed
 
 async def verdict_on(actions, folder, postgres_server_url, workers, tally):
     """The first `BrokenLawError`, or None."""
-    broken = None
     async with providers() as provider_url:
-        try:
-            await _judge(actions, Surroundings(folder, postgres_server_url, provider_url, workers), tally)
-        except* BrokenLawError as errors:
-            broken = errors
-            while isinstance(broken, ExceptionGroup):
-                broken = broken.exceptions[0]
-    return broken
+        around = Surroundings(folder, postgres_server_url, provider_url, workers)
+        return await first_broken_law(_judge(actions, around, tally))
 
 
 async def _judge(actions, around, tally):

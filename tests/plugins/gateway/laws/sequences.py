@@ -113,7 +113,3 @@ def draw(seed):
     ]
     scene, kinds = themes[seed % len(themes)]
     return [*scene, *(dice.choice(kinds)() for _ in range(dice.randint(4, 7)))]
-
-
-def workers_for(seed):
-    return 2 if seed % 5 == 4 else 1

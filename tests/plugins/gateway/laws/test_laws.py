@@ -4,9 +4,10 @@ import pytest
 
 from tests.examples import seeds
 from tests.laws import BrokenLawError, Tally, shrink
+from tests.laws_command import workers_for
 from tests.plugins.gateway.laws.actions import Configure, CreateKey, RevokeKey, UploadPrices
 from tests.plugins.gateway.laws.judge import verdict_on
-from tests.plugins.gateway.laws.sequences import draw, workers_for
+from tests.plugins.gateway.laws.sequences import draw
 
 SHRUNK = {
     "a revocation of no key": [RevokeKey("a")],
