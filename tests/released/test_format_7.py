@@ -1,6 +1,7 @@
 """Today's version opens what release 0.3.0 stored, and finishes its work. `format_7/README.md` lists the files."""
 
 import json
+import time
 import uuid
 
 import httpx
@@ -15,7 +16,6 @@ from tests.plugins.liveboard.conftest import Client
 from tests.plugins.liveboard.rooms.kit import words
 from tests.released.kit import API, OFFICE, Samples, ask, hold, stored
 from tests.released.reading import known_part
-from tests.waiting import wait_until
 
 SAMPLES = Samples(7)
 HOST = SAMPLES.host
@@ -124,14 +124,11 @@ def test_people_keep_their_holdings(site):
     assert holdings["Eve"] == {"1 board without an owner"}
 
 
-def test_unused_board_expires_unless_it_is_kept(site):
-    def about(name):
-        board = BOARDS[name]
-        return site.get(f"{ROOMS}/{board['room']}", headers={"x-liveboard-key": board["owner_key"]})
-
-    wait_until(lambda: about("forgotten").status_code == 404)
-    assert about("kept").json()["expires_at"] is None
-    assert about("revived").json()["expires_at"] is not None
+def test_released_room_ttl_counts_from_the_upgrade_and_a_kept_board_stays(site):
+    asked = [{"room": BOARDS[name]["room"], "key": BOARDS[name]["owner_key"]} for name in ("forgotten", "kept")]
+    forgotten, kept = site.post("/api/liveboard/lookups", json={"rooms": asked}).json()["rooms"]
+    assert round((forgotten["expires_at"] - time.time()) / 86_400) == 30
+    assert kept["expires_at"] is None
 
 
 async def test_board_keeps_its_revived_note_and_revives_another_from_the_shared_site(site):
