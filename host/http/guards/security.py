@@ -19,7 +19,11 @@ from host.descriptors import Scope
 SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS", "TRACE"})
 HIDDEN_ORIGIN = (b"origin", b"null")
 
-_CSP = b"default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'; object-src 'none'"
+# A browser paints an SVG file for a script only through a `data:` address. As an image, it runs and loads nothing.
+_CSP = (
+    b"default-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'; form-action 'self'; "
+    b"object-src 'none'"
+)
 _COMMON: RawHeaders = [
     (b"x-content-type-options", b"nosniff"),
     (b"referrer-policy", b"same-origin"),

@@ -39,8 +39,8 @@ def pages(settings: Settings) -> Iterator[Mount | Page]:
 def _embedded(origins: tuple[str, ...], demo: bool) -> Mount:
     templates = Environment(loader=FileSystemLoader(WEB.parent), autoescape=True)
     html = templates.get_template("liveboard/index.html").render(embedded=True, demo=demo)
-    policy = "default-src 'self'; base-uri 'none'; form-action 'self'; object-src 'none'; frame-ancestors "
-    headers = {"content-security-policy": policy + " ".join(origins), "cache-control": "no-cache"}
+    policy = "default-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'self'; object-src 'none'"
+    headers = {"content-security-policy": f"{policy}; frame-ancestors {' '.join(origins)}", "cache-control": "no-cache"}
 
     @EMBED
     async def show(request: Request) -> Response:

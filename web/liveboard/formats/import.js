@@ -32,7 +32,7 @@ export async function importWithImageSizes(text, measure) {
  * @param {string} text
  * @param {import("../geometry/text_layout.js").Measure} measure
  * @param {ImageSizes} [sizes]
- * @returns {ReturnType<typeof importParsed> & {isLoose: boolean, polls?: unknown}}
+ * @returns {ReturnType<typeof importParsed> & {isLoose: boolean, polls?: unknown, original?: import("./svg/original.js").Original}}
  * @throws {import("../client/board_file.js").ImportError}
  */
 export function importAny(text, measure, sizes = new ImageSizes()) {
@@ -61,7 +61,9 @@ export function importAny(text, measure, sizes = new ImageSizes()) {
       bodies.unshift(...bodiesOf([backdropOf(bodies, paper, measure)], lose));
       lose("the background as a locked rectangle");
     }
-    return { bodies, images, skipped: losses(), isLoose: !file || file.type === "excalidrawlib" };
+    const { size } = /** @type {Partial<ReturnType<typeof sceneOfSvg>>} */ (scene);
+    const original = size?.width && size.height ? { text, ...size, paper } : undefined;
+    return { bodies, images, skipped: losses(), isLoose: !file || file.type === "excalidrawlib", original };
   } catch (error) {
     if (error instanceof TypeError || error instanceof RangeError) throw new ImportError("This file is damaged.", { cause: error });
     throw error;

@@ -36,8 +36,7 @@ const ELBOW = { key: "route", value: JSON.stringify({ route: "elbow" }) };
  * @param {Measure} measure @param {Context["lose"]} lose
  */
 export function fitToFile(bodies, hints, measure, lose) {
-  const ids = new Map(bodies.map(({ id }, at) => [id, { site: "", seq: at + 1 }]));
-  const shown = bodies.map((body, at) => shownOf(body, at + 1, ids));
+  const shown = shownAll(bodies);
   const marks = new Map(shown.map((each) => [keyOf(each.operation), each]));
   const context = { marks, bindings: new Bindings(measure), measure, lose };
   const scene = new Scene(measure);
@@ -74,6 +73,12 @@ export function backdropOf(bodies, color, measure) {
 /** The box that marks will have. @param {Mark[]} bodies at least one @param {Measure} measure */
 export const boxOfNew = (bodies, measure) =>
   /** @type {Box} */ (united(bodies.map((body) => boxOf(shownOf(body, 1, new Map()), measure))));
+
+/** Marks as they will show, before bound lines follow their marks. @param {Mark[]} bodies */
+export function shownAll(bodies) {
+  const ids = new Map(bodies.map(({ id }, at) => [id, { site: "", seq: at + 1 }]));
+  return bodies.map((body, at) => shownOf(body, at + 1, ids));
+}
 
 /** A mark as it will show. @param {Mark} body @param {number} seq @param {Map<unknown, object>} ids @returns {Shown} */
 function shownOf({ set = {}, ...mark }, seq, ids) {

@@ -93,7 +93,7 @@ function decode(bytes) {
  */
 async function open(app, text, [x, y], isAimed, reports) {
   const { editor, editor: { board, stage, view } } = app;
-  const { bodies, words, isLoose, polls } = await marksIn(app, text);
+  const { bodies, words, isLoose, polls, offer } = await marksIn(app, text);
   const stays = !bodies.length || !(isLoose || stage.scene.size);
   const marks = stays ? bodies : makingWay(editor, centred(editor, bodies, { x, y }), !isAimed);
   if (stays && marks.length) {
@@ -103,5 +103,7 @@ async function open(app, text, [x, y], isAimed, reports) {
   }
   const votes = pollsFromFile(polls, marks, board.replica);
   reports.push(votes.length && pollOf(board.replica.picture) ? `${words} The file's votes are under Vote, with the earlier ones.` : words);
-  return marks.length ? board.doAll([...withSettings(marks, board.replica), ...votes]).slice(0, marks.length) : [];
+  const keys = marks.length ? board.doAll([...withSettings(marks, board.replica), ...votes]).slice(0, marks.length) : [];
+  if (offer) offer.keys = keys;
+  return keys;
 }

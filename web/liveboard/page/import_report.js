@@ -17,20 +17,42 @@ const listed = (losses) => losses.map(({ what, count }) => `${what} (${count})`)
 /**
  * Shows a report if anything differs. One with losses stays until it is closed. Returns its first paragraph.
  * @param {EventTarget} editor @param {number} count of objects @param {Loss[]} skipped @param {Iterable<string>} reasons
+ * @param {import("./picture_offer.js").PictureOffer} [offer] for a drawing that differs much from its file
  */
-export async function reportImport(editor, count, skipped, reasons) {
+export async function reportImport(editor, count, skipped, reasons, offer) {
   const style = skipped.filter(({ what }) => STYLE.test(what));
   const lost = skipped.filter(({ what }) => !STYLE.test(what));
   lost.sort((one, other) => Number(MISSING.test(other.what)) - Number(MISSING.test(one.what)));
   const imported = `Imported ${count === 1 ? "one object" : `${count} objects`}.`;
-  const words = [imported, ...(lost.length ? [`Not kept: ${listed(lost)}.`] : []), ...reasons].join(" ");
-  if (!skipped.length) return words;
+  const warning = offer ? ["The drawing looks different from the file."] : [];
+  const words = [imported, ...warning, ...(lost.length ? [`Not kept: ${listed(lost)}.`] : []), ...reasons].join(" ");
+  if (!skipped.length && !offer) return words;
   await popup(Promise.resolve());
   const report = document.getElementById("import-report") ?? newReport(editor);
-  const entry = html("div", {}, html("p", { class: lost.length ? "import-lost" : "" }, words));
+  const entry = html("div", {}, html("p", { class: lost.length || offer ? "import-lost" : "" }, words));
+  if (offer) entry.append(buttonFor(offer, report, entry));
   if (style.length) entry.append(html("details", {}, html("summary", {}, "Differences of style"), listed(style)));
   report.lastElementChild?.before(entry);
   return words;
+}
+
+/** @param {import("./picture_offer.js").PictureOffer} offer @param {HTMLElement} report @param {HTMLElement} entry */
+function buttonFor(offer, report, entry) {
+  const button = html("button", { type: "button", class: "button button-small" }, "Use a picture instead");
+  let isBusy = false;
+  button.onclick = async () => {
+    if (isBusy) return;
+    isBusy = true;
+    const isReplaced = await offer.accept().finally(() => {
+      isBusy = false;
+    });
+    if (!isReplaced) return;
+    entry.remove();
+    const close = /** @type {HTMLElement} */ (report.lastElementChild);
+    if (report.childElementCount === 1) close.click();
+    else close.focus();
+  };
+  return html("p", {}, button);
 }
 
 /** @param {EventTarget} editor */

@@ -13,6 +13,7 @@ import { fontSizeOf } from "../editor/new_text.js";
 import { ballotsIn } from "../formats/relations.js";
 import { CELLS_MAX, rowsOf, tableOf } from "../formats/tables.js";
 import { reportImport } from "./import_report.js";
+import { PictureOffer } from "./picture_offer.js";
 
 /** @typedef {import("./commands.js").App} App */
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
@@ -24,11 +25,12 @@ const LINE_SHARE_MAX = 0.6;
 
 /**
  * The marks in a file's text, their images kept beside this board, and what was not kept as a sentence.
+ * The caller tells an `offer` the keys of the marks.
  * @param {App} app @param {string} text @param {boolean} [isPasted] only an opened file brings its comments and votes
  * @throws {ImportError}
  */
 export async function marksIn(app, text, isPasted = false) {
-  const { bodies, skipped, images, isLoose, polls } = await importWithImageSizes(text, app.editor.stage.measure);
+  const { bodies, skipped, images, isLoose, polls, original } = await importWithImageSizes(text, app.editor.stage.measure);
   /** @type {Set<string>} */
   const reasons = new Set();
   const { here, reduced } = await settled(bodies, images, await app.images(), reasons);
@@ -41,7 +43,11 @@ export async function marksIn(app, text, isPasted = false) {
     if (ballots) skipped.push({ what: "votes", count: ballots });
     if (comments || ballots) reasons.add("To keep comments and votes, open the file instead of pasting it.");
   }
-  return { bodies: here, words: await reportImport(app.editor, here.length, skipped, reasons), isLoose, polls };
+  const candidate = original && new PictureOffer(app, original, here);
+  const differs = await candidate?.isNeeded();
+  if (candidate && differs === undefined) reasons.add("This browser could not compare the result with the file.");
+  const offer = differs ? candidate : undefined;
+  return { bodies: here, words: await reportImport(app.editor, here.length, skipped, reasons, offer), isLoose, polls, offer };
 }
 
 /**
@@ -52,9 +58,10 @@ export async function pasteText(app, text, at) {
   const { editor } = app;
   if (await pasteCut(editor, text, at)) return;
   try {
-    const { bodies, words } = await marksIn(app, text, true);
+    const { bodies, words, offer } = await marksIn(app, text, true);
     add(editor, centred(editor, bodies, at));
-    const said = `${wordsAboutCopy(editor, text)} ${words.includes("Not kept") ? words : ""}`.trim();
+    if (offer && bodies.length) offer.keys = [...editor.selected];
+    const said = `${wordsAboutCopy(editor, text)} ${offer || words.includes("Not kept") ? words : ""}`.trim();
     if (said) editor.say(said);
   } catch (error) {
     if (!(error instanceof ImportError)) throw error;

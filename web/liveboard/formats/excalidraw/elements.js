@@ -10,7 +10,7 @@ import { hexOf } from "../../render/colours.js";
 import { thousandths } from "../placement.js";
 import { colorOf, INK, opacityOf, tint, WHITE } from "./colours.js";
 import { curve, diamond, placed, turned, units } from "./points.js";
-import { fittedSize, heightOf, isAstray, roomIn } from "./texts.js";
+import { fittedSize, heightOf, isAstray, roomIn, SANS_SERIF } from "./texts.js";
 
 /** @typedef {import("./points.js").Point} Point */
 /** How an image shows: the part of it in shares of its size, -1 for a mirrored axis, and its opacity. @typedef {{part: number[], scale: number[], alpha: number}} Edit */
@@ -28,8 +28,8 @@ const HOLDERS = ["rectangle", "ellipse", "diamond", ...LINES];
 const LOOP_GAP = 8;
 /** Hatching becomes an even fill with this opacity. */
 const HATCHING = new Map([["hachure", 0.2], ["zigzag", 0.35], ["cross-hatch", 0.35]]);
-/** Excalidraw's numbers of fonts. The first looks like the board's. */
-const [SANS_SERIF, MONOSPACED] = [2, [3, 8]];
+/** Excalidraw's numbers of fonts. */
+const MONOSPACED = [3, 8];
 /** Corners of this `roundness.type` have a radius of at most `RADIUS_MAX`. Older types grow with the shape. */
 const ADAPTIVE_RADIUS = 3;
 const RADIUS_MAX = 32;

@@ -5,6 +5,8 @@ import { LINE_HEIGHT } from "../../geometry/text_layout.js";
 /** Letters shrink at most to this share. Files that programs wrote often have wrong widths. */
 const SHRINK_MIN = 0.85;
 const PADDING = 5;
+/** Excalidraw's number of the font that looks like the board's. */
+export const SANS_SERIF = 2;
 
 /** Excalidraw draws lines from the top, whatever height the file gives. @param {any} text */
 export const heightOf = ({ text, lineHeight, fontSize, height }) =>

@@ -3,7 +3,7 @@
 
 import { svg } from "../../../assets/dom.js";
 import { ImportError } from "../../client/board_file.js";
-import { linesIn } from "./html_text.js";
+import { copyOfHtmlIn } from "./html_copy.js";
 import { subpathsOf } from "./path.js";
 import { Styles } from "./styles.js";
 import { GEOMETRY, isLocal, PROPERTIES } from "./vocabulary.js";
@@ -12,9 +12,10 @@ import { allowed } from "./xml.js";
 /** After `<use>` elements are expanded. */
 export const ELEMENTS_MAX = 50_000;
 const DEPTH_MAX = 100;
-const KEPT = "svg g rect circle ellipse line polyline polygon path text tspan image".split(" ");
-const RENAMED = new Map(Object.entries({ a: "g", switch: "g", use: "g", symbol: "svg", foreignObject: "rect", textPath: "tspan" }));
+const KEPT = "svg g rect circle ellipse line polyline polygon path text tspan image foreignObject".split(" ");
+const RENAMED = new Map(Object.entries({ a: "g", switch: "g", use: "g", symbol: "svg", textPath: "tspan" }));
 const INVISIBLE = "defs symbol title desc metadata css marker mask clipPath pattern filter linearGradient radialGradient".split(" ");
+const XHTML = "http://www.w3.org/1999/xhtml";
 const TOOLTIPS = ["title", "desc"];
 /** Comments and CDATA sections may contain what looks like a tag, and attribute values may contain ">". */
 const MARKUP = /<!--[^]*?(?:-->|$)|<!\[CDATA\[[^]*?(?:\]\]>|$)|<\/?[\w:](?:[^<>"']|"[^<"]*"|'[^<']*')*>/g;
@@ -24,29 +25,18 @@ const INKSCAPE_CONNECTIONS = ["inkscape:connection-start", "inkscape:connection-
 /** @param {string} tag */
 const renamedTag = (tag) => tag.replace(/^(<\/?(?:\w+:)?)style(?=[\s/>])/, "$1css").replace(ATTRIBUTE, (_, space, name, value) => space + (name === "style" ? "css" : /^(on|css$)/.test(name) ? `no-${name}` : name) + value);
 
-/** @param {Element} element */
-const lettersIn = ({ textContent }) => textContent?.replace(/\s/g, "");
-
-/** draw.io cuts or replaces the text that stands in for a label in HTML. It has the place, and the HTML has the words. @param {Element} text */
-function isFallback(text) {
-  const html = text.previousElementSibling;
-  if (text.localName !== "text" || text.parentElement?.localName !== "switch" || html?.localName !== "foreignObject") return false;
-  return Boolean(lettersIn(html)) && lettersIn(html) !== lettersIn(text);
-}
-
-/** The child that a `<switch>` shows here. HTML counts only if nothing stands in for it. @param {Element} element */
+/** The child that a `<switch>` shows in this browser. draw.io's first child is HTML, and its second a shortened substitute. @param {Element} element */
 function choiceOf({ children }) {
-  const visible = [...children].filter((child) => !INVISIBLE.includes(child.localName));
-  const choice = visible.find((child) => child.localName !== "foreignObject") ?? visible[0];
+  const choice = [...children].find((child) => !INVISIBLE.includes(child.localName) && meetsConditions(child));
   return choice ? [choice] : [];
 }
 
-/** Whether a `<switch>` has HTML with words that its chosen child lacks. @param {Element} element */
-function dropsHtml(element) {
-  const [choice] = choiceOf(element);
-  const html = [...element.children].find(({ localName }) => localName === "foreignObject");
-  if (!html || !choice || choice === html || isFallback(choice)) return false;
-  return Boolean(lettersIn(html)) && lettersIn(html) !== lettersIn(choice);
+/** @param {Element} element */
+function meetsConditions(element) {
+  const extensions = element.getAttribute("requiredExtensions") ?? XHTML;
+  const languages = element.getAttribute("systemLanguage")?.split(",");
+  const primary = (/** @type {string} */ tag) => tag.trim().toLowerCase().split("-")[0];
+  return extensions === XHTML && (!languages || languages.map(primary).includes(primary(navigator.language)));
 }
 
 /** A text on a path becomes a straight text that begins where the path does. @param {Element} span @param {Element | null} path */
@@ -64,12 +54,17 @@ export function safeCopy(text, lose) {
   const source = new DOMParser().parseFromString(renamed, "image/svg+xml");
   if (source.querySelector("parsererror") || source.documentElement.localName !== "svg") throw new ImportError("This file is not valid SVG.");
   const styles = new Styles(source, lose);
-  let count = 0;
+  let copied = 0;
+
+  /** @param {number} depth */
+  function count(depth) {
+    copied += 1;
+    if (copied > ELEMENTS_MAX || depth > DEPTH_MAX) throw new ImportError(`This SVG is too complex. The limits are ${ELEMENTS_MAX.toLocaleString("en")} elements and ${DEPTH_MAX} levels.`);
+  }
 
   /** @param {Element} element @param {number} depth @returns {SVGElement[]} */
   function copy(element, depth) {
-    count += 1;
-    if (count > ELEMENTS_MAX || depth > DEPTH_MAX) throw new ImportError(`This SVG is too complex. The limits are ${ELEMENTS_MAX.toLocaleString("en")} elements and ${DEPTH_MAX} levels.`);
+    count(depth);
     const { localName } = element;
     const name = localName === "a" && element.closest("text") ? "tspan" : (RENAMED.get(localName) ?? localName);
     if (!KEPT.includes(name)) {
@@ -80,7 +75,6 @@ export function safeCopy(text, lose) {
     for (const { name: key, value } of element.attributes) if (GEOMETRY.includes(key) || (PROPERTIES.includes(key) && isLocal(value))) made.setAttribute(key, value);
     made.style.cssText = styles.copyOf(element, [...element.attributes].filter(({ name: key }) => !GEOMETRY.includes(key)));
     if (element.getAttribute("xml:space") === "preserve") made.style.whiteSpace = "pre";
-    if (localName === "switch" && dropsHtml(element)) lose("HTML texts whose substitute has other words");
     if (localName === "foreignObject" && element.querySelector("a[href], img")) lose("links and images inside texts");
     if (depth > 0 && [...element.children].some((child) => TOOLTIPS.includes(child.localName) && child.textContent?.trim())) lose("tooltips and descriptions");
     if (depth === 0 && element.getAttribute("content")?.includes("mxfile")) lose("connections and editing data of draw.io");
@@ -92,11 +86,8 @@ export function safeCopy(text, lose) {
     }
     if (localName === "a") made.dataset.link = href;
     if (localName === "image") made.dataset.href = href;
-    else if (localName === "foreignObject") made.dataset.text = linesIn(element, { styles, lose });
-    else if (isFallback(element)) {
-      made.append(linesIn(/** @type {Element} */ (element.previousElementSibling), { styles, lose }));
-      made.style.whiteSpace = "pre";
-    } else if (localName === "use") {
+    else if (localName === "foreignObject") made.append(...copyOfHtmlIn(element, depth, { styles, lose, count }));
+    else if (localName === "use") {
       const used = source.getElementById(href.slice(1));
       const copies = used ? copy(used, depth + 1) : [];
       if (!used) lose("references to other files");

@@ -4,8 +4,10 @@ import { html } from "../../../assets/dom.js";
 import { fieldsOf } from "../../client/attachments.js";
 import { ImportError } from "../../client/board_file.js";
 import { hexOf } from "../../render/colours.js";
+import { SANS_SERIF } from "../excalidraw/texts.js";
 import { paperOf } from "../excalidraw/scene.js";
 import { removeHiddenLetters, reportDashes, reportInnerClipping, reportLetters, reportObjectsOutside } from "./differences.js";
+import { labelsIn } from "./html_labels.js";
 import { fittedImage } from "./images.js";
 import { subpathsOf } from "./path.js";
 import { safeCopy } from "./safe_copy.js";
@@ -40,7 +42,7 @@ export function withSvgImages(scene, lose, sizes) {
   return { ...scene, elements, files };
 }
 
-/** @param {string} text @param {Context["lose"]} lose @param {Context["sizes"]} sizes @param {any} [image] an element whose place the drawing takes @returns {import("../excalidraw/scene.js").Scene} */
+/** @param {string} text @param {Context["lose"]} lose @param {Context["sizes"]} sizes @param {any} [image] an element whose place the drawing takes @returns {import("../excalidraw/scene.js").Scene & {size: {width: number, height: number}}} */
 export function sceneOfSvg(text, lose, sizes, image) {
   const { root, sheet, source } = safeCopy(text, lose);
   const holder = html("div");
@@ -48,6 +50,7 @@ export function sceneOfSvg(text, lose, sizes, image) {
   holder.style.width = `${Math.max(root.viewBox.baseVal?.width || 800, WIDTH_MIN)}px`;
   const shadow = holder.attachShadow({ mode: "closed" });
   shadow.adoptedStyleSheets = [sheet];
+  root.style.display ||= "block";
   shadow.append(root);
   document.body.append(holder);
   try {
@@ -60,7 +63,8 @@ export function sceneOfSvg(text, lose, sizes, image) {
       Object.assign(holder.style, { width: `${image.width}px`, height: `${image.height}px`, transform });
     }
     reportObjectsOutside(root, lose);
-    return { elements: elementsOf(root, image?.opacity ?? 100, context), files: context.files, paper: paperOf(getComputedStyle(root).backgroundColor) };
+    const { width, height } = root.getBoundingClientRect();
+    return { elements: elementsOf(root, image?.opacity ?? 100, context), files: context.files, paper: paperOf(getComputedStyle(root).backgroundColor), size: { width, height } };
   } finally {
     holder.remove();
   }
@@ -92,6 +96,7 @@ function elementsOf(node, inherited, context) {
     else if (link && children.length) context.lose("links around links");
     return rejoined(node, children, boxOf);
   }
+  if (node instanceof SVGForeignObjectElement) return elementsOfHtml(node, { opacity, scale, boxOf }, context);
   if (node instanceof SVGTextElement) {
     removeHiddenLetters(node, context.lose);
     reportLetters(node, context.lose);
@@ -103,14 +108,14 @@ function elementsOf(node, inherited, context) {
   const fill = paintOf(localName === "line" ? "none" : style.fill, Number(style.fillOpacity), context);
   const stroke = paintOf(strokeWidth ? style.stroke : "none", Number(style.strokeOpacity), context);
   const base = { groupIds: ["svg"], opacity: opacity * (fill.alpha || stroke.alpha || 1), strokeWidth, strokeColor: stroke.color, backgroundColor: fill.color, strokeStyle: strokeStyleOf(style) };
-  if (node instanceof SVGTextElement || "text" in node.dataset) {
-    const lines = node instanceof SVGTextElement ? linesOf(node) : [{ text: node.dataset.text ?? "", box: node.getBBox(), owner: node }];
+  if (node instanceof SVGTextElement) {
+    const lines = linesOf(node);
     const links = [...new Set([...node.querySelectorAll("[data-link]")].map((each) => each.getAttribute("data-link")))];
     if (links.length > 1) context.lose("links inside texts");
     return lines.filter(({ text }) => text.trim()).map(({ text, box, owner }) => {
       const own = getComputedStyle(owner);
-      const strokeColor = paintOf("text" in node.dataset ? own.color : inkOf(own), 1, context).color;
-      const shown = own.whiteSpace.startsWith("pre") || "text" in node.dataset ? text : text.replace(/[ \t\n]+/g, " ").replace(/^ | $/g, "");
+      const strokeColor = paintOf(inkOf(own), 1, context).color;
+      const shown = own.whiteSpace.startsWith("pre") ? text : text.replace(/[ \t\n]+/g, " ").replace(/^ | $/g, "");
       return { ...base, ...boxOf(box), type: "text", text: shown, textAlign: "center", link: links[0], strokeColor, fontSize: Number.parseFloat(own.fontSize) * scale };
     });
   }
@@ -133,6 +138,24 @@ function elementsOf(node, inherited, context) {
   const [startArrowhead, endArrowhead] = [style.markerStart, style.markerEnd].map((marker) => (marker === "none" ? null : "arrow"));
   const line = { ...base, type: "line", x: 0, y: 0, startArrowhead, endArrowhead, evenOdd: style.fillRule === "evenodd" };
   return outlinesOf(subpathsOf(pathDataOf(node)).map((path) => path.map(place)), line);
+}
+
+/**
+ * A label stands where the browser has laid it out, and keeps the width at which it wraps.
+ * @param {SVGForeignObjectElement} node @param {{opacity: number, scale: number, boxOf: (box: import("./html_labels.js").Box) => object}} placing @param {Context} context
+ */
+function elementsOfHtml(node, { opacity, scale, boxOf }, context) {
+  const { labels, papers } = labelsIn(node, context.lose);
+  const rectangles = papers.map(({ box, color }) => {
+    const fill = paintOf(color, 1, context);
+    return { type: "rectangle", groupIds: ["svg"], ...boxOf(box), opacity: opacity * fill.alpha, strokeColor: "transparent", backgroundColor: fill.color };
+  });
+  const texts = labels.map(({ text, shown, box, owner, align, wraps }) => {
+    const style = getComputedStyle(owner);
+    const look = { opacity, strokeColor: paintOf(style.color, 1, context).color, fontSize: Number.parseFloat(style.fontSize) * scale, fontFamily: SANS_SERIF };
+    return { type: "text", groupIds: ["svg"], ...boxOf(box), ...look, text: shown, originalText: text, textAlign: align, autoResize: !wraps };
+  });
+  return [...rectangles, ...texts];
 }
 
 /**

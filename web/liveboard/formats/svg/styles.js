@@ -1,15 +1,21 @@
 // Copies the understood properties of an SVG's styles, and reports the others.
 
 import { svg } from "../../../assets/dom.js";
-import { isLocal, PROPERTIES, Uncopied } from "./vocabulary.js";
+import { HTML_PROPERTIES, isLocal, PROPERTIES, Uncopied } from "./vocabulary.js";
 
 /** The size of the whole drawing in its page is no part of the drawing. */
 const SIZES = ["width", "height"];
 const UNREAD_RULES = "conditional and imported styles";
 
-/** @param {CSSStyleDeclaration} style */
-function declarations(style) {
-  const copied = PROPERTIES.map((name) => ({ name, value: style.getPropertyValue(name) }));
+/** Finds `light-dark(a, b)`. The board is light, and draw.io's dark colours are variables, which are not copied. */
+const LIGHT_DARK = /light-dark\(((?:[^(),]|\([^()]*\))*),(?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)/g;
+
+/** @param {string} css */
+const inLight = (css) => css.replace(LIGHT_DARK, "$1");
+
+/** @param {CSSStyleDeclaration} style @param {string[]} [names] */
+function declarations(style, names = PROPERTIES) {
+  const copied = names.map((name) => ({ name, value: style.getPropertyValue(name) }));
   return copied.map(({ name, value }) => (value && isLocal(value) ? `${name}:${value};` : "")).join("");
 }
 
@@ -17,11 +23,6 @@ function declarations(style) {
 function settingsIn(style, isOfRoot) {
   const names = [...style].filter((name) => !(isOfRoot && SIZES.includes(name)));
   return names.map((name) => ({ name, value: style.getPropertyValue(name) }));
-}
-
-/** @param {CSSStyleDeclaration} style */
-function hides({ display, visibility, opacity }) {
-  return display === "none" || ["hidden", "collapse"].includes(visibility) || opacity === "0";
 }
 
 /** A selector with a namespace prefix works only in its own style sheet. @param {ParentNode} parent @param {string} selector */
@@ -43,8 +44,6 @@ export class Styles {
   #scratch = svg("g").style;
   /** @type {Set<Element>} */
   #copied = new Set();
-  /** @type {Set<Element> | undefined} */
-  #hiddenByRules;
 
   /** @param {Document} source @param {(what: string) => void} lose */
   constructor(source, lose) {
@@ -53,7 +52,7 @@ export class Styles {
     this.#uncopied = new Uncopied(lose);
     const text = [...source.querySelectorAll("css")].map(({ textContent }) => textContent).join("\n");
     const sheet = new CSSStyleSheet();
-    sheet.replaceSync(text);
+    sheet.replaceSync(inLight(text));
     const rules = [...sheet.cssRules];
     this.#rules = rules.filter((rule) => rule instanceof CSSStyleRule);
     const hasInnerRules = rules.some((rule) => !(rule instanceof CSSKeyframesRule) && Object(rule).cssRules?.length);
@@ -69,12 +68,9 @@ export class Styles {
     return declarations(style);
   }
 
-  /** For HTML, which is not copied, so that the browser cannot say it. @param {Element} element */
-  isHidden(element) {
-    this.#hiddenByRules ??= new Set(
-      this.#rules.flatMap((rule) => (hides(rule.style) ? matchesIn(this.#source, rule.selectorText) : [])),
-    );
-    return element.hasAttribute("hidden") || this.#hiddenByRules.has(element) || hides(this.#inlineOf(element));
+  /** The inline style for the copy of an HTML element. @param {Element} element */
+  layoutOf(element) {
+    return declarations(this.#inlineOf(element), HTML_PROPERTIES);
   }
 
   /** The style sheet for the finished copy. @param {Element} root of the copy */
@@ -83,7 +79,11 @@ export class Styles {
     parent.append(root);
     for (const rule of this.#rules) this.#check(rule, parent);
     const sheet = new CSSStyleSheet();
-    sheet.replaceSync(this.#rules.map((rule) => `${rule.selectorText}{${declarations(rule.style)}}`).join(""));
+    const copies = this.#rules.flatMap(({ selectorText, style }) => [
+      `${selectorText}{${declarations(style)}}`,
+      `:where(foreignObject) :is(${selectorText}){${declarations(style, HTML_PROPERTIES)}}`,
+    ]);
+    sheet.replaceSync(copies.join(""));
     return sheet;
   }
 
@@ -100,7 +100,7 @@ export class Styles {
 
   /** @param {Element} element */
   #inlineOf(element) {
-    this.#scratch.cssText = element.getAttribute("css") ?? "";
+    this.#scratch.cssText = inLight(element.getAttribute("css") ?? "");
     return this.#scratch;
   }
 }

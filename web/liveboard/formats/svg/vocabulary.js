@@ -11,8 +11,15 @@ export const PROPERTIES = words(`
   font-size text-anchor dominant-baseline marker-start marker-mid marker-end transform transform-origin clip-path
   mask-image filter direction unicode-bidi white-space background-color overflow`);
 
+/** These properties of HTML are copied, because they decide where its words stand and whether they show. */
+export const HTML_PROPERTIES = words(`
+  display visibility opacity color background-color font-size font-family font-weight font-style line-height
+  letter-spacing text-align vertical-align white-space overflow-wrap word-break direction box-sizing position top left
+  width height max-width max-height min-width min-height align-items justify-content flex-direction border-spacing
+  margin-top margin-right margin-bottom margin-left padding-top padding-right padding-bottom padding-left`);
+
 /** The copy reads these attributes itself. Browsers list a copied shorthand under the names of its parts. */
-const READ_ELSEWHERE = oneOf("css href content white-space-.* text-wrap.* overflow-[xy] transform-origin-[xyz]");
+const READ_ELSEWHERE = oneOf("css href content systemLanguage white-space-.* text-wrap.* overflow-[xy] transform-origin-[xyz]");
 
 /** These names change nothing in a still picture, or only together with a name that is reported. */
 const WITHOUT_EFFECT = oneOf(`
