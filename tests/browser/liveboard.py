@@ -124,6 +124,15 @@ def add_note(page: Page, text: str, x: int = 600, y: int = 300) -> None:
     expect(page.locator(BOARD)).to_have_attribute("data-tool", "select")
 
 
+def add_frame(page: Page) -> None:
+    """Draw a frame from (300, 150) to (900, 450)."""
+    page.keyboard.press("r")
+    draw(page, (300, 150), (900, 450))
+    page.get_by_role("button", name="Arrange").click()
+    page.get_by_role("button", name="Toggle frame").click()
+    expect(page.locator("#page-bar")).to_be_visible()
+
+
 def make_room(host_url: str, **wish: object) -> Any:
     return httpx.post(f"{host_url}/api/liveboard/rooms", json=wish).raise_for_status().json()
 

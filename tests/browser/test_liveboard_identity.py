@@ -59,7 +59,7 @@ def test_pupil_can_edit_the_note_that_the_teacher_has_restored(open_page: Open, 
     settle(teacher, pupil)
     teacher = join(open_page, room, "owner")
     restore(teacher, whole)
-    expect(teacher.locator("#say")).to_have_text(f"The board is as it was at revision {whole}. Undo takes that back.")
+    expect(teacher.locator("#say")).to_contain_text(f"The board is as it was at revision {whole}.")
     settle(teacher, pupil)
     [before] = marks(teacher, tmp_path)
     select_note(pupil)

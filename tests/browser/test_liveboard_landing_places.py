@@ -2,12 +2,14 @@
 
 import io
 
+import httpx
 import pytest
 from PIL import Image
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Open
-from tests.browser.liveboard import add_note, choose, draw, enter, make_room, marks, picture, settle
+from tests.browser.liveboard import add_frame, add_note, choose, draw, enter, make_room, marks, picture, settle
+from tests.browser.liveboard_text import cut, heal, prepare_faults
 
 pytestmark = pytest.mark.browser
 
@@ -107,11 +109,7 @@ def test_restore_names_absent_people_by_their_notes_and_counts_a_deletion_as_wor
 
 def test_undo_after_a_restore_of_some_notes_puts_the_others_on_their_moved_frame(join, tmp_path) -> None:
     ann, bob = join("Ann"), join("Bob")
-    ann.keyboard.press("r")
-    draw(ann, (300, 150), (900, 450))
-    ann.get_by_role("button", name="Arrange").click()
-    ann.get_by_role("button", name="Toggle frame").click()
-    expect(ann.locator("#page-bar")).to_be_visible()
+    add_frame(ann)
     add_note(ann, "tea", 450)
     with_tea = settle(ann, bob)
     add_note(ann, "cake", 750)
@@ -132,6 +130,30 @@ def test_undo_after_a_restore_of_some_notes_puts_the_others_on_their_moved_frame
     expect(bob.locator("#news")).to_contain_text("move")
     frame, tea, cake = marks(bob, tmp_path)
     assert frame["y0"] < tea["y"] == cake["y"]
+
+
+def test_put_back_finds_the_frame_that_has_moved_since_the_loss(open_page: Open, host_url: str, tmp_path) -> None:
+    room = make_room(host_url)
+    page = enter(open_page, room["edit_url"].partition("/liveboard/")[2])
+    add_frame(page)
+    add_note(page, "tea", 450)
+    before = marks(page, tmp_path)
+    page.locator("#above").press("Delete")
+    settle(page)
+    prepare_faults(page)
+    cut(page)
+    page.locator("#undo").click()
+    owner = {"x-liveboard-key": room["owner_key"]}
+    httpx.delete(f"{host_url}/api/liveboard/rooms/{room['room']}/history", headers=owner).raise_for_status()
+    heal(page)
+    expect(page.locator("#unapplied")).to_contain_text("too late")
+    draw(page, (600, 150), (900, 170))
+
+    page.get_by_role("button", name="Put back").click()
+
+    frame, note = marks(page, tmp_path)
+    assert frame["x0"] > before[0]["x0"]
+    assert note["x"] - frame["x0"] == before[1]["x"] - before[0]["x0"]
 
 
 def test_overlapping_notes_of_one_colour_have_an_edge_between_them(join) -> None:

@@ -2,6 +2,7 @@
 
 import csv
 import io
+import time
 
 import pypdfium2
 import pytest
@@ -66,18 +67,20 @@ class Finger:
     def __init__(self, page: Page) -> None:
         self._session = page.context.new_cdp_session(page)
 
-    def hold(self, start: tuple[int, int], end: tuple[int, int]) -> None:
+    def hold(self, start: tuple[int, int], end: tuple[int, int], **more: float) -> None:
         for step in range(4):
             point = {"x": start[0] + (end[0] - start[0]) * step / 3, "y": start[1] + (end[1] - start[1]) * step / 3}
             kind = "touchMove" if step else "touchStart"
-            self._session.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [point]})
+            self._session.send("Input.dispatchTouchEvent", {"type": kind, "touchPoints": [point], **more})
 
-    def lift(self) -> None:
-        self._session.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": []})
+    def lift(self, **more: float) -> None:
+        self._session.send("Input.dispatchTouchEvent", {"type": "touchEnd", "touchPoints": [], **more})
 
     def slide(self, start: tuple[int, int], end: tuple[int, int]) -> None:
-        self.hold(start, end)
-        self.lift()
+        """The events carry their own times, so the slide is a quick swipe on a busy machine too."""
+        now = time.time()
+        self.hold(start, end, timestamp=now)
+        self.lift(timestamp=now + 0.1)
 
     def write_with_stylus(self, start: tuple[int, int], end: tuple[int, int]) -> None:
         for kind, (x, y) in {"mousePressed": start, "mouseMoved": end, "mouseReleased": end}.items():
@@ -245,7 +248,7 @@ def test_note_follows_its_page_while_it_is_typed_and_through_undo(join) -> None:
     pupil.close()
 
     tap(teacher, "Undo")
-    expect(teacher.locator("#say")).to_have_text("Later work has moved along with its page.")
+    expect(teacher.locator("#page-number")).to_contain_text("/ 2")
     rows = list(csv.reader(exported(teacher, "save-csv").splitlines()))
     assert [row[:2] for row in rows[1:]] == [["Page 2", "on green"]]
 

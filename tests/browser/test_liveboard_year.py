@@ -26,7 +26,7 @@ from playwright.sync_api import Browser, Page, expect
 from host.testing import host_process, started_host
 from host.testing_servers import fresh_database
 from tests.browser.conftest import FRUGAL
-from tests.browser.liveboard import BOARD, POLL_MS, POLLS_MAX, add_note, choose, draw, drop_images, make_room
+from tests.browser.liveboard import BOARD, POLL_MS, POLLS_MAX, add_frame, add_note, choose, draw, drop_images, make_room
 from tests.browser.liveboard_files import drop, exported
 
 WEEKS, NOTES = int(os.environ.get("WEEKS", "5")), int(os.environ.get("NOTES", "100"))
@@ -240,3 +240,27 @@ def test_last_week_is_like_the_first(team: Team) -> None:
     restore(late, revisions[2])
     expect(late.locator("#say")).to_contain_text("Nothing was restored")
     assert team.errors == []
+
+
+def test_note_that_the_page_has_forgotten_returns_to_its_moved_frame(team: Team) -> None:
+    page, other = team.join("edit"), team.join("edit")
+    for each in (page, other):
+        each.set_viewport_size({"width": 1280, "height": 800})
+    add_frame(page)
+    add_note(page, "tea", 450)
+    before = json.loads(exported(page, "save-json"))["marks"]
+    page.locator("#above").press("Delete")
+    team.agree(page, other)
+    other.keyboard.press("Control+a")
+    other.locator("#above").press("Shift+ArrowDown")
+    team.agree(other, page)
+    team.pass_a_week(page)
+    page.reload()
+    expect(page.locator("#page-bar")).to_be_visible()
+    revision = team.agree(page)
+
+    page.locator("#above").press("Control+z")
+
+    expect(other.locator(BOARD)).to_have_attribute("data-rev", str(revision + 2))
+    frame, note = json.loads(exported(other, "save-json"))["marks"]
+    assert (frame["y0"], note["y"]) == (before[0]["y0"] + 80, before[1]["y"] + 80)

@@ -161,6 +161,8 @@ test("all pages of a PDF rotate in their places, in one step", () => {
     assert.deepEqual(boxes, Array(3).fill([0, units(width)]));
     assert.equal(cornerOf(teacher, inMargin).x, units(width + 73));
     assert.equal(pageKeyOf(teacher, inMargin), keys[0]);
+    const titleRoom = pagesOf(teacher.scene)[1].box.y0 - teacher.scene.boxOf(keys[1]).y0;
+    assert.ok(titleRoom < units(64), "the title lies on the page above");
   }
   teacher.turn(true);
   assert.ok(pagesOf(teacher.scene).every(({ box }) => box.x1 === units(1169)));

@@ -56,7 +56,7 @@ export class TextField extends EventTarget {
     const body = emptyText(this.#editor, form, point);
     const [left, top] = view.toCanvas(body.x, body.y);
     const { element } = this;
-    // Until `TextEditor` lays the field out, the canvas shows the letters.
+    // This place and size serve until `TextEditor` lays the field out.
     element.style.cssText = `left:${left}px;top:${top}px;font-size:${body.size * view.scale}px`;
     element.dataset.early = form;
     element.hidden = false;

@@ -5,7 +5,7 @@ import { toBase64 } from "../client/board_file.js";
 import { linkOf } from "../client/links.js";
 import { alphaOf, edgeOf, hexOf } from "../render/colours.js";
 import { layoutOf, LINE_HEIGHT } from "../geometry/text_layout.js";
-import { boxOf, middleOf, rotationOf } from "../geometry/boxes.js";
+import { middleOf, rotationOf, upright } from "../geometry/boxes.js";
 import { authorOf, labelOf } from "../geometry/labels.js";
 import { dashOf, NOTE_EDGE, trace } from "../render/painter.js";
 import { escaped, escapedJson } from "./svg/xml.js";
@@ -65,7 +65,7 @@ function turnedElement(shown, measure, files) {
   const element = elementOf(shown, measure, files);
   const label = inner ? turnedElement(inner, measure, files) : "";
   const turn = rotationOf(shown);
-  return turn ? `<g transform="rotate(${short((turn * 180) / Math.PI)} ${middleOf(boxOf(shown, measure)).map(short).join(" ")})">${element}</g>${label}` : element + label;
+  return turn ? `<g transform="rotate(${short((turn * 180) / Math.PI)} ${middleOf(upright(shown, measure)).map(short).join(" ")})">${element}</g>${label}` : element + label;
 }
 
 /** @param {Shown} shown @param {import("../geometry/text_layout.js").Measure} measure @param {Map<string, Uint8Array>} files */

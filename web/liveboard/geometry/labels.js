@@ -39,9 +39,13 @@ export function labelOf(shown, measure, text = shown.features?.words ?? "") {
   const turn = features?.values.turn ?? 0;
   const offset = (valign === "top" ? -1 : valign === "bottom" ? 1 : 0) * Math.max((y1 - y0 - height) / 2 - MARGIN, 0);
   const angle = (turn * Math.PI) / 18_000;
-  const x = isFrame ? x0 : (x0 + x1 - room) / 2 - offset * Math.sin(angle);
-  const y = isFrame ? y0 - size * LINE_HEIGHT : (y0 + y1 - height) / 2 + offset * Math.cos(angle);
-  return { ...shown, operation: { ...words, x, y }, color, size, opacity: 100, fill: isLine ? Math.min(natural(labelPaper) || PAPER, PAPER) : null, removed: [], features: features && turn ? { ...features, words: "", values: { turn } } : null };
+  // A frame's title stays upright above the rotated frame.
+  const [cos, sin] = [Math.abs(Math.cos(angle)), Math.abs(Math.sin(angle))];
+  const left = (x0 + x1 - (x1 - x0) * cos - (y1 - y0) * sin) / 2;
+  const top = (y0 + y1 - (x1 - x0) * sin - (y1 - y0) * cos) / 2;
+  const x = isFrame ? left : (x0 + x1 - room) / 2 - offset * Math.sin(angle);
+  const y = isFrame ? top - size * LINE_HEIGHT : (y0 + y1 - height) / 2 + offset * Math.cos(angle);
+  return { ...shown, operation: { ...words, x, y }, color, size, opacity: 100, fill: isLine ? Math.min(natural(labelPaper) || PAPER, PAPER) : null, removed: [], features: features && turn && !isFrame ? { ...features, words: "", values: { turn } } : null };
 }
 
 /** The name in the lower margin of a note. @param {Shown} shown */

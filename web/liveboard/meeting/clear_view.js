@@ -40,5 +40,10 @@ function contentInSight({ view: { sight }, stage: { scene } }) {
     const [x, y] = middleOf(box);
     return holds(sight, { x0: x, y0: y, x1: x, y1: y }) && box.x1 - box.x0 < sight.x1 - sight.x0;
   };
-  return united(boxes.filter(isInSight));
+  const content = united(boxes.filter(isInSight));
+  if (!content) return null;
+  // The frames around the objects have their titles at the left.
+  const frames = scene.in(content).filter((shown) => shown.features?.values.frame);
+  const lefts = frames.map(({ operation }) => scene.boxOf(keyOf(operation))?.x0 ?? Infinity);
+  return { ...content, x0: Math.min(content.x0, ...lefts.filter((left) => left >= sight.x0)) };
 }
