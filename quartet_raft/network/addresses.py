@@ -20,6 +20,8 @@ from quartet_raft.network.transport import TcpTransport
 POLL_S: Final = 0.1
 SEARCH_PAUSE_S: Final = 1.0
 """The pause between two searches for the group, while a member or the leader is missing."""
+ANSWER_S: Final = 3.0
+"""How long a search waits for an answer. Nothing waits for the search, so it leaves time for a slow link."""
 
 
 class Addresses:
@@ -74,14 +76,14 @@ class Addresses:
         missing = set(numbers_in(self._node.configuration)).difference(self._connected(), [self._options.id])
         if self._node.leader and not missing:
             return Survey(self._options)
-        survey = await find_group(self._options, self._directory)
+        survey = await find_group(self._options, self._directory, ANSWER_S)
         self.learn(survey.answers_of(self._directory.own_group))
         return survey
 
     def _choose_detours(self) -> None:
         survey = self._survey
         self.detours.clear()
-        if survey.answers_of(self._directory.own_group):
+        if self._connected() or survey.answers_of(self._directory.own_group):
             return
         for contact in contacts_of(self._options.peers):
             silence = survey.silences.get(contact)

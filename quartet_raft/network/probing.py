@@ -165,9 +165,9 @@ def learn_addresses(directory: Directory, tellers: Iterable[Greeting | Welcome],
     return has_changed
 
 
-async def find_group(options: NodeOptions, directory: Directory) -> Survey:
+async def find_group(options: NodeOptions, directory: Directory, within_s: float = GLANCE_S) -> Survey:
     """Look for the members of a node's group: at the stored addresses, at those in `--peers`, and where they say."""
-    survey = Survey(options)
+    survey = Survey(options, within_s)
     await survey.ask(others(options, contacts_in(directory) + contacts_of(options.peers)))
     await survey.follow(directory.own_group)
     return survey
