@@ -8,14 +8,14 @@ from typing import Final
 import httpx
 
 from tests.plugins.raft.process.years.machine import Machine
+from tests.waiting import PATIENCE_S
 
-SETTLE_S: Final = 45.0
 POLL_S: Final = 0.2
 
 
 def settled(check: Callable[[], str]) -> str:
     """Repeat a check until it has no complaint. Returns the last complaint if that takes too long."""
-    deadline_s = time.monotonic() + SETTLE_S
+    deadline_s = time.monotonic() + PATIENCE_S
     while (complaint := check()) and time.monotonic() < deadline_s:
         time.sleep(POLL_S)
     return complaint
