@@ -238,7 +238,8 @@ class WatchStream:
     def _take(self, watch: _Watch) -> _Taken | None:
         """The next changes of a watch that is awake. None means that it now waits for a search, which wakes it."""
         if watch.search is not None:
-            taken, watch.search = watch.search.found, None
+            taken = watch.search.found
+            watch.search = None
             return taken
         if not watch.is_too_late and watch.next_revision >= self._store.history.held_from:
             watcher = self._watcher_of(watch, watch.next_revision)
