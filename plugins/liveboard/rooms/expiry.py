@@ -62,7 +62,8 @@ class Expiry:
 
     async def expire(self) -> None:
         """Delete the boards whose time is over. Raises `ServiceError`."""
-        settings, store = self._rooms.settings, self._rooms.store
+        settings = self._rooms.settings
+        store = self._rooms.store
         only_disposable = settings.room_ttl is None
         expired = await store.expire(settings.disposable_ttl_s, list(self._rooms.open), only_disposable=only_disposable)
         if expired:

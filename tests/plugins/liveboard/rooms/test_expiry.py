@@ -16,7 +16,6 @@ from tests.plugins.liveboard.open_rooms import open_host, service_of
 from tests.waiting import eventually
 
 DAY_S = 86_400
-QUICK = {"room_idle": "10ms", "poll_interval": "20ms"}
 
 
 async def draw_on(host, room: str, key: str = "") -> None:
@@ -33,7 +32,10 @@ async def drawn_board(host) -> dict[str, str]:
 
 async def leave_unused(host, postgres_url: str, days: int) -> None:
     """Act as if the host had served for so long since anybody last opened a board."""
-    await eventually(lambda: not service_of(host).rooms.open)
+    open_rooms = service_of(host).rooms.open
+    for room in list(open_rooms.values()):
+        room.close(f.ByeReason.RESTART, "the board is idle", retry_ms=100)
+    await eventually(lambda: not open_rooms)
     sql(postgres_url, f"UPDATE liveboard.rooms SET used_at = now() - interval '{days} days', idle_since = NULL")
 
 
@@ -58,7 +60,7 @@ def rooms_in(postgres_url: str) -> set[str]:
 
 @pytest.mark.parametrize("demo", [True, False])
 async def test_by_default_only_empty_boards_and_demo_boards_expire(postgres_url, redis_url, tmp_path, demo) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, demo=demo, **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path, demo=demo) as host:
         drawn, empty, kept = await drawn_board(host), await make(host), await make(host)
         await ask(host, "PUT", kept["room"], kept["owner_key"], "/kept")
         for room in ("typed", "tried"):
@@ -78,7 +80,7 @@ async def test_by_default_only_empty_boards_and_demo_boards_expire(postgres_url,
 
 
 async def test_with_room_ttl_a_board_expires_unless_it_is_kept_or_open(postgres_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d", **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d") as host:
         unused, kept, opened = [await drawn_board(host) for _ in range(3)]
         answer = await ask(host, "PUT", kept["room"], kept["owner_key"], "/kept")
         assert answer.json() == {"kept": True, "expires_at": None, "boards_expire": True}
@@ -94,7 +96,7 @@ async def test_with_room_ttl_a_board_expires_unless_it_is_kept_or_open(postgres_
 
 
 async def test_expired_address_says_that_its_board_is_gone(postgres_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d", demo=False, **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d", demo=False) as host:
         made = await drawn_board(host)
         for room in ("typed", "lobby"):
             await draw_on(host, room)
@@ -116,7 +118,7 @@ async def test_expired_address_says_that_its_board_is_gone(postgres_url, redis_u
 
 
 async def test_a_stop_does_not_count_and_the_time_before_it_does(postgres_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d", **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d") as host:
         made = await drawn_board(host)
         await leave_unused(host, postgres_url, days=7)
     backdate(postgres_url, days=60)
@@ -128,7 +130,7 @@ async def test_a_stop_does_not_count_and_the_time_before_it_does(postgres_url, r
 
 
 async def test_workers_that_lost_the_database_give_that_time_back_once(postgres_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d", **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d") as host:
         made = await drawn_board(host)
         await leave_unused(host, postgres_url, days=7)
         backdate(postgres_url, days=4)
@@ -142,14 +144,15 @@ async def test_workers_that_lost_the_database_give_that_time_back_once(postgres_
 
 @pytest.mark.slow
 async def test_host_deletes_an_expired_board_by_itself(postgres_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="2s", **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path) as host:
         await drawn_board(host)
+    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="2s"):
         await eventually(lambda: not rooms_in(postgres_url))
 
 
 @pytest.mark.slow
 async def test_restored_board_gets_its_whole_time_again(postgres_url, postgres_server_url, redis_url, tmp_path) -> None:
-    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d", **QUICK) as host:
+    async with open_host(postgres_url, redis_url, tmp_path, room_ttl="10d") as host:
         made = await drawn_board(host)
         await leave_unused(host, postgres_url, days=11)
     async with (
