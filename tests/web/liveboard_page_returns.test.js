@@ -58,7 +58,9 @@ for (const layout of ["a PDF with pages of different sizes", "a grid"]) {
         const frame = pick(roll, addShuffled(teacher, TIDY[layout](roll), roll));
         const editPages = () => {
           pupil.save(teacher);
-          const key = pick(roll, orderOn(teacher).slice(0, -1));
+          const order = orderOn(teacher);
+          const neighbours = [order.indexOf(frame) - 1, order.indexOf(frame)].map((at) => order.slice(0, -1)[at]);
+          const key = pick(roll, neighbours.filter(Boolean));
           if (roll() < 0.6) movePage(teacher.editor, key, 1);
           else insertPage(teacher.editor, key);
           if (roll() < 0.2 && teacher.undoHistory.nextUndo.isPageEdit) teacher.turn(true);
