@@ -139,8 +139,7 @@ for (const [layout, pagesFor] of Object.entries(TIDY)) {
         rotate(desk, pick(roll, frames));
         const pages = pagesOf(desk.scene);
         assert.ok(!pages.some((page) => coveredBy(page, pages)), `seed ${seed}`);
-        // Whether frames of very different heights count as one row depends on those heights.
-        if (!layout.startsWith("a row of frames of different")) assert.deepEqual(orderOn(desk), frames, `seed ${seed}`);
+        assert.deepEqual(orderOn(desk), frames, `seed ${seed}`);
         assert.deepEqual(
           texts.map((key) => pageKeyOf(desk, key)),
           homes,

@@ -102,7 +102,7 @@ export function rotatePage(editor, key) {
   const pivot = [old.x0 + (height - drop) / 2, old.y0 + (height + drop) / 2];
   const turning = rotating(editor, contents, pivot, QUARTER_TURN);
   const beside = editor.placing(marginMoves(editor, margin, old, page.box));
-  doPageEdit(editor, [...turning, ...beside, ...placing(editor, layout, plan)]);
+  doPageEdit(editor, [...placing(editor, layout, plan), ...turning, ...beside]);
   if (plan.size) editor.say("The following pages have moved on to make room.");
 }
 

@@ -46,7 +46,8 @@ export function formerPagesOf(operations, objects, measure) {
     for (const key of leaving) {
       const home = homes?.get(key)?.page;
       const isPage = home?.key === key || home?.picture === scene.get(key);
-      const followed = !isPage && picture.get(key) && pageThatLeft(key, scene, stays.get(key) ?? []);
+      const moved = picture.get(key);
+      const followed = !isPage && moved && pageThatLeft(moved, scene, stays.get(key) ?? []);
       const page = followed || home;
       stays.delete(key);
       if (!page) continue;
@@ -70,14 +71,19 @@ export function formerPagesOf(operations, objects, measure) {
 const isPartOfPage = (shown) => shown?.features?.values.frame || shown?.operation.kind === "image";
 
 /**
- * The page that an object came to, if that page has moved or gone since. The object is then only following it, and the
- * page that lies beneath the object for the moment is not its own.
- * @param {string} key of the object @param {Scene} scene @param {Page[]} pagesThen
+ * The page that an object came to, if the object now moves in order to follow that page, or because that page is gone.
+ * The page that lies beneath the object for the moment is then not its own.
+ * @param {Shown} moved the object after its move @param {Scene} scene before that move @param {Page[]} pagesThen
  */
-function pageThatLeft(key, scene, pagesThen) {
+function pageThatLeft(moved, scene, pagesThen) {
+  const key = keyOf(moved.operation);
   const page = pageAt(/** @type {import("./boxes.js").Box} */ (scene.boxOf(key)), pagesThen);
   const frame = page && scene.get(page.key);
-  return page && (!frame || placeOf(frame) !== placeOf(page.frame)) ? page : undefined;
+  if (!page || !frame) return page;
+  const before = /** @type {Shown} */ (scene.get(key));
+  const dx = frame.dx - page.frame.dx;
+  const dy = frame.dy - page.frame.dy;
+  return (dx || dy) && moved.dx === before.dx + dx && moved.dy === before.dy + dy ? page : undefined;
 }
 
 /** The operations on some objects, on frames and on the pictures of pages, in the board's order. @param {Operation[]} operations @param {Set<string>} objects keys */

@@ -19,7 +19,9 @@ export const HTML_PROPERTIES = words(`
   margin-top margin-right margin-bottom margin-left padding-top padding-right padding-bottom padding-left`);
 
 /** The copy reads these attributes itself. Browsers list a copied shorthand under the names of its parts. */
-const READ_ELSEWHERE = oneOf("css href content systemLanguage white-space-.* text-wrap.* overflow-[xy] transform-origin-[xyz]");
+const READ_ELSEWHERE = oneOf(
+  "css href content systemLanguage white-space-.* text-wrap.* overflow-[xy] transform-origin-[xyz]",
+);
 
 /** These names change nothing in a still picture, or only together with a name that is reported. */
 const WITHOUT_EFFECT = oneOf(`
