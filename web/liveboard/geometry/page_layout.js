@@ -2,7 +2,7 @@
 // so a plan that is returned gives exactly the wanted order.
 
 import { keyOf, UNITS_PER_PIXEL } from "../core/operations.js";
-import { holds, middleOf } from "./boxes.js";
+import { holds, middleOf, united } from "./boxes.js";
 import { moved } from "./extents.js";
 import { overlap, pagesOf, withParents } from "./page_order.js";
 import { ACROSS, areInLine, DOWN } from "./reading_order.js";
@@ -71,7 +71,11 @@ export function planInsertion(layout, fresh, before) {
 export function planGrowth(layout, page, old) {
   const axis = lengthOf(page.box, DOWN) > lengthOf(old, DOWN) ? DOWN : ACROSS;
   const others = siblingsOf(layout.pages, page).filter((other) => other !== page);
-  const covered = others.filter((other) => overlap(page.box, other.box) && !overlap(old, other.box));
+  // A frame that reached down beside the next row would join that row.
+  const row = axis === DOWN && !page.document ? others.filter((other) => areInLine(old, other.box, DOWN)) : [];
+  const { x0, x1 } = /** @type {Box} */ (united([page.box, ...row.map((other) => other.box)]));
+  const isReached = (/** @type {Box} */ box) => overlap(box.y0 >= old.y1 ? { ...page.box, x0, x1 } : page.box, box);
+  const covered = others.filter((other) => isReached(other.box) && !overlap(old, other.box));
   const [next] = covered.toSorted((one, other) => one.box[axis.start] - other.box[axis.start]);
   if (!next) return new Map();
   if (axis === DOWN && page.document?.includes(next)) return placedAfter(layout, next, page, axis);
