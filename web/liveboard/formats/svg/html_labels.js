@@ -2,12 +2,14 @@
 
 /** @typedef {{x: number, y: number, width: number, height: number}} Box */
 /** A line as it shows. `joint` is what stands before it in the text: a line break, a space or nothing. `owner` has the style of its first letter.
- * @typedef {{text: string, joint: string, box: DOMRect, owner: Element}} Line */
+ * A line that `isApart` is the rest of the one before it, in another colour on another background.
+ * @typedef {{text: string, joint: string, box: DOMRect, owner: Element, isApart: boolean}} Line */
 /** Lines with one look, which become one text. `wraps` is set if the browser has broken a line.
  * @typedef {{text: string, shown: string, box: Box, owner: Element, align: string, wraps: boolean}} Label */
 
 /** A word, with a break after a hyphen, or one letter of a script that has no spaces. */
 const PIECES = /[\u2e80-\ud7a3\uf900-\uffef]|[^ \t\n\u2e80-\ud7a3\uf900-\uffef-]+-*|-+|[ \t\n]+/g;
+const UNPAINTED = "rgba(0, 0, 0, 0)";
 const ALIGNMENTS = new Map(Object.entries({ center: "center", right: "right", end: "right" }));
 
 /**
@@ -34,6 +36,8 @@ class LineReader {
   #range = document.createRange();
   /** What has come since the last word. */
   #gap = "";
+  /** The bullet or number of a list's item, until the item's first word has come. */
+  #marker = "";
   #lose;
 
   /** @param {(what: string) => void} lose */
@@ -52,13 +56,17 @@ class LineReader {
 
   /** @param {Element} element */
   #readElement(element) {
-    const { display, visibility, opacity } = getComputedStyle(element);
+    const { display, visibility, opacity, listStyleType } = getComputedStyle(element);
     if (display === "none" || visibility !== "visible" || Number(opacity) === 0) {
       if (element.textContent?.trim()) this.#lose("hidden text");
       return;
     }
     const isBlock = element.localName === "br" || !display.startsWith("inline");
     if (isBlock) this.#gap = "\n";
+    if (display === "list-item") {
+      const number = [...(element.parentElement?.children ?? [])].indexOf(element) + 1;
+      this.#marker = listStyleType === "decimal" ? `${number}. ` : "• ";
+    }
     this.read(element);
     if (isBlock) this.#gap = "\n";
   }
@@ -82,13 +90,31 @@ class LineReader {
     const line = this.#lines.at(-1);
     const gap = this.#gap;
     this.#gap = "";
-    if (line && gap !== "\n" && box.top < line.box.bottom - box.height / 2) {
+    const isBeside = line !== undefined && gap !== "\n" && box.top < line.box.bottom - box.height / 2;
+    if (isBeside && !standsOut(owner, line.owner)) {
       line.text += gap + word;
       line.box = united([line.box, box]);
-    } else {
-      this.#lines.push({ text: word, joint: gap, box, owner });
+      return;
     }
+    // The browser gives no box for a marker. It stands before the item, about a letter's height away.
+    const indent = this.#marker ? box.height : 0;
+    const whole = new DOMRect(box.x - indent, box.y, box.width + indent, box.height);
+    this.#lines.push({ text: this.#marker + word, joint: gap, box: whole, owner, isApart: isBeside });
+    this.#marker = "";
   }
+}
+
+/** Whether words would be hard to read in the colour of their neighbours. @param {Element} owner @param {Element} neighbour */
+function standsOut(owner, neighbour) {
+  const hasOwnColour = getComputedStyle(owner).color !== getComputedStyle(neighbour).color;
+  return hasOwnColour && paperBehind(owner) !== paperBehind(neighbour);
+}
+
+/** @param {Element | null} element @returns {string} */
+function paperBehind(element) {
+  if (!(element instanceof HTMLElement)) return UNPAINTED;
+  const { backgroundColor } = getComputedStyle(element);
+  return backgroundColor === UNPAINTED ? paperBehind(element.parentElement) : backgroundColor;
 }
 
 /** A text on the board has one size, one colour and even lines. @param {Line[]} lines */
@@ -98,7 +124,7 @@ function runsOf(lines) {
   for (const line of lines) {
     const run = runs.at(-1);
     const above = run?.at(-1);
-    if (run && above && (line.joint !== "\n" || continues(above, line))) run.push(line);
+    if (run && above && continues(above, line)) run.push(line);
     else runs.push([line]);
   }
   return runs;
@@ -106,6 +132,8 @@ function runsOf(lines) {
 
 /** @param {Line} above @param {Line} line */
 function continues(above, line) {
+  if (above.isApart || line.isApart) return false;
+  if (line.joint !== "\n") return true;
   const space = line.box.top - above.box.bottom;
   return Math.abs(space) < line.box.height / 2 && lookOf(above.owner) === lookOf(line.owner);
 }
@@ -145,7 +173,7 @@ function blockAround(element) {
 function papersIn(parent, beneath = "") {
   return [...parent.children].flatMap((child) => {
     const { backgroundColor, visibility } = getComputedStyle(child);
-    const isPainted = visibility === "visible" && !["rgba(0, 0, 0, 0)", beneath].includes(backgroundColor);
+    const isPainted = visibility === "visible" && ![UNPAINTED, beneath].includes(backgroundColor);
     const boxes = isPainted ? [...child.getClientRects()].filter(({ width, height }) => width && height) : [];
     const papers = boxes.map((box) => ({ box, color: backgroundColor }));
     return [...papers, ...papersIn(child, boxes.length ? backgroundColor : beneath)];

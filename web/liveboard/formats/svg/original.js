@@ -21,7 +21,9 @@ export async function paintOriginal({ text, width, height }, scale, paper) {
   image.src = `data:image/svg+xml;base64,${toBase64(new TextEncoder().encode(asImage(text)))}`;
   await image.decode();
   const canvas = new OffscreenCanvas(Math.ceil(width * scale), Math.ceil(height * scale));
-  const context = /** @type {OffscreenCanvasRenderingContext2D} */ (canvas.getContext("2d"));
+  const context = /** @type {OffscreenCanvasRenderingContext2D} */ (
+    canvas.getContext("2d", { willReadFrequently: true })
+  );
   if (paper !== undefined) {
     context.fillStyle = hexOf(paper);
     context.fillRect(0, 0, canvas.width, canvas.height);

@@ -115,7 +115,8 @@ function elementsOf(node, inherited, context) {
     return lines.filter(({ text }) => text.trim()).map(({ text, box, owner }) => {
       const own = getComputedStyle(owner);
       const strokeColor = paintOf(inkOf(own), 1, context).color;
-      const shown = own.whiteSpace.startsWith("pre") ? text : text.replace(/[ \t\n]+/g, " ").replace(/^ | $/g, "");
+      // Figma ends a line with a line break, which shows as nothing.
+      const shown = own.whiteSpace.startsWith("pre") ? text.replace(/\n+$/, "") : text.replace(/[ \t\n]+/g, " ").replace(/^ | $/g, "");
       return { ...base, ...boxOf(box), type: "text", text: shown, textAlign: "center", link: links[0], strokeColor, fontSize: Number.parseFloat(own.fontSize) * scale };
     });
   }

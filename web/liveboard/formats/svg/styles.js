@@ -7,11 +7,10 @@ import { HTML_PROPERTIES, isLocal, PROPERTIES, Uncopied } from "./vocabulary.js"
 const SIZES = ["width", "height"];
 const UNREAD_RULES = "conditional and imported styles";
 
-/** Finds `light-dark(a, b)`. The board is light, and draw.io's dark colours are variables, which are not copied. */
-const LIGHT_DARK = /light-dark\(((?:[^(),]|\([^()]*\))*),(?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)/g;
-
-/** @param {string} css */
-const inLight = (css) => css.replace(LIGHT_DARK, "$1");
+/** An argument of a CSS function, with brackets up to two levels deep. */
+const ARGUMENT = String.raw`(?:[^(),]|\((?:[^()]|\([^()]*\))*\))*`;
+const LIGHT_DARK = new RegExp(String.raw`light-dark\((${ARGUMENT}),${ARGUMENT}\)`, "g");
+const VARIABLE = new RegExp(String.raw`var\(\s*(--[\w-]+)\s*,(${ARGUMENT})\)`, "g");
 
 /** @param {CSSStyleDeclaration} style @param {string[]} [names] */
 function declarations(style, names = PROPERTIES) {
@@ -40,6 +39,8 @@ export class Styles {
   #source;
   #lose;
   #uncopied;
+  /** The variables that the file defines. */
+  #variables;
   #rules;
   #scratch = svg("g").style;
   /** @type {Set<Element>} */
@@ -51,8 +52,10 @@ export class Styles {
     this.#lose = lose;
     this.#uncopied = new Uncopied(lose);
     const text = [...source.querySelectorAll("css")].map(({ textContent }) => textContent).join("\n");
+    const inline = [...source.querySelectorAll("[css]")].map((element) => element.getAttribute("css"));
+    this.#variables = new Set([text, ...inline].join(";").match(/(?<![\w-])--[\w-]+(?=\s*:)/g));
     const sheet = new CSSStyleSheet();
-    sheet.replaceSync(inLight(text));
+    sheet.replaceSync(this.#resolved(text));
     const rules = [...sheet.cssRules];
     this.#rules = rules.filter((rule) => rule instanceof CSSStyleRule);
     const hasInnerRules = rules.some((rule) => !(rule instanceof CSSKeyframesRule) && Object(rule).cssRules?.length);
@@ -98,9 +101,15 @@ export class Styles {
       this.#lose("style rules with special selectors");
   }
 
+  /** Takes the light colours, because the board is light, and the default of each variable that the file does not define. @param {string} css */
+  #resolved(css) {
+    const light = css.replace(LIGHT_DARK, "$1");
+    return light.replace(VARIABLE, (whole, name, fallback) => (this.#variables.has(name) ? whole : fallback));
+  }
+
   /** @param {Element} element */
   #inlineOf(element) {
-    this.#scratch.cssText = inLight(element.getAttribute("css") ?? "");
+    this.#scratch.cssText = this.#resolved(element.getAttribute("css") ?? "");
     return this.#scratch;
   }
 }

@@ -29,7 +29,7 @@ const WITHOUT_EFFECT = oneOf(`
   content(Script|Style)Type aria-.* data-.* no-.* -.* cursor pointer-events user-select .*-rendering color-.*
   enable-background isolation stop-.* flood-.* lighting-color clip-rule mask-.* text-decoration-(color|style|thickness)
   background.* (margin|padding|border|outline|transition|min|max)(-.*)? position top left z-index box-sizing
-  text-align line-height stroke-miterlimit`);
+  text-align line-height stroke-miterlimit host agent modified etag`);
 
 /** With such a value, a property does what it does when it is absent. */
 const NEUTRAL = oneOf("normal none auto initial inherit unset 0(px|em|%)? baseline lr lr-tb horizontal-tb mixed");
