@@ -13,6 +13,7 @@ from selenium.webdriver.common.by import By
 
 from tests.browser.liveboard import add_note, enter, marks, picture
 from tests.browser.liveboard_files import saved
+from tests.browser.svg_files import CLIPPED, LONG, WARNING, label, svg_of
 from tests.plugins.liveboard.api.test_pdfs import worksheet
 from tests.waiting import wait_until
 
@@ -144,6 +145,24 @@ def test_pupil_draws_types_pastes_imports_and_exports_beside_chromium(tab, site_
     assert len(our_pages) >= 2
     for ours, theirs in zip(our_pages, pages_of(saved(peer, "save-pdf")), strict=True):
         assert_alike(ours, theirs)
+    assert tab.console() == []
+
+
+def test_an_svg_is_compared_with_the_engines_own_picture(tab, site_url, open_page, tmp_path):
+    room = f"engines-{secrets.token_hex(4)}"
+    peer = enter(open_page, room)
+    open_board(tab, site_url, room)
+    (tmp_path / "diagram.svg").write_text(svg_of(label(LONG, width=118, wraps=True)))
+    import_file(tab, tmp_path / "diagram.svg")
+    tab.wait_for_text("#say", "Imported")
+    assert tab.evaluate("document.getElementById('say').textContent") == "Imported 2 objects."
+    wait_for_marks(peer, tmp_path, lambda found: found and found[0].get("text") == LONG)
+
+    (tmp_path / "logo.svg").write_text(svg_of(CLIPPED))
+    import_file(tab, tmp_path / "logo.svg")
+    tab.wait_for_text("#import-report", WARNING)
+    tab.click("#import-report p button")
+    wait_for_marks(peer, tmp_path, lambda found: [mark["kind"] for mark in found] == ["text", "shape", "image"])
     assert tab.console() == []
 
 
