@@ -137,7 +137,8 @@ def test_retrospective_from_the_link_to_the_exported_notes(open_page: Open, host
         ("li", "Over the edge (Ann)"),
     ]
     assert "2 votes" in saved(ann, "svg", tmp_path).read_text()
-    ann.mouse.click(300, 330, button="right")
+    badge = ann.locator(".badge-vote").bounding_box()
+    ann.mouse.click(badge["x"] + 40, badge["y"] + 60, button="right")
     ann.get_by_role("menuitem", name="Copy as picture").click()
     expect(ann.locator("#say")).to_contain_text("Copied the selection")
     assert ann.evaluate(COPIED_PICTURE) == pytest.approx(560, abs=2)
