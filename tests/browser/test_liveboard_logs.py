@@ -80,7 +80,7 @@ def work_on_board(page):
         shared_link(page)
     settle(page)
     choose(page, "rooms")
-    expect(page.locator("#my-boards")).to_contain_text("expires")
+    expect(page.locator("#my-boards")).to_contain_text("does not expire")
     page.keyboard.press("Escape")
 
 
