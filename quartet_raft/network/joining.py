@@ -115,7 +115,8 @@ async def begin(
         probed()
     while True:
         if not answering.issuperset(found.answers):
-            answering, since = answering.union(found.answers), trio.current_time()
+            answering.update(found.answers)
+            since = trio.current_time()
         waited_s = trio.current_time() - since
         _note_members(members_seen, found)
         step = _hold_back(found, members_seen, waited_s) or _decide(found.node, found.answers, waited_s)
@@ -214,7 +215,8 @@ def _note_members(members_seen: set[Contact], found: _Round) -> None:
 
 def _hold_back(found: _Round, members_seen: set[Contact], waited_s: float) -> Wait | None:
     """Wait if there may be a group that does not answer now. Raises WireError for a refusal that lasts."""
-    node, survey = found.node, found.survey
+    node = found.node
+    survey = found.survey
     if _groups_for(node, survey):
         return None
     for contact in found.contacts:
