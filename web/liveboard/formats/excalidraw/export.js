@@ -6,7 +6,7 @@ import { boxOfPoints, pairsOf } from "../../geometry/shapes.js";
 import { bindingOf } from "./bindings.js";
 import { diamond, knotsOf, placed } from "./points.js";
 import { marksOf, toBase64 } from "../../client/board_file.js";
-import { alphaOf, edgeOf, hexOf } from "../../render/colours.js";
+import { alphaOf, hexOf } from "../../render/colours.js";
 import { endsInside } from "../../geometry/bindings.js";
 import { rotationOf, turned } from "../../geometry/boxes.js";
 import { withContents } from "../../geometry/groups.js";
@@ -168,8 +168,8 @@ function paperOf(shown, measure) {
   if (!fill) return [];
   const text = /** @type {Text} */ (operation);
   const { width, height } = layoutOf(text, size, measure);
-  const note = text.form === "note" && { strokeWidth: 1, roundness: { ...ROUND_CORNERS, value: NOTE_RADIUS }, customData: { liveboard: "note", author: authorOf(shown) } };
-  return [{ type: "rectangle", ...boxOf(text.x + dx, text.y + dy, width, height), strokeColor: note ? edgeOf(fill - 1) : "transparent", backgroundColor: hexOf(fill - 1), opacity, ...note }];
+  const note = text.form === "note" && { roundness: { ...ROUND_CORNERS, value: NOTE_RADIUS }, customData: { liveboard: "note", author: authorOf(shown) } };
+  return [{ type: "rectangle", ...boxOf(text.x + dx, text.y + dy, width, height), strokeColor: "transparent", backgroundColor: hexOf(fill - 1), opacity, ...note }];
 }
 
 /** @param {Shown} shown a text or a label @param {Measure} measure */
