@@ -22,6 +22,8 @@ SEARCH_PAUSE_S: Final = 1.0
 """The pause between two searches for the group, while a member or the leader is missing."""
 ANSWER_S: Final = 3.0
 """How long a search waits for an answer. Nothing waits for the search, so it leaves time for a slow link."""
+LEADERLESS_SEARCHES_MIN: Final = 3
+"""So many searches in a row must find no leader. A single one may have met an election."""
 
 
 class Addresses:
@@ -41,6 +43,7 @@ class Addresses:
         self._transport = transport
         self._changed = changed
         self._survey = Survey(options)
+        self._leaderless_searches = 0
         self.detours: dict[int, str] = {}
         """By number, an address of `--peers` to call while the group is nowhere found. Its refusal says why."""
 
@@ -52,6 +55,7 @@ class Addresses:
                 await trio.sleep(SEARCH_PAUSE_S)
                 self._survey = await self._search()
                 self._choose_detours()
+                self._leaderless_searches = self._leaderless_searches + 1 if self._finds_no_leader() else 0
 
     def learn(self, tellers: Iterable[Greeting | Welcome]) -> None:
         """Take the addresses that nodes of this group tell. A member that is connected keeps its address."""
@@ -59,6 +63,10 @@ class Addresses:
             self._changed()
 
     def is_group_leaderless(self) -> bool:
+        """Whether the group has had no leader for longer than an election takes, as far as its members say."""
+        return self._leaderless_searches >= LEADERLESS_SEARCHES_MIN
+
+    def _finds_no_leader(self) -> bool:
         """Whether the last search has reached the group, and nothing suggests that the group has a leader."""
         answers = self._survey.answers_of(self._directory.own_group)
         if not answers or self._transport.refusals():

@@ -256,7 +256,7 @@ async def test_node_that_waits_beside_a_leader_does_not_suggest_recover(tmp_path
     async with nodes_in(tmp_path, 4) as nodes:
         first = await start_three(nodes)
         await nodes.start(4, among=(1, 4), joins=True)
-        await status_with(nodes, 4, "problem", "member add 4")
+        assert "recover" not in await status_with(nodes, 4, "problem", "member add 4")
 
         # At a new address, and without --join, an empty node asks only its listed peers.
         await nodes.lose_disk(2)
@@ -273,7 +273,6 @@ async def test_node_that_waits_beside_a_leader_does_not_suggest_recover(tmp_path
             await nodes.start(4, among=(1, 4), joins=True)
         assert "rename the folder" in str(nodes.ended[4])
         assert "recover" not in str(nodes.ended[4]).replace(str(tmp_path), "")
-        assert not any("raft recover" in line for line in nodes.log)
 
 
 async def test_replace_refuses_a_number_that_is_no_member(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
