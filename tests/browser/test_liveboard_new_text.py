@@ -80,13 +80,14 @@ def test_keys_for_an_existing_note_wait_for_the_tools_as_unsaved(open_page: Open
         page.keyboard.press("Enter")
     else:
         page.mouse.dblclick(600, 300)
-    page.keyboard.type("cakes")
+    page.keyboard.press("End")
+    page.keyboard.type(" cakes")
     page.keyboard.press("Backspace")
     expect(page.locator("#state")).to_have_text("Saving …")
     assert not page.evaluate("dispatchEvent(new Event('beforeunload', { cancelable: true }))")
     held[0].continue_()
-    expect(page.locator("#words")).to_have_value("cake")
-    assert saved_texts(page, other, tmp_path) == ["cake"]
+    expect(page.locator("#words")).to_have_value("tea cake")
+    assert saved_texts(page, other, tmp_path) == ["tea cake"]
 
 
 def test_note_is_on_the_board_while_its_field_is_open_and_leaves_no_draft(open_page: Open, tmp_path: Path) -> None:

@@ -145,6 +145,7 @@ def test_words_are_edited_in_place(open_page: Open) -> None:
     typed = settle(page)
 
     page.mouse.dblclick(560, 240)
+    expect(page.locator("#words")).to_be_focused()
     page.keyboard.press("End")
     page.keyboard.insert_text(" <b>&")
     page.keyboard.press("Escape")

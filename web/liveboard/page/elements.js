@@ -55,6 +55,11 @@ export function typeAhead(editor, opening) {
   const early = html("input", { class: "visually-hidden", "aria-label": "Loading" });
   const tell = (/** @type {boolean} */ detail) => editor.dispatchEvent(new CustomEvent("writing", { detail }));
   const warn = (/** @type {Event} */ event) => early.value && event.preventDefault();
+  // An existing text opens selected. A key that moves the caret first keeps the typing from replacing that text.
+  let caretKey = "";
+  early.onkeydown = ({ key }) => {
+    if (!early.value && /^(Home|End|Arrow)/.test(key)) caretKey = key;
+  };
   early.oninput = () => tell(true);
   addEventListener("beforeunload", warn);
   byId("above").before(early);
@@ -62,7 +67,12 @@ export function typeAhead(editor, opening) {
   void opening.finally(() => {
     removeEventListener("beforeunload", warn);
     tell(false);
-    if (document.activeElement === early) byId("above").focus();
+    const field = document.activeElement;
+    if (caretKey && field instanceof HTMLTextAreaElement) {
+      const at = /Home|Left|Up/.test(caretKey) ? 0 : field.value.length;
+      field.setSelectionRange(at, at);
+    }
+    if (field === early) byId("above").focus();
     else if (early.value) document.execCommand("insertText", false, early.value);
     early.remove();
   });
