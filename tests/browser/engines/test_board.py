@@ -160,7 +160,7 @@ def test_an_svg_is_compared_with_the_engines_own_picture(tab, site_url, open_pag
 
     (tmp_path / "logo.svg").write_text(svg_of(CLIPPED))
     import_file(tab, tmp_path / "logo.svg")
-    tab.wait_for_text("#import-report", WARNING)
+    tab.wait_for_text("#say", WARNING)
     tab.click("#import-report p button")
     wait_for_marks(peer, tmp_path, lambda found: [mark["kind"] for mark in found] == ["text", "shape", "image"])
     assert tab.console() == []
