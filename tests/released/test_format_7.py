@@ -8,7 +8,10 @@ import httpx
 import pytest
 
 from host.api import Postgres
+from host.base.person import SIGN_IN_PLUGIN
 from host.config.settings import SignInSettings
+from host.services.migrations import migrate
+from host.sign_in import openid
 from host.sign_in.openid.store import SessionStore
 from plugins.raft.process.local import LocalGroup
 from tests.archives import unpack
@@ -97,6 +100,8 @@ async def test_cookie_of_the_sign_in_opens_its_session(site, module_postgres_url
     released = HOST["sign_in"]
     settings = SignInSettings.model_construct(issuer=released["issuer"], client_id=released["client_id"])
     async with Postgres(module_postgres_url, name="test") as postgres:
+        info = openid.quartet_info()
+        await migrate(postgres, SIGN_IN_PLUGIN, info.migrations, info.breaking_migrations)
         session = await SessionStore(postgres, settings).find(released["cookie"])
     assert session.person_id == "ada"
     assert session.grant.claims["groups"] == ["cn=crew,dc=example"]

@@ -294,7 +294,7 @@ async def test_nodes_without_a_majority_say_who_is_missing_and_what_to_do(tmp_pa
 
         await eventually(lambda: f"node 3: it does not run at {nodes.peers[3]}" in problem_of(1))
         await eventually(lambda: "node 2: it lost its data" in problem_of(1) and problem_of(2) and problem_of(4))
-        assert all("quartet raft recover" in problem_of(number) for number in (1, 2))
+        await eventually(lambda: all("quartet raft recover" in problem_of(number) for number in (1, 2)))
         assert f"quartet raft member add 4 {nodes.peers[4]}" in problem_of(4)
 
 
