@@ -51,6 +51,10 @@ def test_revoked_owner_is_locked_out(open_page: Open, host_url: str, network) ->
     owner.locator("#confirming-yes").click()
     expect(owner.locator("#link-view-link")).not_to_have_value(host_url + room["view_url"])
     assert working_links(host_url, room) == []
+    if network is as_a_host_of_0_3_0:
+        # That host revokes one link after the other. In between, the page may have offered the view link.
+        expect(colleague.locator("#ended-words")).to_contain_text("This link was revoked")
+        colleague.reload()
     for _ in range(2):
         expect(colleague.locator("#ended-words")).to_contain_text("This link was revoked")
         expect(colleague.locator("#ended-link")).to_be_empty()
