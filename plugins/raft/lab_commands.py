@@ -27,6 +27,8 @@ ON_NODE: Final = {
 }
 SCENARIO_TIMEOUT_S: Final = 60.0
 _USUAL_RULES: Final = {"pre_vote": True, "check_quorum": True, "lease_reads": False}
+_NODE_HELP: Final = "a node's number, or leader"
+_RECORDING_HELP: Final = "the recording's id, as quartet raft lab recordings lists it"
 _SUMMARIES: Final = {"state": "cluster leader term commit voters learners lost", "topologies": "name title"}
 
 
@@ -105,16 +107,16 @@ def _act(given: Namespace, *names: str, **more: Any) -> _Request:
 
 def _nodes(order: _Order) -> None:
     for name, text in ON_NODE.items():
-        order(name, text, lambda given: _act(given, "node")).add_argument("node", type=_node)
+        order(name, text, lambda given: _act(given, "node")).add_argument("node", type=_node, help=_NODE_HELP)
     add = order("add", "add a node, or make a learner a voter", lambda given: _act(given, "node", "learner"))
-    add.add_argument("node", type=int, nargs="?")
+    add.add_argument("node", type=int, nargs="?", help="the node's number; default: the lowest free number")
     add.add_argument("--learner", action="store_true", help="add it without a vote")
     skew = order("skew", "let a node's clock run faster or slower", lambda given: _act(given, "node", "permille"))
-    skew.add_argument("node", type=_node)
+    skew.add_argument("node", type=_node, help=_NODE_HELP)
     skew.add_argument("permille", type=int, help="clock speed in permille; 1000 is normal")
     disk = order("disk", "fill, slow, damage or mend a disk", lambda given: _act(given, "node", "state", "slow_ms"))
-    disk.add_argument("node", type=_node)
-    disk.add_argument("state", choices=["ok", "full", "slow", "torn", "flipped"])
+    disk.add_argument("node", type=_node, help=_NODE_HELP)
+    disk.add_argument("state", choices=["ok", "full", "slow", "torn", "flipped"], help="the disk's new state")
     disk.add_argument("--slow-ms", type=int, help="with slow: how much longer an fsync takes; default 100")
 
 
@@ -123,8 +125,8 @@ def _network(order: _Order) -> None:
     split.add_argument("groups", type=_group, nargs="+", help="1,2 3,4,5: unlisted nodes are isolated")
     for name, text in (("cut", "cut a link in one direction"), ("mend", "restore a link")):
         link = order(name, text, lambda given: _act(given, "from_", "to", "both"))
-        link.add_argument("from_", type=_node, metavar="from")
-        link.add_argument("to", type=_node)
+        link.add_argument("from_", type=_node, metavar="from", help=f"the sender: {_NODE_HELP}")
+        link.add_argument("to", type=_node, help=f"the receiver: {_NODE_HELP}")
         link.add_argument("--both", action="store_true", help="in both directions")
     names = {
         "delay_ms": "how long a message takes",
@@ -133,19 +135,26 @@ def _network(order: _Order) -> None:
         "duplicate": "messages that arrive twice, in permille",
     }
     links = order("link", "delay, drop or duplicate messages", lambda given: _act(given, "from_", "to", *names))
-    links.add_argument("--from", type=_node, dest="from_", help="all nodes when it is left out")
-    links.add_argument("--to", type=_node, help="likewise")
+    links.add_argument("--from", type=_node, dest="from_", help="the sender; default: all nodes")
+    links.add_argument("--to", type=_node, help="the receiver; default: all nodes")
     for name, text in names.items():
         links.add_argument(f"--{name.replace('_', '-')}", type=int, help=text)
 
 
 def _store(order: _Order) -> None:
     propose = order("propose", "write a key", lambda given: _act(given, "key", "value", "node"))
-    propose.add_argument("key")
-    propose.add_argument("value")
+    propose.add_argument("key", help="the key to write")
+    propose.add_argument("value", help="its new value")
     read = order("read", "read a key, linearizably", lambda given: _act(given, "key", "node", "mode"))
-    read.add_argument("key")
-    read.add_argument("--lease", action="store_const", const="lease", default="index", dest="mode")
+    read.add_argument("key", help="the key to read")
+    read.add_argument(
+        "--lease",
+        action="store_const",
+        const="lease",
+        default="index",
+        dest="mode",
+        help="let the leader answer from its lease, without asking a majority",
+    )
     for parser in (propose, read):
         parser.add_argument("--node", type=_node, help="the node to ask; default: the leader")
 
@@ -155,13 +164,14 @@ def _whole(order: _Order) -> None:
     order("reset", "start a fresh cluster", _act)
     rules = order("rules", "restart all with other rules", lambda given: _act(given, *_USUAL_RULES))
     for name in _USUAL_RULES:
-        rules.add_argument(f"--{name.replace('_', '-')}", action=BooleanOptionalAction)
+        rule = name.replace("_", "-")
+        rules.add_argument(f"--{rule}", action=BooleanOptionalAction, help=f"turn {rule} on or off")
     rules.epilog = (
         "A rule that you do not name stays as it is. "
         "Without any option, pre-vote and check-quorum are turned on, and lease reads off."
     )
     topology = order("topology", "run a scenario", lambda given: _act(given, "name"))
-    topology.add_argument("name")
+    topology.add_argument("name", help="the scenario's name, as quartet raft lab topologies lists it")
     topology.add_argument("--wait", action="store_true", help="wait until the time without a leader is measured")
     order("topologies", "list the scenarios", lambda given: _Request("GET", f"{API}/topologies"))
     order("failover", "kill the leader amid writes, read them", lambda given: _Request("POST", f"{API}/failover", {}))
@@ -171,20 +181,22 @@ def _whole(order: _Order) -> None:
 def _recordings(order: _Order) -> None:
     base = f"{API}/recordings"
     record = order("record", "save the last seconds", lambda given: _Request("POST", base, {"seconds": given.seconds}))
-    record.add_argument("--seconds", type=float, default=30.0)
+    record.add_argument("--seconds", type=float, default=30.0, help="how many seconds to save; default 30")
     order("recordings", "list the recordings", lambda given: _Request("GET", base))
     steps = order("steps", "steps of a recording, in words", lambda given: _Request("GET", _steps_path(given)))
-    steps.add_argument("id")
-    steps.add_argument("--from", type=int, dest="first", default=0)
-    steps.add_argument("--limit", type=int, default=100)
+    steps.add_argument("id", help=_RECORDING_HELP)
+    steps.add_argument("--from", type=int, dest="first", default=0, help="the first step to print; default 0")
+    steps.add_argument("--limit", type=int, default=100, help="how many steps to print; default 100")
     branch = order(
         "branch",
         "replay a recording with different faults",
         lambda given: _Request("POST", f"{base}/{given.id}/branch", _branch(given)),
     )
-    branch.add_argument("id")
-    branch.add_argument("step", type=int)
-    branch.add_argument("--seed", type=int, default=0)
+    branch.add_argument("id", help=_RECORDING_HELP)
+    branch.add_argument("step", type=int, help="the step after which the branch begins")
+    branch.add_argument(
+        "--seed", type=int, default=0, help="the random seed for the network and for restarts; default 0"
+    )
     branch.add_argument("--ms", type=int, default=2000, help="how much time passes; default 2000")
     branch.add_argument("--do", type=_order, action="append", default=[], metavar="JSON", help="an action; repeatable")
 

@@ -56,11 +56,15 @@ def _limits(parser: ArgumentParser) -> None:
         metavar="NAME",
         help="an allowed MCP tool, such as github_*; repeat for several",
     )
-    parser.add_argument("--requests-per-minute", type=int, metavar="N")
-    parser.add_argument("--tokens-per-minute", type=int, metavar="N")
-    parser.add_argument("--parallel-requests-max", type=int, metavar="N")
-    parser.add_argument("--budget-usd", type=float, metavar="USD")
-    parser.add_argument("--budget-period", choices=("day", "week", "month", "total"))
+    parser.add_argument("--requests-per-minute", type=int, metavar="N", help="the limit on requests per minute")
+    parser.add_argument("--tokens-per-minute", type=int, metavar="N", help="the limit on tokens per minute")
+    parser.add_argument("--parallel-requests-max", type=int, metavar="N", help="the limit on parallel requests")
+    parser.add_argument("--budget-usd", type=float, metavar="USD", help="the budget per period, in US dollars")
+    parser.add_argument(
+        "--budget-period",
+        choices=("day", "week", "month", "total"),
+        help="the period of the budget; at first it is month",
+    )
 
 
 def _subcommands(parser: ArgumentParser) -> Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]:
@@ -95,13 +99,13 @@ def _keys(parser: ArgumentParser) -> None:
         lambda given: _edit("keys", _OF_A_KEY, given),
     )
     for one in (create, edit):
-        one.add_argument("name")
+        one.add_argument("name", help="the key's name")
         one.add_argument("--team", help="the team that it belongs to")
         one.add_argument("--expires", metavar="DATE", help="its last day, 2027-01-31")
         _limits(one)
     _removals(edit, _OF_A_KEY)
     revoke = order("revoke", "refuse a key from now on", lambda given: ("DELETE", _path("keys", given), None))
-    revoke.add_argument("name")
+    revoke.add_argument("name", help="the key's name")
     _settle("keys", order)
 
 
@@ -111,7 +115,7 @@ def _settle(kind: str, order: Callable[[str, str, Callable[[Namespace], _Request
         "book the unsettled money that a killed host left",
         lambda given: ("POST", f"{_path(kind, given)}/settle", _given(given, "usd")),
     )
-    settle.add_argument("name")
+    settle.add_argument("name", help=f"the {kind.removesuffix('s')}'s name")
     settle.add_argument("--usd", type=float, help="what the requests really cost; by default the gateway's estimate")
 
 
@@ -153,14 +157,14 @@ def _teams(parser: ArgumentParser) -> None:
         lambda given: _edit("teams", _OF_A_TEAM, given),
     )
     for one in (change, edit):
-        one.add_argument("name")
+        one.add_argument("name", help="the team's name")
         _limits(one)
         for role in ("member", "lead"):
             text = f"all sign-in groups of its {role}s, between spaces"
             one.add_argument(f"--{role}-groups", action="extend", nargs="*", metavar="GROUP", help=text)
     _removals(edit, _OF_A_TEAM)
     delete = order("delete", "delete a team that has no keys", lambda given: ("DELETE", _path("teams", given), None))
-    delete.add_argument("name")
+    delete.add_argument("name", help="the team's name")
     _settle("teams", order)
 
 

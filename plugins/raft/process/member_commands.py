@@ -120,16 +120,17 @@ def document_of(answer: httpx.Response) -> dict[str, Any]:
 def _arguments(parser: ArgumentParser) -> None:
     add_node_options(parser)
     orders = parser.add_subparsers(dest="order", required=True, metavar="ACTION")
-    orders.add_parser("list", help="list the members")
+    orders.add_parser("list", help="list the members", description="list the members")
     for name, text in (
         ("add", "add a node that runs with --join"),
         ("replace", "replace a dead node with one that runs with --join"),
     ):
         one = orders.add_parser(name, help=text, description=text)
-        one.add_argument("id", type=number)
+        one.add_argument("id", type=number, help="the node's number")
         one.add_argument("address", type=address, help="where its peers reach it, host:port")
         one.add_argument("--timeout", type=float, default=600.0, help="seconds to wait until it may vote; default 600")
-    orders.add_parser("remove", help="remove a member").add_argument("id", type=number)
+    remove = orders.add_parser("remove", help="remove a member", description="remove a member")
+    remove.add_argument("id", type=number, help="the member's number")
     for one in orders.choices.values():
         add_node_options(one, is_repeated=True)
     parser.epilog = "example: quartet raft member add 4 10.0.0.4:7101"
