@@ -17,10 +17,11 @@ from host.site.manual.site_html import point_links_to_site, tokens_for_site
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """A link's text and its address on the site."""
+    """A link's text and its address on the site. `part` is the heading of the third level above it, if any."""
 
     text: str
     url: str
+    part: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,10 +69,14 @@ def read_document(places: Places, url: str) -> Document:
 
 def _sections(tree: SyntaxTreeNode, places: Places) -> list[Section]:
     sections: list[Section] = []
+    part = ""
     for block in tree.children:
         if block.tag == "h2":
             sections.append(Section(text_of(block), anchor_of(block), []))
+            part = ""
+        elif block.tag == "h3":
+            part = text_of(block)
         elif sections:
             links = [each for each in block.walk() if each.type == "link" and each.attrs.get("href") in places.pages]
-            sections[-1].links.extend(Link(text_of(link), str(link.attrs["href"])) for link in links)
+            sections[-1].links.extend(Link(text_of(link), str(link.attrs["href"]), part) for link in links)
     return sections

@@ -19,6 +19,8 @@ _SYNONYMS: Final = (
     ("sign in", "log in", "login", "signin", "sso"),
     ("sign out", "log out", "logout"),
     ("tls", "ssl"),
+    ("memory", "ram"),
+    ("processor", "cpu"),
     ("container", "docker", "podman"),
     ("remove", "delete", "erase"),
     ("upgrade", "update"),

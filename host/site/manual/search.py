@@ -31,8 +31,6 @@ _MARK_END: Final = "\x03"
 _BACKGROUND: Final = (
     "docs/development/",
     "docs/reports/",
-    "docs/operating/old-releases.md",
-    "docs/operating/upgrade-from-0-2.md",
     "SECURITY.md",
     "CHANGELOG.md",
     "CONTRIBUTING.md",
@@ -87,11 +85,13 @@ class SearchIndex:
         self._entries: list[_Entry] = []
         self._database = sqlite3.connect(":memory:", check_same_thread=False)
         self._database.execute(_CREATE)
-        for document in documents:
-            # The index only repeats the titles of the other pages.
-            if document.path != INDEX_PATH:
-                for passage in document.passages:
-                    self._add(document, passage)
+        by_path = {document.path: document for document in documents}
+        # The contents only repeat the titles of the other pages.
+        contents = by_path.pop(INDEX_PATH, None)
+        self._reference_urls = _reference_urls(contents)
+        for document in by_path.values():
+            for passage in document.passages:
+                self._add(document, passage)
 
     def close(self) -> None:
         """Free the index."""
@@ -128,7 +128,8 @@ class SearchIndex:
     def _add(self, document: Document, passage: Passage) -> None:
         names = _names_of(document, passage)
         of_kind = _ROW_WEIGHTS if passage.is_row else _SECTION_WEIGHTS
-        weights = {column: weight * _weight_of(document) for column, weight in of_kind.items()}
+        of_page = _weight_of(document, is_reference=document.url in self._reference_urls)
+        weights = {column: weight * of_page for column, weight in of_kind.items()}
         number = len(self._entries)
         self._entries.append(_Entry(document, passage, names, weights))
         name_words = " ".join(sorted(names))
@@ -187,10 +188,17 @@ class SearchIndex:
         return Result(url, entry.document.title, entry.passage.heading, marked)
 
 
-def _weight_of(document: Document) -> float:
+def _reference_urls(contents: Document | None) -> set[str]:
+    """The pages that the contents list under a system's "Reference"."""
+    if contents is None:
+        return set()
+    return {link.url for section in contents.sections for link in section.links if link.part == "Reference"}
+
+
+def _weight_of(document: Document, *, is_reference: bool) -> float:
     if document.path.startswith(_BACKGROUND):
         return _BACKGROUND_WEIGHT
-    if document.path.endswith("reference.md"):
+    if is_reference:
         return _REFERENCE_WEIGHT
     if document.path.startswith("docs/operating/"):
         return _HOST_WEIGHT
