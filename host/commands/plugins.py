@@ -57,7 +57,7 @@ def add_arguments(parser: ArgumentParser) -> None:
         "Nothing is started and nothing is written.",
         epilog="example: quartet plugins check frontrow",
     )
-    check.add_argument("name", metavar="NAME", help="the plugin's name, as quartet plugins list shows it")
+    check.add_argument("name", metavar="NAME", help="the plugin's name, as `quartet plugins list` shows it")
     for parser_of_action, run_action in ((listing, _list), (check, _check)):
         add_json_option(parser_of_action)
         add_config_options(parser_of_action)

@@ -28,7 +28,7 @@ ON_NODE: Final = {
 SCENARIO_TIMEOUT_S: Final = 60.0
 _USUAL_RULES: Final = {"pre_vote": True, "check_quorum": True, "lease_reads": False}
 _NODE_HELP: Final = "a node's number, or leader"
-_RECORDING_HELP: Final = "the recording's id, as quartet raft lab recordings lists it"
+_RECORDING_HELP: Final = "the recording's id, as `quartet raft lab recordings` lists it"
 _SUMMARIES: Final = {"state": "cluster leader term commit voters learners lost", "topologies": "name title"}
 
 
@@ -171,7 +171,7 @@ def _whole(order: _Order) -> None:
         "Without any option, pre-vote and check-quorum are turned on, and lease reads off."
     )
     topology = order("topology", "run a scenario", lambda given: _act(given, "name"))
-    topology.add_argument("name", help="the scenario's name, as quartet raft lab topologies lists it")
+    topology.add_argument("name", help="the scenario's name, as `quartet raft lab topologies` lists it")
     topology.add_argument("--wait", action="store_true", help="wait until the time without a leader is measured")
     order("topologies", "list the scenarios", lambda given: _Request("GET", f"{API}/topologies"))
     order("failover", "kill the leader amid writes, read them", lambda given: _Request("POST", f"{API}/failover", {}))

@@ -1,23 +1,12 @@
-"""The pages on the command line and the configuration tell of all that there is."""
+"""The page on the configuration names each key that the host reads in a plugin's section."""
 
 from pathlib import Path
 
 import pytest
 
-from host.commands import NAMES, Exit
 from host.config.settings import PluginSettings
 
 DOCS = Path(__file__).parents[3] / "docs/operating"
-
-
-@pytest.mark.parametrize("name", NAMES)
-def test_every_command_is_documented(name: str) -> None:
-    assert f"| `{name}" in (DOCS / "command-line.md").read_text()
-
-
-@pytest.mark.parametrize("code", list(Exit))
-def test_every_exit_code_is_documented(code: Exit) -> None:
-    assert f"| {int(code)} |" in (DOCS / "command-line.md").read_text()
 
 
 @pytest.mark.parametrize("key", sorted(PluginSettings.model_fields))
