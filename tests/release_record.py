@@ -14,7 +14,7 @@ from pydantic import BaseModel, ConfigDict
 RECORD = Path("docs/reports/release-check.json")
 REPORT = Path("docs/reports/release-check.md")
 _INTRODUCTION = """\
-`make release-check` runs [the checks before a release](../development/testing.md#before-a-release), and writes this
+`make release-check` runs [the checks before a release](../development/release-check.md), and writes this
 report. Each row names the commit on which the step last ran. After a repair, only the failed step and `.ci/run` run
 again, so the steps can have passed on different commits. A step that lacked a program, a server or data that it
 needs counts as not run.
