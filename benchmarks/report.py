@@ -20,7 +20,7 @@ from host.site.measurements import (
 
 _HEAD: Final = """# Benchmarks
 
-This report compares the speed of each system with other software.
+`make bench` writes this report, which compares the speed of each system with other software.
 In each row, Quartet and the other programs took turns on the same machine.
 `/benchmarks` on a running host shows every figure. [latest.json](../../web/benchmarks/latest.json) has the raw output.
 """
