@@ -16,13 +16,18 @@ pytestmark = pytest.mark.browser
 DOCS = Path(__file__).parents[2] / "docs"
 TOKEN = "the-token-of-this-test-and-no-other"
 BOLD = re.compile(r"\*\*(.+?)\*\*")
+WARNING = re.compile(r"^\*\*[^*]+\.\*\*")
+"""A whole sentence in bold, which names no control."""
 PAGES = {"frontrow": "/frontrow", "raft": "/raft-lab", "gateway": "/gateway"}
 GUIDES = {path.parent.name: path.read_text(encoding="utf-8") for path in sorted(DOCS.glob("*/guide.md"))}
+LIVEBOARD_TASKS = ("sharing", "meetings", "class", "pages", "history", "export")
+for task in LIVEBOARD_TASKS:
+    GUIDES["liveboard"] += (DOCS / "liveboard" / f"{task}.md").read_text(encoding="utf-8")
 INSTRUCTIONS = [
     pytest.param(system, line, id=f"{system}: {', '.join(BOLD.findall(line))}")
     for system, guide in GUIDES.items()
     for line in guide.splitlines()
-    if BOLD.search(line)
+    if BOLD.search(line) and not WARNING.match(line)
 ]
 
 

@@ -38,7 +38,6 @@ LEFT_OUT = {
     "raft/etcd.md": dict.fromkeys(
         ("etcdctl", "quartet raft import"), "needs etcd: `make test-clients-raft` installs it"
     ),
-    "liveboard/operating.md": {"quartet liveboard soak": MINUTES},
     "gateway/guide.md": {"quartet run": "the test's host is this command, on a free port", "OPENAI_API_KEY=": PROVIDER},
     "gateway/litellm.md": {"quartet gateway import": "needs a file of LiteLLM; tests/plugins/gateway/litellm has one"},
     "gateway/providers.md": {

@@ -85,7 +85,7 @@ def _writing(mark: o.OpId, letters: list[Letter], text: str, id: o.OpId) -> Iter
     cuts: list[p.Letters] = []
     inserts: tuple[p.Insert, ...] = ()
     if typed := _within_limit(text[head : len(text) - tail]):
-        # See "Text" in docs/liveboard/protocol.md.
+        # See "Text" in docs/liveboard/operations.md.
         lead_in = secrets.token_urlsafe(6)
         source, at, _ = letters[head - 1] if head else (mark, -1, "")
         cuts, inserts = [p.Letters(*id, 0, len(lead_in))], (p.Insert(*source, at + 1, lead_in + typed),)

@@ -30,7 +30,7 @@ QUESTIONS = {
     "connect with etcdctl": "raft/etcd#examples-with-etcdctl-and-curl",
     "no leader elected": "raft/reference#row.no-leader",
     "Can I try out a network split in the browser?": "raft/guide",
-    "How do I invite my students to a board?": "liveboard/guide",
+    "How do I invite my students to a board?": "liveboard/class",
     "add sticky notes": "liveboard/guide",
     "How do I point my existing OpenAI app at the gateway?": "gateway/guide",
     "turn off cache": "gateway/cache",

@@ -11,7 +11,7 @@ import { slotsOf } from "./words.js";
 /** @typedef {import("./types.d.ts").Range} Range */
 /** @typedef {Shown["operation"]} MarkOperation */
 
-/** The rules are those of docs/liveboard/protocol.md, "What shows". */
+/** The rules are those of docs/liveboard/operations.md, "What shows". */
 export class Picture {
   /** All marks in the board's order, shown or not. @type {MarkOperation[]} */
   marks = [];

@@ -7,7 +7,7 @@ import { runsOf } from "./text_diff.js";
 /** @typedef {import("../core/types.d.ts").Letter} Letter */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
 
-/** See "Text" in docs/liveboard/protocol.md. */
+/** See "Text" in docs/liveboard/operations.md. */
 const LEAD_IN_LETTERS = 8;
 const PRINTABLE_FIRST = 33;
 const PRINTABLE_COUNT = 94;

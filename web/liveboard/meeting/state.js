@@ -1,4 +1,4 @@
-// Folds a board's attachments into comment threads, the vote and the timer. docs/liveboard/protocol.md has the format.
+// Folds a board's attachments into comment threads, the vote and the timer. docs/liveboard/operations.md has the format.
 
 import { attachmentsOf } from "../client/attachment_index.js";
 import { fieldsOf, natural } from "../client/attachments.js";

@@ -1,4 +1,5 @@
-// A client written from docs/liveboard/protocol.md alone, with nothing of ours: URL STROKES UNTIL [folder of the ws package].
+// A client written from docs/liveboard/protocol.md and operations.md alone, with nothing of ours.
+// Its arguments are URL STROKES UNTIL [folder of the ws package].
 // Without a folder it is Node's own WebSocket, which is undici's.
 
 import { createHash, randomBytes } from "node:crypto";

@@ -1,4 +1,4 @@
-"""A client written from docs/liveboard/protocol.md alone, with nothing of ours: it draws, and keeps digest and root.
+"""A client written from docs/liveboard/protocol.md and operations.md alone: it draws, and keeps digest and root.
 
 No I/O: a WebSocket library feeds it the messages that arrive and sends what it returns.
 """
