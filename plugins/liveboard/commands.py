@@ -16,6 +16,10 @@ STEP_SEEDS: Final = 250
 
 
 def _soak_arguments(parser: ArgumentParser) -> None:
+    parser.description = (
+        "Test Liveboard itself. Each seed simulates one session on a faulty network, and checks that all clients end "
+        "with the same board. The default number of seeds takes minutes. Exits with 1 if it finds a fault."
+    )
     parser.add_argument("--seeds", type=int, default=10_000, help="number of seeds, default 10,000")
     parser.add_argument("--seed", type=int, default=0, help="first seed, default 0")
     parser.add_argument("--report", type=Path, metavar="FILE", help="write a summary as Markdown")
@@ -49,7 +53,11 @@ async def _soak(ctx: PluginContext, arguments: Namespace) -> int:
 
 
 def _verify_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("file", type=Path, help="a certificate downloaded from the board's Proof panel")
+    parser.description = (
+        "Check a certificate, which is a signed copy of a board. This needs no running server. "
+        "Exits with 0 if the certificate is valid, and with 1 if it is not."
+    )
+    parser.add_argument("file", type=Path, help="a certificate, downloaded under Menu, Check this board")
     parser.add_argument("--key", help="the room's public key in hex; default: the key in the certificate")
     parser.epilog = "example: quartet liveboard verify board.json"
 
