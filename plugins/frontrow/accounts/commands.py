@@ -70,5 +70,5 @@ _SERVICES: Final = frozenset({"postgres"})
 
 def commands() -> Iterator[Command]:
     """The command."""
-    text = "Make an account of the office, or give one another password."
+    text = "Create an account for the office, or set an account's password."
     yield Command("account", text, _account, _arguments, services=_SERVICES)  # type: ignore[arg-type]

@@ -26,6 +26,7 @@ from plugins.frontrow.sale.venues import VenueExists
 PLACES_MAX: Final = 1000
 """The highest limit that an event may have for one buyer."""
 _OPERATIONS_MAX: Final = 100
+_EVENT_HELP: Final = "the event's id, as `quartet frontrow events` lists it"
 
 Open = Callable[[PluginContext], AbstractAsyncContextManager[Office]]
 """Opens FrontRow in this process, beside the hosts that serve the same database."""
@@ -38,13 +39,15 @@ class _OfficeCommand:
     run: Callable[[Office, Namespace], Awaitable[int]]
     arguments: Callable[[ArgumentParser], None]
     example: str
+    note: str = ""
+    """What the command's help says before its example."""
 
     def opened_by(self, open_office: Open) -> Command:
         """The command as the host runs it."""
 
         def with_example(parser: ArgumentParser) -> None:
             self.arguments(parser)
-            parser.epilog = f"example: quartet frontrow {self.example}"
+            parser.epilog = f"{self.note}\n\nexample: quartet frontrow {self.example}".lstrip()
 
         async def run(ctx: PluginContext, given: Namespace) -> int:
             if self.run is _reconcile and ctx.config.payment_plugin:
@@ -133,8 +136,8 @@ async def _put_on_sale(office: Office, given: Namespace) -> int:
 
 
 def _sale_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("event", type=int)
-    parser.add_argument("state", choices=SALE_STATES)
+    parser.add_argument("event", type=int, help=_EVENT_HELP)
+    parser.add_argument("state", choices=SALE_STATES, help="the new state of the sale")
 
 
 async def _sale(office: Office, given: Namespace) -> int:
@@ -152,9 +155,11 @@ async def _sale(office: Office, given: Namespace) -> int:
 
 
 def _block_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("event", type=int)
-    parser.add_argument("seats", type=int, nargs="+", help="ids of seats")
-    parser.add_argument("--release", action="store_true", help="unblock the seats")
+    parser.add_argument("event", type=int, help=_EVENT_HELP)
+    parser.add_argument(
+        "seats", type=int, nargs="+", help="ids of seats, as GET /api/frontrow/events/ID/seats lists them"
+    )
+    parser.add_argument("--release", action="store_true", help="offer the seats online again")
 
 
 async def _block(office: Office, given: Namespace) -> int:
@@ -171,8 +176,8 @@ async def _block(office: Office, given: Namespace) -> int:
 
 
 def _refund_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("order")
-    parser.add_argument("--reason", default="by the house")
+    parser.add_argument("order", help="the order's id, as `quartet frontrow orders` lists it")
+    parser.add_argument("--reason", default="by the house", help="why the order is refunded")
 
 
 async def _refund(office: Office, given: Namespace) -> int:
@@ -189,7 +194,7 @@ async def _refund(office: Office, given: Namespace) -> int:
 
 
 def _orders_arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("--event", type=int, default=None, help="only of this event")
+    parser.add_argument("--event", type=int, default=None, help="only of the event with this id")
 
 
 async def _orders(office: Office, given: Namespace) -> int:
@@ -280,21 +285,78 @@ async def _operations(office: Office, given: Namespace) -> int:
 
 
 _COMMANDS: Final = (
-    _OfficeCommand("events", "List the events on sale.", _events, _nothing, "events"),
-    _OfficeCommand("import", "Import a venue's plan.", _import, _import_arguments, "import arena.json"),
+    _OfficeCommand("events", "List the events (performances) with their ids.", _events, _nothing, "events"),
+    _OfficeCommand(
+        "import",
+        "Import a venue's plan.",
+        _import,
+        _import_arguments,
+        "import arena.json",
+        note="Likely mistakes are listed under `warnings`, and the plan is imported in spite of them.\n"
+        "A CSV table has no prices, so its categories cost 0. Its plan gets the name of the file.",
+    ),
     _OfficeCommand(
         "put-on-sale", "Create an event in a venue.", _put_on_sale, _put_arguments, 'put-on-sale arena "Closing night"'
     ),
-    _OfficeCommand("sale", "Open, pause or close a sale.", _sale, _sale_arguments, "sale 3 paused"),
-    _OfficeCommand("block", "Block or unblock seats.", _block, _block_arguments, "block 3 1201 1202"),
-    _OfficeCommand("refund", "Refund an order.", _refund, _refund_arguments, "refund 6f1c… --reason 'the show is off'"),
-    _OfficeCommand("cancel", "Cancel an unpaid order or a free booking.", _cancel, _cancel_arguments, "cancel 6f1c…"),
-    _OfficeCommand("orders", "Export orders as CSV.", _orders, _orders_arguments, "orders --event 3 > orders.csv"),
     _OfficeCommand(
-        "reconcile", "Compare orders with the payment provider's books.", _reconcile, _orders_arguments, "reconcile"
+        "sale",
+        "Open, pause or close a sale.",
+        _sale,
+        _sale_arguments,
+        "sale 3 paused",
+        note="Buyers can still pay for the holds that they have.\n"
+        "Opening a sale does not move the Start of sale that is set in the office.",
     ),
-    _OfficeCommand("audit", "Count the invariants across all events now.", _audit, _nothing, "audit"),
-    _OfficeCommand("operations", "List what operators did.", _operations, _orders_arguments, "operations --event 3"),
+    _OfficeCommand(
+        "block",
+        "Keep seats back from the online sale, or release them.",
+        _block,
+        _block_arguments,
+        "block 3 1201 1202",
+        note="The command changes every seat that it can. It names the other seats, and then exits with 1.",
+    ),
+    _OfficeCommand(
+        "refund",
+        "Refund a paid order and free its seats.",
+        _refund,
+        _refund_arguments,
+        "refund 6f1c… --reason 'the show is off'",
+    ),
+    _OfficeCommand("cancel", "Cancel an unpaid order or a free booking.", _cancel, _cancel_arguments, "cancel 6f1c…"),
+    _OfficeCommand(
+        "orders",
+        "Export orders as CSV.",
+        _orders,
+        _orders_arguments,
+        "orders --event 3 > orders.csv",
+        note="The table includes rehearsals only while payments are not real. It then has the column is_rehearsal.",
+    ),
+    _OfficeCommand(
+        "reconcile",
+        "Compare orders with the payment provider's books.",
+        _reconcile,
+        _orders_arguments,
+        "reconcile",
+        note="The command exits with 1 if an order differs, or if the provider gives no answer about an order.\n"
+        "It includes rehearsals only while payments are not real.",
+    ),
+    _OfficeCommand(
+        "audit",
+        "Check that seats, orders and money agree.",
+        _audit,
+        _nothing,
+        "audit",
+        note="The command exits with 1 if a check fails.\n"
+        "Under `doubtful_invoices`, it also lists the invoices whose tax rate was never entered,\n"
+        "or differs from the current rate of their price category.",
+    ),
+    _OfficeCommand(
+        "operations",
+        "List the latest actions of the staff, and who did them.",
+        _operations,
+        _orders_arguments,
+        "operations --event 3",
+    ),
 )
 
 

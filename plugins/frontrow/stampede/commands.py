@@ -29,9 +29,9 @@ def commands(open_stampedes: Open) -> Iterator[Command]:
 
     yield Command("stampede", "Run one stampede and print its result.", opened(_stampede), _stampede_arguments)
     yield Command(
-        "compare", "Try every strategy on one trace and print the figures.", opened(_compare), _compare_arguments
+        "compare", "Compare ways to sell a seat, with the same simulated buyers.", opened(_compare), _compare_arguments
     )
-    text = "Take each guard out once, on scratch tables: its check must turn red."
+    text = "Remove each safeguard on temporary tables, to show that its check then fails."
     yield Command("controls", text, _controls, _controls_arguments)
 
 
@@ -39,7 +39,9 @@ def _stampede_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--buyers", type=int, default=1000, help=f"1 to {BUYERS_MAX:,}, default 1,000")
     parser.add_argument("--seats", type=int, default=1, help=f"1 to {RUN_SEATS_MAX:,}, default 1")
     parser.add_argument("--seed", type=int, default=None, help="who wants which seat; random by default")
-    parser.epilog = "example: quartet frontrow stampede --buyers 500 --seats 5"
+    parser.epilog = (
+        "The command exits with 1 unless all checks pass.\n\nexample: quartet frontrow stampede --buyers 500 --seats 5"
+    )
 
 
 async def _stampede(stampedes: Stampedes, given: Namespace) -> int:
@@ -54,9 +56,9 @@ async def _stampede(stampedes: Stampedes, given: Namespace) -> int:
 def _compare_arguments(parser: ArgumentParser) -> None:
     for name, field in ComparisonRequest.model_fields.items():
         kind = float if name.endswith("_ms") else int
-        parser.add_argument(
-            f"--{name.replace('_', '-')}", type=kind, default=field.default, help=f"default {field.default}"
-        )
+        default = "random by default" if field.default is None else f"default {field.default}"
+        text = f"{field.description}; {default}"
+        parser.add_argument(f"--{name.replace('_', '-')}", type=kind, default=field.default, help=text)
     parser.epilog = "example: quartet frontrow compare --buyers 1000 --seats 1 --party 1"
 
 
@@ -71,7 +73,11 @@ async def _compare(stampedes: Stampedes, given: Namespace) -> int:
 
 
 def _controls_arguments(parser: ArgumentParser) -> None:
-    parser.epilog = "example: quartet frontrow controls"
+    parser.epilog = (
+        "You can run the command during a real sale. A connection pooler must allow it two connections to Postgres.\n"
+        "It exits with 1 if a check does not notice that its safeguard is gone.\n\n"
+        "example: quartet frontrow controls"
+    )
 
 
 async def _controls(ctx: PluginContext, given: Namespace) -> int:

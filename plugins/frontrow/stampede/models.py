@@ -34,12 +34,12 @@ class ChaosRequest(StrictBody):
 class ComparisonRequest(StrictBody):
     """The trace on which strategies are compared, and how long each payment takes. `party` seats go to one buyer."""
 
-    buyers: int = Field(500, ge=1, le=2000)
-    seats: int = Field(20, ge=1, le=200)
-    party: int = Field(2, ge=1, le=4)
-    payment_ms: float = Field(5.0, ge=0, le=100)
-    spread_ms: float = Field(250.0, ge=0, le=5000)
-    seed: int | None = Field(None, ge=0, le=SEED_MAX)
+    buyers: int = Field(500, ge=1, le=2000, description="the number of buyers")
+    seats: int = Field(20, ge=1, le=200, description="the number of seats")
+    party: int = Field(2, ge=1, le=4, description="how many seats each buyer wants")
+    payment_ms: float = Field(5.0, ge=0, le=100, description="how long each payment takes")
+    spread_ms: float = Field(250.0, ge=0, le=5000, description="the time within which the buyers arrive")
+    seed: int | None = Field(None, ge=0, le=SEED_MAX, description="who wants which seats, and when")
 
     @model_validator(mode="after")
     def _party_fits(self) -> Self:
