@@ -97,6 +97,6 @@ async def test_shop_lists_sells_and_learns_the_buyer_with_the_documented_calls(s
 
 
 def test_subscription_takes_exactly_the_kinds_of_the_manual():
-    table = (MANUAL / "reference.md").read_text("utf-8").partition("| kind | when |")[2].partition("\n\n")[0]
+    table = (MANUAL / "events.md").read_text("utf-8").partition("| kind | when |")[2].partition("\n\n")[0]
     listed = re.findall(r"`([a-z]+\.[a-z_]+)`", table)
     assert set(listed) == set(get_args(Kind))
