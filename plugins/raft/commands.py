@@ -85,7 +85,13 @@ def _add_run_options(parser: ArgumentParser, seed: int, about_seed: str) -> None
     choice = parser.add_mutually_exclusive_group()
     # argparse converts a default that is a string. It would not notice an option whose value is the default itself.
     choice.add_argument("--seed", type=_count, default=str(seed), help=f"{about_seed}; default {seed}")
-    choice.add_argument("--link", type=_plan, default=None, metavar="LINK", help="the run of a link instead")
+    choice.add_argument(
+        "--link",
+        type=_plan,
+        default=None,
+        metavar="LINK",
+        help="the run of a link, such as v2x7; the lab's page can play v2s7, which has Raft without the store",
+    )
 
 
 def _refuses_rule(arguments: Namespace) -> bool:

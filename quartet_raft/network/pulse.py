@@ -1,7 +1,7 @@
 """Gives signs of life from a thread while one call of the state machine blocks the node's loop.
 
 The thread opens connections of its own, because the loop's may be in the middle of a frame. To the peers, of any
-release, its messages look like repeated ones.
+release, its messages look like repeated ones. It cannot run while a call into C code holds the interpreter's lock.
 """
 
 import threading

@@ -3,6 +3,7 @@
 CLEAN_MACHINE = "changes the machine; tests/install/test_clean_machine.py runs it on a clean one"
 PROVIDER = "needs an account at a real provider"
 MINUTES = "takes minutes"
+ETCD = "needs etcd: `make test-clients-raft` installs it"
 LOCAL_MODEL = "needs that program and a model"
 
 LEFT_OUT = {
@@ -35,9 +36,8 @@ LEFT_OUT = {
     },
     "raft/patroni.md": {"patronictl": "needs Patroni, which `make test-clients-raft` installs"},
     "raft/kubernetes.md": {"": "needs Kubernetes and etcd; `make test-kubernetes-cluster` runs every command"},
-    "raft/etcd.md": dict.fromkeys(
-        ("etcdctl", "quartet raft import"), "needs etcd: `make test-clients-raft` installs it"
-    ),
+    "raft/etcd.md": {"etcdctl": ETCD},
+    "raft/import.md": {"quartet raft import": ETCD},
     "gateway/guide.md": {"quartet run": "the test's host is this command, on a free port", "OPENAI_API_KEY=": PROVIDER},
     "gateway/litellm.md": {"quartet gateway import": "needs a file of LiteLLM; tests/plugins/gateway/litellm has one"},
     "gateway/providers.md": {

@@ -93,6 +93,9 @@ def test_raft(reader: Reader, api: httpx.Client) -> None:
             machines.join(int(new[1]), int(new[2]))
         elif command.startswith("quartet raft recover"):
             reader.kill_started()
+        elif reader.page == "raft/etcd.md" and machines.options:
+            # This page assumes nodes without the certificates that an earlier page has added.
+            machines.start_group(machines.first_command)
         elif "branch ID" in command:
             reader.values |= {"ID": recording["id"], "STEP": recording["steps"] - 1}
         elif "PASSWORD" in command:

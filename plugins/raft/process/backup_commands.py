@@ -52,7 +52,9 @@ def _backup_file(text: str) -> Path:
 
 def _backup_arguments(parser: ArgumentParser) -> None:
     add_node_options(parser)
-    parser.add_argument("file", type=_backup_file, help="where to write it")
+    parser.add_argument(
+        "file", type=_backup_file, help="a plain file; an earlier one is replaced when the backup is complete"
+    )
     parser.epilog = "example: quartet raft backup store.raft-backup"
 
 
@@ -113,7 +115,10 @@ def _restore_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--data-dir", type=Path, required=True, help="the node's new folder")
     parser.add_argument("--group", default="", help="as for `node`")
     add_bump_option(parser)
-    parser.epilog = "Do it for every first member, with the same file and bump, then start them."
+    parser.epilog = (
+        "Run it for every member of the new group, with the same file and --bump-revision. Then start the nodes.\n"
+        "With --bump-revision 0, the store keeps its revisions and its history, and leases do not start again."
+    )
 
 
 async def _restore(ctx: PluginContext, given: Namespace) -> int:
@@ -153,7 +158,10 @@ def _import_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--cert", type=Path, help="a client certificate for etcd (PEM)")
     parser.add_argument("--key", type=Path, help="its key (PEM)")
     add_bump_option(parser)
-    parser.epilog = "Stop etcd's writers first. Afterwards, move each folder to its member's machine and start it."
+    parser.epilog = (
+        "Stop etcd's writers first. Afterwards, move each folder to its member's machine and start it.\n"
+        "Exits with 1 if etcd changed during the import."
+    )
 
 
 async def _import(ctx: PluginContext, given: Namespace) -> int:

@@ -40,6 +40,8 @@ then: curl -L -X PUT -H 'content-type: application/json' -d '{"value": "red"}' h
 
 Give all first members the same --peers: they form one group. Later, --peers only helps a node to find its group, and
 `quartet raft member` changes the members.
+Exits with 0 after a signal or after its removal from the group, with 1 if the node fails, and with 2 if an option is
+wrong or --require-data finds no data.
 The manual has everything else. Start `quartet run`, and open /-/manual/raft/node."""
 
 
@@ -128,9 +130,14 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--http", type=address, default=None, help="serve the store here (host:port)")
     parser.add_argument("--join", action="store_true", help="join an existing group; never form a new one")
     parser.add_argument("--require-data", action="store_true", help="refuse to start on a missing or empty folder")
-    parser.add_argument("--listen", type=address, default=None, help="listen for peers here, not as in --peers")
     parser.add_argument(
-        "--http-url", type=url_of, default="", help="how clients reach --http from elsewhere, for redirects"
+        "--listen", type=address, default=None, help="listen for peers here, not as in --peers, for example behind NAT"
+    )
+    parser.add_argument(
+        "--http-url",
+        type=url_of,
+        default="",
+        help="the URL at which clients reach this node, if it differs from --http",
     )
     parser.add_argument("--group", default="", help="a name for the group, the same on all nodes")
     parser.add_argument("--secret-file", type=secret_of, default=b"", help="a secret that all nodes share")
@@ -140,17 +147,33 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--http-cert", type=Path, default=None, help="TLS for clients: the certificate chain (PEM)")
     parser.add_argument("--http-key", type=Path, default=None, help="TLS for clients: its key (PEM)")
     parser.add_argument(
-        "--http-client-ca", type=Path, default=None, help="require a client certificate of this authority (PEM)"
+        "--http-client-ca",
+        type=Path,
+        default=None,
+        help="require a client certificate of an authority in this file, which may be an intermediate one (PEM)",
     )
     parser.add_argument(
         "--probes-http", type=address, default=None, help="also serve probes and metrics here, without TLS (host:port)"
     )
-    parser.add_argument("--users-file", type=users_of, default={}, help="require a login: lines of name:password")
+    parser.add_argument(
+        "--users-file",
+        type=users_of,
+        default={},
+        help="require a login: lines of name:password; # begins a comment line",
+    )
     parser.add_argument("--token-ttl-s", type=positive, default=None, help="how long an idle login lasts; default 3600")
-    parser.add_argument("--election-timeout-ms", type=int, default=300, help="minimum; default 300")
+    parser.add_argument(
+        "--election-timeout-ms",
+        type=int,
+        default=300,
+        help="the shortest wait for a leader before an election; raise it for slow disks or networks; default 300",
+    )
     parser.add_argument("--heartbeat-ms", type=int, default=50, help="time between heartbeats; default 50")
     parser.add_argument(
-        "--snapshot-every", type=int, default=50_000, help="log entries; default 50,000, more for a large store"
+        "--snapshot-every",
+        type=int,
+        default=50_000,
+        help="this many log entries start a snapshot; default 50,000, up to 250,000 for a large store",
     )
     for name, text in (
         ("snapshot", "a log of this size starts a snapshot; default 64 MiB"),

@@ -222,10 +222,12 @@ def add_bump_option(parser: ArgumentParser) -> None:
 
 def _recover_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("--id", type=number, required=True, help="the surviving node")
-    parser.add_argument("--data-dir", type=Path, required=True, help="its folder; the node must not run")
+    parser.add_argument(
+        "--data-dir", type=Path, required=True, help="its folder, even with a damaged node.json; the node must not run"
+    )
     parser.add_argument("--yes", action="store_true", help="confirm; writes that only the lost nodes had are gone")
     add_bump_option(parser)
-    parser.epilog = "When to do this, and what comes after: /-/manual/raft/node#after-the-loss-of-a-majority"
+    parser.epilog = "When to do this, and what comes after: /-/manual/raft/recovery#after-the-loss-of-a-majority"
 
 
 async def _recover(ctx: PluginContext, given: Namespace) -> int:

@@ -17,7 +17,7 @@ etcd's semantics judges each result. The Trio code around them (HTTP, TCP, files
 | outage | Time without a leader never counts against a lease. Of a leader's pause, at most one election time-out \
 and one tick count (250 ms here). Of the time in which it is cut off, at most twice that counts. |
 | slow disk, link or processor | Every wide run has some. A third have no other fault, and must keep \
-the bounds of docs/raft/store.md for leases, reads and watches. |
+the bounds of docs/raft/leases.md and docs/raft/limits.md for leases, reads and watches. |
 | wrong clock | Wall clocks decide only the lifetimes that were set before the upgrade. A monotonic clock that is \
 more than 1 % fast shortens a lease in proportion. |
 | lost disk | It is injected while a majority of the voters keeps theirs. Otherwise the group needs `recover`. |

@@ -21,7 +21,7 @@ def test_one_setting_changes_no_other_and_is_in_the_manual(name):
         change = {name: value}
         for settings in (Settings(**change), Settings()._replace(**change), deepcopy(Settings(**change))):
             assert in_force(settings=settings) == in_force() | change
-    assert f"`{name}`" in (Path(__file__).parents[3] / "docs/raft/library.md").read_text()
+    assert f"`{name}`" in (Path(__file__).parents[3] / "docs/raft/library-options.md").read_text()
 
 
 def test_settings_by_position_count_as_named():

@@ -1,4 +1,4 @@
-"""Times a group whose parts are slow but never down, by the bounds of docs/raft/store.md.
+"""Times a group whose parts are slow but never down, by the bounds of docs/raft/leases.md and limits.md.
 
 A commit time is two fsyncs and a round trip, each with its wait for the processor. A change of leader restarts all
 measurements. Lost messages and snapshots have no bound, so plans with them are not timed.

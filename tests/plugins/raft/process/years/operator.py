@@ -1,4 +1,4 @@
-"""The steps of `docs/raft/node.md` and `docs/raft/certificates.md`, in an order that a seed chooses."""
+"""The manual's steps for members, backups and certificates, in an order that a seed chooses."""
 
 import shutil
 import signal
