@@ -95,7 +95,7 @@ def _keys(parser: ArgumentParser) -> None:
     )
     edit = order(
         "edit",
-        "change some limits of a key; its text and its spend stay",
+        "change some limits of a key; its secret and its spend stay",
         lambda given: _edit("keys", _OF_A_KEY, given),
     )
     for one in (create, edit):
@@ -112,7 +112,7 @@ def _keys(parser: ArgumentParser) -> None:
 def _settle(kind: str, order: Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]) -> None:
     settle = order(
         "settle",
-        "book the unsettled money that a killed host left",
+        "book the cost of the requests that a crash interrupted, in today's spend",
         lambda given: ("POST", f"{_path(kind, given)}/settle", _given(given, "usd")),
     )
     settle.add_argument("name", help=f"the {kind.removesuffix('s')}'s name")
@@ -163,7 +163,11 @@ def _teams(parser: ArgumentParser) -> None:
             text = f"all sign-in groups of its {role}s, between spaces"
             one.add_argument(f"--{role}-groups", action="extend", nargs="*", metavar="GROUP", help=text)
     _removals(edit, _OF_A_TEAM)
-    delete = order("delete", "delete a team that has no keys", lambda given: ("DELETE", _path("teams", given), None))
+    delete = order(
+        "delete",
+        "delete a team that has no keys, and that no filter names",
+        lambda given: ("DELETE", _path("teams", given), None),
+    )
     delete.add_argument("name", help="the team's name")
     _settle("teams", order)
 
@@ -172,8 +176,13 @@ def _spend(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet gateway spend --first 2027-01-01 --last 2027-01-31 --by key --csv"
     _host(parser)
     parser.add_argument("--first", metavar="DATE", help="the first day (UTC); 29 days before the last by default")
-    parser.add_argument("--last", metavar="DATE", help="the last day; today by default")
-    parser.add_argument("--by", metavar="COLUMNS", help="the columns to group by; day,key,team,model by default")
+    parser.add_argument("--last", metavar="DATE", help="the last day; today by default. A report has up to 366 days")
+    parser.add_argument(
+        "--by",
+        metavar="COLUMNS",
+        help="the columns to group by, out of day, key, team, model, person and person_name; "
+        "day,key,team,model by default",
+    )
     parser.add_argument("--key", metavar="NAME", help="only this key")
     parser.add_argument("--team", metavar="NAME", help="only this team")
     parser.add_argument("--person", metavar="ID", help="only this person's keys")

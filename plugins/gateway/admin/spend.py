@@ -43,7 +43,9 @@ class SpendQuery(BaseModel):
     )
     last: date | None = Field(default=None, description="The last day; today by default")
     by: Annotated[tuple[Column, ...], BeforeValidator(_split)] = Field(
-        default=COLUMNS, description="The columns to group by; day,key,team,model by default"
+        default=COLUMNS,
+        description="The columns to group by, out of day, key, team, model, person and person_name; "
+        "day,key,team,model by default",
     )
     key: str = Field(default="", description="Only this key")
     team: str = Field(default="", description="Only this team")
