@@ -7,7 +7,7 @@ from tests.example_models import MODELS, stale
 
 ROOT = Path(__file__).parents[1]
 MODEL = re.compile(r"\b(?:gpt|claude|gemini|llama|grok|deepseek|mistral)-[a-z-]*\d[\w.-]*(?<![.-])")
-RECORDS = ("translation.md", "clients.md")
+RECORDS = ("model-rules.md", "clients.md")
 """Their tables say how the gateway treats a model, also an old one."""
 
 

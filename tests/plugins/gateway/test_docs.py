@@ -43,8 +43,8 @@ def test_the_start_in_python(url: str, block: str, capsys: pytest.CaptureFixture
 
 def test_the_batch_in_python(url: str) -> None:
     names: dict[str, Any] = {}
-    [block] = blocks("python", read("gateway/api.md"))
-    exec(compile(block.replace(HOST, url), "docs/gateway/api.md", "exec"), names)
+    [block] = blocks("python", read("gateway/batches.md"))
+    exec(compile(block.replace(HOST, url), "docs/gateway/batches.md", "exec"), names)
     with names["client"] as client:
         wait_until(lambda: client.batches.retrieve(names["batch"].id).request_counts.completed == 1, "the batch")
 

@@ -1,11 +1,7 @@
-"""What becomes of each field of a request that is translated: found out by translating it, and written into the manual.
-
-`python -m tests.plugins.gateway.core.fields` writes the tables of docs/gateway/translation.md anew.
-"""
+"""What becomes of each field of a request that is translated, found out by translating it."""
 
 import json
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
@@ -13,11 +9,6 @@ from plugins.gateway.core.reading import make_request
 from plugins.gateway.core.translation.codec import TranslatingCodec
 from plugins.gateway.core.translation.conversation import Api
 
-PAGE: Final = Path(__file__).parents[4] / "docs/gateway/translation.md"
-BEGIN: Final = (
-    "<!-- The tables up to the next comment are written by `python -m tests.plugins.gateway.core.fields`. -->\n"
-)
-END: Final = "<!-- End of the tables. -->\n"
 APIS: Final[Mapping[Api, tuple[str, str]]] = {
     "chat": ("Chat Completions", "gpt-4o-search-preview"),
     "responses": ("Responses", "gpt-5.6"),
@@ -200,26 +191,3 @@ def fate_of(endpoint: str, field: str, api: Api) -> str:
 
 def _without_marks(value: dict[str, Any]) -> dict[str, Any]:
     return {name: each for name, each in value.items() if name != "cache_control"}
-
-
-def tables() -> str:
-    """The tables, with fields of one fate in one row."""
-    made = []
-    for endpoint, fields in FIELDS.items():
-        apis = [api for api in APIS if api != endpoint]
-        rows: dict[tuple[str, ...], list[str]] = {}
-        for field in fields:
-            rows.setdefault(tuple(fate_of(endpoint, field, api) for api in apis), []).append(f"`{field}`")
-        names = [APIS[api][0] for api in apis]
-        made += [f"| {APIS[endpoint][0]}, to | {' | '.join(names)} |", f"|{' --- |' * (len(apis) + 1)}"]  # type: ignore[index]
-        made += [
-            f"| {', '.join(fields)} | {' | '.join(fates)} |" for fates, fields in sorted(rows.items(), reverse=True)
-        ]
-        made.append("")
-    return "\n".join(made)
-
-
-if __name__ == "__main__":
-    page = PAGE.read_text()
-    head, _, rest = page.partition(BEGIN)
-    PAGE.write_text(head + BEGIN + "\n" + tables() + "\n" + END + rest.partition(END)[2])

@@ -1,4 +1,4 @@
-"""Each field of each API arrives, is named as left out, or is refused by its name; and the manual says which."""
+"""Each field of each API arrives, is named as left out, or is refused by its name."""
 
 from typing import Any
 
@@ -7,7 +7,7 @@ from anthropic.types.message_create_params import MessageCreateParamsBase
 from openai.types.chat.completion_create_params import CompletionCreateParamsBase
 from openai.types.responses.response_create_params import ResponseCreateParamsBase
 
-from tests.plugins.gateway.core.fields import APIS, BEGIN, END, FIELDS, OURS, PAGE, fate_of, tables
+from tests.plugins.gateway.core.fields import APIS, FIELDS, OURS, fate_of
 
 SDKS: dict[str, Any] = {
     "chat": CompletionCreateParamsBase,
@@ -28,8 +28,3 @@ def test_no_field_is_lost(endpoint: str) -> None:
 def test_every_field_that_the_sdk_has_is_looked_at(endpoint: str) -> None:
     looked_at = {field.partition(":")[0].partition(".")[0] for field in FIELDS[endpoint]}
     assert set(SDKS[endpoint].__annotations__) <= looked_at | OURS
-
-
-def test_the_manual_has_the_present_tables() -> None:
-    written = PAGE.read_text().partition(BEGIN)[2].partition(END)[0]
-    assert written.strip() == tables().strip(), "run python -m tests.plugins.gateway.core.fields"
