@@ -19,6 +19,7 @@ _DESCRIPTION = "Quartet: a plugin host on Trio, and four systems that prove what
 _YIELDING_NAMES = ("people",)
 _EPILOG = """\
 Plugins add commands of their own: quartet NAME-OF-PLUGIN --help.
+Results go to standard output, and messages to standard error. NO_COLOR turns colours off, and FORCE_COLOR on.
 A running host has the manual at /-/manual: after `quartet run`, open http://127.0.0.1:8000/-/manual.
 
 exit codes:

@@ -20,7 +20,9 @@ EXAMPLE = "quartet dump quartet.dump\nquartet dump - > quartet.dump"
 
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="the file to write, in the format of pg_dump -Fc; - is standard output")
-    parser.add_argument("--replace", action="store_true", help="overwrite the file if it exists")
+    parser.add_argument(
+        "--replace", action="store_true", help="overwrite an existing file, or write into a pipe or a device"
+    )
     add_config_options(parser)
 
 

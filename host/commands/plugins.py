@@ -66,7 +66,8 @@ def add_arguments(parser: ArgumentParser) -> None:
         "install",
         help="install a plugin from the package index, a wheel or a folder",
         description="Install a plugin with pip or uv into the environment of this command, and say how to enable it. "
-        "A folder is installed editable: changes to it count at the next start of the host.",
+        "A folder is installed editable: changes to it count at the next start of the host. "
+        "A wheel replaces the installed code, even if it has the same version.",
         epilog="example: quartet plugins install ./weather",
     )
     install.add_argument("source", metavar="NAME-OR-PATH", help="the name of a distribution, a wheel or a folder")

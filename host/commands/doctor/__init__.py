@@ -20,6 +20,13 @@ from host.commands.options import add_config_options, add_json_option
 from host.commands.terminal import Style, Terminal
 
 EXAMPLE = "quartet doctor\nquartet doctor --json"
+_DESCRIPTION: Final = """\
+Check the installation: versions, port, servers, folders, limits, plugins. The last check is a trial start of the
+enabled plugins, on an empty, temporary Postgres and Redis.
+
+Each warning and each failure names its cause and the remedy. Any failure gives exit code 1.
+With --json, each finding has the members `subject`, `state`, `found` and `mend` (the remedy).
+"""
 
 _MARKS: Final[dict[str, tuple[str, Style]]] = {
     "ok": ("✓", "green"),
@@ -29,6 +36,7 @@ _MARKS: Final[dict[str, tuple[str, Style]]] = {
 
 
 def add_arguments(parser: ArgumentParser) -> None:
+    parser.description = _DESCRIPTION
     parser.add_argument(
         "--url",
         help="also check the running site at its public address, such as https://quartet.example",

@@ -16,8 +16,8 @@ from tests.host.sign_in.kit import ADMIN_TOKEN, secret_set
 from tests.plugins.frontrow.shop import Shop, open_house
 
 ROOT = Path(__file__).parents[3]
-MANUAL = (ROOT / "docs/operating/sign-in.md").read_text()
-SHOP_SECTION = MANUAL.partition("## A public ticket shop")[2]
+MANUAL = (ROOT / "docs/operating/sign-in-proxies.md").read_text()
+SHOP_SECTION = (ROOT / "docs/operating/sign-in.md").read_text().partition("## A public ticket shop")[2]
 PREFIX = "/quartet"
 """The manual's example."""
 OWNERS = ("host", "frontrow", "gateway", "liveboard", "raft", "payments")

@@ -18,6 +18,7 @@ from tests.host.sign_in.kit import ADMIN_TOKEN, PROXY_SECRET, open_socket, plugi
 
 ADA = signed_in("Ada", "staff", "admins")
 MANUAL = Path(__file__).parents[3] / "docs/operating/sign-in.md"
+PROXIES = MANUAL.with_name("sign-in-proxies.md")
 
 
 def site(folder, *sets):
@@ -158,7 +159,7 @@ def test_half_a_sign_in_is_a_mistake_in_the_configuration(item):
 
 
 def test_the_manuals_proxy_lets_the_doctor_and_programs_through():
-    routes = tomllib.loads(re.search(r"```ini\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1])["skip_auth_routes"]
+    routes = tomllib.loads(re.search(r"```ini\n(.*?)```", PROXIES.read_text(), re.DOTALL)[1])["skip_auth_routes"]
     assert [path for path in (front_door.PATH, "/mcp", "/v1/models", "/") if not re.match("|".join(routes), path)] == [
         "/"
     ]

@@ -7,4 +7,6 @@ which is a socket with or without TLS. It serves HTTP/1.1 itself, or hands the c
 A plain request must cost no task, no cancel scope and no time-out. So the app runs in the connection's own task, which
 reads the socket only when the app asks for more of the body. One epoll reports which of all connections have data or
 were closed. Deadlines are plain numbers, which one task compares with the time.
+
+The engine stays pure Python. Compiling its HTTP/1 modules with mypyc saved only 1 to 12% of a request's processor time.
 """
