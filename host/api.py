@@ -1,5 +1,8 @@
 """All that a plugin may import from the host. Everything here follows semantic versioning by `API_VERSION`.
 
+The manual's pages of the plugin API are generated from the docstrings of these names, so write those docstrings for a
+plugin's author. `tests/manual/generated/plugin_api_parts/topics.py` says which page has a name.
+
 A plugin is a module whose functions, marked `@hookimpl`, have the names of `host.hookspecs`: they return descriptors
 (what there is), and the host runs what the descriptors hold. A smallest plugin:
 
@@ -155,6 +158,7 @@ if TYPE_CHECKING:
     from host.services.redis.pubsub import PubSubMessage as PubSubMessage
 
 API_VERSION = "1.8"
+"""The [version](docs/plugins/compatibility.md#versions) of the plugin API that this host offers."""
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
 _LATE = {
@@ -197,6 +201,7 @@ _LATE = {
 }
 
 hookspec = _plugin_hookspec
+"""Marks a hook that a plugin [declares for other plugins](docs/plugins/extending.md#declare-a-hook)."""
 
 
 def __getattr__(name: str) -> Any:

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 Service = Literal["postgres", "redis", "http"]
+"""The name of a service that the host opens for a plugin."""
 
 
 @dataclass(slots=True)
@@ -42,7 +43,7 @@ MetricValues = Mapping[str, float] | Mapping[tuple[str, ...], float] | Mapping[s
 
 
 class Metrics(dict[str, Any]):
-    """The Prometheus objects of one run of a plugin, by the names that `quartet_metrics` declared."""
+    """`ctx.metrics`: a mapping from the names that `quartet_metrics` has declared to their Prometheus objects."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -50,15 +51,22 @@ class Metrics(dict[str, Any]):
         self._totals: dict[str | tuple[str, ...], float] = {}
 
     def read_at_scrape(self, read: Callable[[], MetricValues]) -> None:
-        """Call `read` at each scrape for the current values of gauges and the totals of counters.
+        """Register a function that the host calls at each scrape. Since plugin API 1.3.
 
-        The plugin's hot path then only adds to its own integers. If a total falls, its counter stays where it is and
-        follows the later increases.
+        The plugin's hot path then only adds to its own integers. The function returns the current values of gauges and
+        the totals of counters. A key that is a tuple holds a metric's name and the values of its labels:
+
+        ```python
+        ctx.metrics.read_at_scrape(lambda: {"open": len(calls), ("errors_total", "late"): tally.late})
+        ```
+
+        A counter never falls. If you return a lower total, the counter keeps its value, and grows again when your total
+        grows. If the function raises an exception, that scrape leaves out the plugin's metrics.
         """
         self._readers.append(read)
 
     def refresh(self) -> None:
-        """Update the metrics from their readers. The host calls this at each scrape."""
+        """Call the registered functions, as a scrape does. A test calls this before it reads a Prometheus object."""
         for read in self._readers:
             for key, value in read().items():
                 metric = self[key] if isinstance(key, str) else self[key[0]].labels(*key[1:])
@@ -79,56 +87,70 @@ def _no_plugin_beside(name: str) -> NoReturn:
 
 @dataclass(slots=True)
 class PluginContext:
-    """A plugin's view of the host. Recreated at each start; nothing in it outlives that run.
+    """What the host gives to a plugin. Each start gets a new context, which is valid until the plugin stops.
 
-    `config` is the validated model of the plugin's section (None when it has none). `metrics` maps the names
-    of `quartet_metrics` to their Prometheus objects. `data_dir` exists and belongs to the plugin alone. `threads` is
-    its own limiter for `trio.to_thread.run_sync`. `draining` is set when the plugin is about to stop: long-lived
-    streams end then by themselves. `restart_count` counts the restarts after failures since the host started.
-    `siblings` is the same plugin in the other workers, where it runs in every one; then each has a `data_dir` of its
-    own, and `shared_dir` belongs to all of them.
-    `open_host_client(**options)` is for commands: an `httpx.AsyncClient` of the host that runs beside them, as its
-    administrator. `sources_of(path)` says where the operator has given a value or a table of the plugin's section.
+    `postgres`, `redis` and `http` are the plugin's own, so it cannot break the connections of another plugin. They
+    connect at their first use, and reconnect when their server comes back. Using one that is not in
+    `PluginInfo.services` raises `PluginError`. For a cache in memory, use `cachetools.LRUCache`, which comes with the
+    host.
     """
 
     name: str
+    """The plugin's name."""
     config: Any
+    """The plugin's settings, as an object of the model in `PluginInfo.config`. None if the plugin has no model."""
     log: "structlog.stdlib.BoundLogger"
+    """A structlog logger, bound to the plugin."""
     metrics: Metrics
+    """The plugin's `Metrics`."""
     data_dir: Path
+    """An existing folder for this plugin. If the plugin runs in every worker, each worker has its own folder."""
     threads: trio.CapacityLimiter
+    """The limiter for `trio.to_thread.run_sync`, with `threads_max` threads. Calls without a limiter share another 40
+    threads of this plugin, or `threads_max` if that is more.
+    """
     draining: trio.Event
+    """An event that the host sets when the plugin is about to stop. End your long-lived streams then."""
     restart_count: int = 0
+    """The number of restarts after failures since the host started."""
     lent: Lent = field(default_factory=Lent)
     authorize: Callable[[Scope], None] = lambda scope: None
     open_host_client: Callable[..., "httpx.AsyncClient"] = _no_host_beside
+    """In a command, `open_host_client(**options)` returns an `httpx.AsyncClient` that calls the running host. It uses
+    the address and the admin token from the configuration.
+    """
     service_of: Callable[[str], AbstractContextManager[Any]] = _no_plugin_beside
     siblings: Siblings = field(default_factory=Siblings)
+    """The same plugin in the other workers, as `Siblings`."""
     shared_dir: Path = Path()
+    """The plugin's folder that all workers of a host share."""
     extensions_of: Callable[[str], Extensions[Any]] = Extensions
     sources_of: SourcesOf = lambda path: []
+    """`sources_of(("keys", "app"))` lists each `Source` in which the operator has given that value or table of the
+    plugin's section. Since plugin API 1.8.
+    """
 
     @property
     def postgres(self) -> "Postgres":
-        """The plugin's pool of Postgres connections."""
+        """The plugin's pool of `Postgres` connections."""
         return self.lent.postgres or self._undeclared("postgres")
 
     @property
     def redis(self) -> "Redis":
-        """The plugin's Redis: redis-py's commands over one auto-pipelining connection."""
+        """The plugin's `Redis` client."""
         return self.lent.redis or self._undeclared("redis")
 
     @property
     def http(self) -> "httpx.AsyncClient":
-        """The plugin's HTTP client."""
+        """The plugin's HTTP client. It follows redirects only if the call says `follow_redirects=True`."""
         return self.lent.http or self._undeclared("http")
 
     def require_admin(self, scope: Scope) -> None:
-        """Let an administrator pass: by group, by the admin token or, where none is set, as the user of this machine.
+        """Check that the request comes from an [administrator](docs/operating/security.md#who-is-an-administrator).
 
         Raises:
-            HttpProblem: 401 without a token, 403 with a wrong one, 429 after too many wrong ones; 403 for everybody
-                where others are let in and no token is configured.
+            HttpProblem: 401 without a token, 403 with a wrong one, and 429 after too many wrong ones. A site without an
+                admin token answers visitors with 403.
         """
         try:
             self.authorize(scope)
@@ -137,20 +159,24 @@ class PluginContext:
             raise
 
     def is_admin(self, scope: Scope) -> bool:
-        """Whether `require_admin` would let the request pass. Everybody else is a visitor."""
+        """Whether `require_admin` would let the request pass. Since plugin API 1.3."""
         return is_authorized(self.authorize, scope)
 
     @contextmanager
     def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
-        """Use the service of another plugin for the block: the object that its `quartet_service` returned.
+        """Use [another plugin's service](docs/plugins/extending.md#services) for a block.
 
-        `kind` is the class of that object. Ask anew for each use, and keep nothing beyond the block: the plugin may
-        have been restarted since. When it ends during the block, the block is cancelled.
+        `kind` is the class of the service, as in `with ctx.borrow("rates", Rates) as rates:`. Keep nothing beyond the
+        block, because the other plugin may restart. If it is stopped on purpose, as in a reload, running blocks have 5
+        s to finish.
+
+        This reaches only plugins in the same process. To borrow from a plugin that runs in one worker, name it in
+        `requires`. Your plugin then runs in that worker too.
 
         Raises:
-            ServiceUnavailable: the plugin is not up, and the message says why; nothing was done.
-            OutcomeUnknown: the plugin ended during the block.
-            PluginError: it offers no such service.
+            ServiceUnavailable: the other plugin is not running, and nothing was done. The message names its state.
+            OutcomeUnknown: the other plugin ended during the block, so the host cancelled the block.
+            PluginError: the other plugin offers no service, or a service of another class.
         """
         # The annotation has `Callable` only because mypy takes no abstract class for `type[T]`.
         kind = cast("type[T]", kind)
@@ -161,7 +187,10 @@ class PluginContext:
             yield service
 
     def extensions(self, hook: Callable[..., T]) -> Extensions[T]:
-        """The implementations of a hook that this plugin declares. `hook` is the function marked `@hookspec`."""
+        """The `Extensions` of a hook that this plugin declares. Since plugin API 1.5.
+
+        `hook` is the function that is marked with `@hookspec`.
+        """
         return self.extensions_of(hook.__name__)
 
     def _undeclared(self, service: Service) -> NoReturn:

@@ -32,21 +32,25 @@ RestartPolicy = Literal["permanent", "transient", "temporary"]
 
 @dataclass(frozen=True, slots=True)
 class RedisRights:
-    """What a plugin does with one group of keys or channels. `quartet doctor` names the rights that the user lacks.
+    """The commands that a plugin uses on one group of Redis keys or channels. Since plugin API 1.5.
 
-    Attributes:
-        pattern: the rule of `ACL SETUSER` for the keys ("~weather:*") or the channels ("&weather:*").
-        commands: the commands, also those of scripts, with spaces between them: "get set xgroup|create".
-        loss: what happens without these rights, as a clause that follows "so".
-        vital: the rules ("+get", or the pattern) without which the plugin cannot work.
-        sample: the beginning of a real key or channel, if the pattern without its * is too short for a narrower rule.
+    An example is `RedisRights("~weather:*", "get set lpush")`. `quartet doctor` tests whether the Redis user has these
+    rights, without changing data, and prints the `ACL SETUSER` line for the missing ones. If the operator has marked
+    the plugin as `required`, the host makes the same test when it starts.
     """
 
     pattern: str
+    """`~` and a key, or `&` and a channel. It may end with `*`."""
     commands: str
+    """The commands in lower case, also those of scripts, with spaces between them: "get set xgroup|create"."""
     loss: str = ""
+    """What happens without the rights, such as "forecasts are not cached"."""
     vital: tuple[str, ...] = ()
+    """The rights that the plugin cannot work without, such as `("+get", "~weather:*")`. A missing one is reported as a
+    failure instead of a warning.
+    """
     sample: str = ""
+    """The beginning of the key or channel to try. By default it is the pattern without `*`."""
 
     def __post_init__(self) -> None:
         if not re.fullmatch(r"[~&][^\s*?\[\\]*\*?", self.pattern):
@@ -59,57 +63,79 @@ class RedisRights:
 
 @dataclass(frozen=True, slots=True)
 class PluginInfo:
-    """A plugin's description and dependencies, which the host requests first.
-
-    `requires_api` is the lowest `host.api.API_VERSION` it works with, as "MAJOR.MINOR"; another MAJOR is refused.
-    `requires` are plugins that must be enabled, start before and stop after this one; `after` only orders the start.
-    `services` are those it uses: asking the context for another is an error. `services_of` adds those that it uses
-    under a given configuration (it is called with the validated model). `notes_of` says what a given configuration
-    allows and its operator may not expect; `check-config` prints it. `config` models its own section of
-    `[plugins.NAME]`. `migrations` is the folder with its numbered SQL files (`0001_seats.sql`), applied before its
-    tasks start, when it has Postgres. Missing `version` means that of the distribution.
-
-    Where the host has several workers, a plugin runs in "one" of them, and the others pass its requests on. "every" is
-    for plugins that keep what they share in Postgres and Redis, as they must for several hosts. `workers_config` has
-    the keys of its section that such a plugin needs then; what the operator sets is kept.
-
-    `starts_without_postgres` gets the result of `quartet_setup` and says whether the tasks may start while Postgres is
-    away. The plugin's pool then raises `ServiceUnavailable` until the host has applied the migrations.
-
-    `breaking_migrations` names the files that earlier versions of the plugin cannot run on. The host applies one only
-    when no such version is connected. All other files must only add, and earlier versions still start after them.
-    With None, the host waits for nobody, and an earlier version refuses to start after any new file.
-
-    `hookspecs` is the module or class with the hooks that it declares for other plugins. `extends` names the plugins
-    whose hooks it implements. `redis_rights` are the keys, channels and commands that it uses in Redis.
-
-    `review` gets the validated model and its surroundings, and names the settings that have no effect, refer to nothing
-    or cannot be applied. `check-config`, the start, a reload and `doctor` all call it, and `notes_of` too.
-
-    `reads_files` says whether a given configuration names files that the plugin reads itself. Each reload then counts
-    as a change of the plugin's section, because the files may have changed.
-    """
+    """A plugin's description and dependencies, which the hook `quartet_info` returns."""
 
     summary: str
+    """One line about the plugin."""
     requires_api: str = "1.0"
+    """The lowest `API_VERSION` that the plugin works with. The host refuses a plugin whose first number differs from
+    its own.
+    """
     version: str = ""
+    """The plugin's version. By default it is the distribution's version."""
     requires: tuple[str, ...] = ()
+    """The plugins that must be enabled. They start before this plugin, and stop after it."""
     after: tuple[str, ...] = ()
+    """The plugins that start first if they are enabled."""
     services: frozenset[Service] = frozenset()
+    """The services that the plugin uses. The context offers only these."""
     services_of: Callable[[Any], frozenset[Service]] | None = None
+    """A function that returns further services for a given configuration."""
     config: type[BaseModel] | None = None
+    """The pydantic model of the section `[plugins.NAME]`. Unknown keys are always refused. The model must not have the
+    host's keys, such as `enabled` and `on_failure`.
+    """
     migrations: Path | None = None
+    """A folder of numbered SQL files, such as `0001_seats.sql`.
+
+    Before the plugin's tasks start, the host creates the plugin's schema. It then applies each file once, in order, in
+    a transaction under an advisory lock. So a file must not commit or roll back. Never change an applied file.
+
+    Write each table's name with the schema, as in `weather.stations`. Otherwise the table may land in the host's
+    schema.
+    """
     docs_url: str = ""
+    """A link to the plugin's documentation."""
     notes_of: Callable[[Any], Iterable[str]] | None = None
+    """A function that returns warnings about a given configuration. The host shows them in its [review of the
+    configuration](docs/operating/configuration.md#the-review).
+    """
     workers: Literal["one", "every"] = "one"
+    """Whether the plugin runs in "one" of the host's [worker processes](docs/operating/workers.md), or in "every" one.
+
+    With "one", the plugin runs in the worker that leads, and the other workers pass its requests on. When the leader
+    ends, the plugin starts again in another worker, with the same `data_dir`.
+
+    With "every", the plugin must keep its shared state in Postgres or Redis, as it must for several hosts.
+    `ctx.siblings` reaches the plugin in the other workers.
+    """
     workers_config: Mapping[str, Any] = field(default_factory=dict)
+    """Defaults for keys of the plugin's section that apply only with several workers."""
     starts_without_postgres: Callable[[Any], bool] | None = None
+    """A function that gets the result of `quartet_setup`, and says whether the tasks may start without Postgres. Since
+    plugin API 1.3.
+
+    If the function returns true while Postgres is unreachable, the tasks start anyway and the plugin is degraded. Its
+    pool raises `ServiceUnavailable` until the host has applied the migrations.
+    """
     breaking_migrations: tuple[str, ...] | None = None
+    """The files that [earlier versions of the plugin cannot run on](docs/plugins/compatibility.md#migrations), or `()`.
+    With None, an earlier version refuses to start after any new file. Since plugin API 1.4.
+    """
     hookspecs: ModuleType | type | None = None
+    """The module or class with the hooks that the plugin declares for other plugins. Since plugin API 1.5."""
     extends: tuple[str, ...] = ()
+    """The plugins whose hooks this plugin implements. Since plugin API 1.5."""
     redis_rights: tuple[RedisRights, ...] = ()
+    """The keys, channels and commands that the plugin uses, as a tuple of `RedisRights`. Since plugin API 1.5."""
     review: Callable[[Any, Surroundings], Iterable[Remark]] | None = None
+    """A function of the configuration and its `Surroundings`, which yields a `Remark` for each doubtful setting.
+    `quartet check-config`, the start, a reload and `quartet doctor` all call it. Since plugin API 1.7.
+    """
     reads_files: Callable[[Any], bool] | None = None
+    """A function that says whether a given configuration names files that the plugin reads itself. Each reload then
+    counts as a change of the plugin's section. Since plugin API 1.8.
+    """
 
     def __post_init__(self) -> None:
         rights: object = self.redis_rights
@@ -125,33 +151,76 @@ Answer = str | type[BaseModel] | tuple[str, type[BaseModel]]
 class Operation:
     """One route of a mount, as `/openapi.json` and `quartet routes` describe it.
 
-    As a decorator, it declares the route of a handler. `Router.include` then registers the handler, and
-    `operations_of` returns the description. A handler can have several.
+    Since plugin API 1.3, it is also a decorator that declares the route of a function or method. A handler can have
+    several.
 
-    `path` is complete (`/api/frontrow/holds/{token}`); `responses` maps a status code to a description, to a model of
-    its body, or to both; `request` is the model of the JSON body. Statuses from 400 on without a model are problems,
-    and what the host itself answers need not be named. `example` is a JSON body that works, which the API page offers.
+    ```python
+    class Stations:
+        @Operation("GET", "/api/weather/{station}", "Read a station", responses={200: Reading, 404: "No such station"})
+        async def read(self, request: Request) -> Response: ...
 
-    With `admin`, the host lets only administrators in, if the plugin's `requires_api` is "1.5" or later. An older
-    plugin must call `ctx.require_admin` itself. So must a handler with `admin_or`, which names whom else it lets in.
 
-    From `requires_api` "1.7" on, a `Router` refuses the inputs that a changing operation does not declare. `form` has
-    the JSON Schema of each field of a form. `raw_body` declares a body without a model, such as a file.
-    `own_inputs` leaves all inputs to the handler, for a protocol with rules of its own.
+    Mount("/api/weather", Router(Stations()), operations_of(Stations))
+    ```
+
+    With `requires_api="1.7"` or later, a `Router` [refuses the inputs](docs/operating/serving.md#unknown-inputs) that
+    the operation does not declare in `parameters`, `request`, `form` or `raw_body`. The router uses the operation that
+    the mount lists for the route, or else the operation on the handler. A route without any operation is not checked.
     """
 
     method: str
+    """The HTTP method."""
     path: str
+    """The complete path, with its parameters in braces. Write a parameter that may contain slashes as `{name:path}`."""
     summary: str
+    """One line about the route."""
     request: type[BaseModel] | None = None
+    """The pydantic model of the JSON body. If one of its nested models sets `extra` to "allow" or "ignore", all models
+    of that body must set `extra`.
+    """
     responses: Mapping[int, Answer] = field(default_factory=dict)
+    """For each status, a description, a model of the body, or both as a pair. The host adds the statuses that it or
+    `Request.json` can answer.
+    """
     parameters: tuple[Mapping[str, Any], ...] = ()
+    """The parameters, written as in OpenAPI.
+
+    An example is `({"name": "days", "in": "query", "schema": {"type": "integer"}},)`. The host checks the parameters of
+    the query, and the handler checks headers and the path.
+
+    - A name that ends with `*` matches all names that begin with the text before the `*`.
+    - A parameter may be repeated only if its type is `array`. An empty value reaches the handler unchecked.
+    - The host checks `type`, `items`, `anyOf`, `enum`, `pattern`, the lengths of a text and the bounds of a number. The
+      handler must check other keywords.
+    - An error shows a schema's `description` in place of its `pattern`.
+    """
     admin: bool = False
+    """True if the route is only for administrators.
+
+    With `requires_api="1.5"` or later, the host calls `ctx.require_admin` before such an operation. That covers the
+    decorated handlers of a `Router`, and the `operations` of any mount, also of `mount_app`. The check of a `GET` also
+    covers `HEAD`. If a mount lists a handler's operation with `admin=False`, the route is public.
+
+    **A plugin with a lower `requires_api` must call `ctx.require_admin` itself.**
+    """
     example: Mapping[str, Any] | None = None
+    """A JSON body that works, which the API page offers to the reader. Since plugin API 1.4."""
     admin_or: str = ""
+    """Who may call the route besides administrators, such as "a team's members". It checks nothing, so the handler must
+    check its callers itself. Since plugin API 1.6.
+    """
     form: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    """A schema for each field of a `Form`, such as `{"note": {"type": "string"}}`. A file has `"format": "binary"`.
+    Since plugin API 1.7.
+    """
     raw_body: bool = False
+    """True declares a body that the handler reads without a model, such as a file. An `example` without `request` does
+    the same. Since plugin API 1.7.
+    """
     own_inputs: bool = False
+    """True leaves all checks of inputs to the handler. A webhook needs this, because its sender may add fields. Since
+    plugin API 1.7.
+    """
 
     def __call__(self, handler: AnyFunction) -> AnyFunction:
         """Declare that the function or method handles this operation, and return it."""
@@ -166,10 +235,12 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class RateLimit:
-    """How many requests that change something one client may send: `per_s` in the long run, `burst` at once."""
+    """How often one client may do something, such as send a request that changes something."""
 
     per_s: float
+    """How many times per second, on average."""
     burst: int
+    """How many times at once."""
 
     def __post_init__(self) -> None:
         assert self.per_s > 0, f"a rate limit must be above zero, is {self.per_s} a second"
@@ -178,40 +249,71 @@ class RateLimit:
 
 @dataclass(frozen=True, slots=True)
 class Mount:
-    """An ASGI app under a path prefix. The longest prefix wins; two plugins may not claim the same one.
+    """Serves an ASGI 3 app under a path prefix. A `Router` is such an app. For a framework's app, use `mount_app`.
 
-    The app sees the whole path in `scope["path"]`, and an empty `root_path`. While its plugin is down the host answers
-    503 in its stead. `body_bytes_max` and `request_timeout_s` narrow the host's own limits, None keeps them.
-    `content_types` are those accepted on requests that change state (any other is answered 415). An operation
-    that declares a `form` also accepts the two types of forms.
-    `cross_origin` lets browsers of other sites in, for APIs whose callers carry their own credentials in a header.
-    `websocket` says how its WebSockets treat slow clients.
-    `rate_limit` is for requests that change state and for WebSockets that are opened, counted for each client: "site"
-    counts them with those of all other mounts, a `RateLimit` is this mount's own, "none" is for apps that do it
-    themselves, by key for instance.
-    `lifespan` runs the app's ASGI lifespan with the plugin; `mount_app` sets it for apps of frameworks.
-    `workers="one"` sends all its requests to the same worker, for state that a plugin keeps in memory.
-    `detached` runs each request in a task of its own, which goes on after the answer and after the client has left;
-    `mount_app` sets it. `own_cors` leaves the HTTP requests of other sites' pages, and their preflights, to the app.
-    With `gives_way`, the mount is left out while another plugin has this path, or one above or below it.
-    With `own_sign_in`, it gets requests without a person even on a private path: it checks keys or signatures itself.
+    A request goes to the mount with the longest matching prefix, and two plugins may not use the same prefix. If your
+    mount lies below another plugin's mount and may hide that plugin's routes, `quartet plugins check` fails for both.
+
+    The app sees the whole path, including the prefix, and an empty `root_path`. No request sees the context variables
+    of another request.
+
+    The host adds security headers and `x-request-id` to every answer. If the app raises an exception, the host logs it
+    under the request id (`scope["quartet.request_id"]`), and answers 500 with that id. A browser that navigates to an
+    error gets a page instead of JSON.
     """
 
     path: str
+    """The prefix, such as `/api/weather`, without a slash at its end."""
     app: ASGIApp
+    """The ASGI app."""
     operations: tuple[Operation, ...] = ()
+    """Its operations, for `/openapi.json` and `quartet routes`. `operations_of` collects them."""
     content_types: tuple[str, ...] = ("application/json",)
+    """The content types that it accepts on requests that change state. Any other type gets 415, except a form on a
+    route whose `Operation` has a `form`. An empty tuple accepts all types.
+    """
     body_bytes_max: int | None = None
+    """The largest request body, if it should be smaller than the host's limit."""
     request_timeout_s: float | None = None
+    """How long the app may take until the first byte of its answer. It replaces the host's limit."""
     cross_origin: bool = False
+    """True accepts requests from the web pages of other sites. Use it for APIs whose callers carry credentials in a
+    header.
+    """
     websocket: WebSocketPolicy = field(default_factory=WebSocketPolicy)
+    """A `WebSocketPolicy`, which says how its WebSockets treat slow clients."""
     rate_limit: Literal["site", "none"] | RateLimit = "site"
+    """How often a client may change something here, or open a WebSocket.
+
+    Programs on the host's machine, such as tests, are exempt from [rate
+    limits](docs/operating/configuration.md#rate-limits) by default.
+
+    - "site" uses the shared limit of `[server.rate_limit]`.
+    - A `RateLimit` applies to this mount only. Give an expensive route its own mount and a low limit.
+    - "none" is for an app that has its own limits, for example per key.
+    """
     lifespan: bool = False
+    """True runs the app's ASGI lifespan with the plugin. `mount_app` sets it."""
     workers: Literal["one", "every"] = "every"
+    """"one" sends all its requests to the leader of the workers, for state in memory such as a running job. While there
+    is no leader, each worker answers itself.
+    """
     detached: bool = False
+    """True runs each request in a task that goes on after the answer and after the client has left. `mount_app` sets
+    it. Since plugin API 1.5.
+    """
     own_cors: bool = False
+    """True leaves preflights and HTTP requests from other sites' pages to the app, without the host's check. Since
+    plugin API 1.5.
+    """
     gives_way: bool = False
+    """True makes the host skip this mount if another plugin has this path, or one above or below it. Since plugin API
+    1.5.
+    """
     own_sign_in: bool = False
+    """On a path that requires a sign-in, True also passes on the requests of callers who have not signed in. The app
+    must check their API keys or signatures itself. `is_stranger` recognises such a request. Since plugin API 1.6.
+    """
 
 
 PageContext = Callable[[Mapping[str, str]], Awaitable[Mapping[str, Any]]]
@@ -219,131 +321,252 @@ PageContext = Callable[[Mapping[str, str]], Awaitable[Mapping[str, Any]]]
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """A page of the site: a Jinja template in `folder`, the folder's other files served beside it.
+    """A web page of the site: a Jinja template that extends `layout.html`.
 
-    `path` may hold parameters (`/frontrow/runs/{run_id}`). `context` is awaited at each request with those parameters
-    and returns what the template sees, so that the page says something before its script runs; it may raise
-    `HttpProblem`. `request_context` is awaited with the whole request instead, for a page that depends on who asks.
-    The template extends `layout.html`. `nav` puts the page into the site's navigation. The host refuses a folder that
-    holds the configuration, a secret's file or the data folder.
+    `layout.html` has the header, the footer and the stylesheets of the site. Its blocks are `title`, `description`,
+    `head` (for your own stylesheets and scripts), `header`, `main`, `scripts` and `provenance` (the footer's note on
+    where numbers come from). This is a template for `Page("/weather", "Weather", Path(__file__).parent / "page")`:
 
-    `problem_template` replaces the site's `problem.html` at `problem_paths` and below, whoever reports the problem.
-    It sees `problem` and what `problem_context` returns. That is also awaited while the plugin is down; if it raises,
-    the site's own page is shown.
+    ```html
+    {% extends "layout.html" %}
+    {% block head %}<script type="module" src="/weather/weather.js"></script>{% endblock %}
+    {% block main %}
+    <div class="page section stack">
+      <h1>Weather</h1>
+      <p class="lead">{{ greeting }}</p>
+    </div>
+    {% endblock %}
+    ```
 
-    With `is_shared`, all visitors whose context is the very same mapping get one rendering, with an ETag. Never change
-    such a mapping; return a new one. The template sees no `site`, of `page` only `origin`, and must show no secret.
+    The template sees what `context` returns, and also `site` (name, version, pages, plugins) and `page` (path, title).
+    With `Accept: application/json`, the page answers with its context. The Content-Security-Policy forbids inline
+    scripts and styles.
     """
 
     path: str
+    """The page's path. It may hold parameters, as in `/weather/{station}`."""
     title: str
+    """The title for the browser's tab and the navigation."""
     folder: Path
+    """The folder of the template. The host also serves the folder's other files, such as scripts.
+
+    For the page `/weather/{station}`, those files are served below `/weather/`, which is the part of the path before
+    the first parameter. A file takes precedence over a parameter: `/weather/weather.js` is the script, and
+    `/weather/oslo` is the page.
+
+    **Keep private files out of the folder, because anybody can download them.** The host refuses a folder that contains
+    the configuration, a secret's file, a TLS key or the data folder.
+    """
     template: str = "index.html"
+    """The template's file in `folder`."""
     context: PageContext | None = None
+    """An async function that the host awaits at each request. It gets the path's parameters, such as
+    `{"station": "oslo"}`, and returns a mapping of the names that the template sees. It may raise `HttpProblem`.
+    """
     nav: bool = False
+    """Whether the page appears in the site's navigation."""
     request_context: "Callable[[Request], Awaitable[Mapping[str, Any]]] | None" = None
+    """An alternative to `context` that gets the whole `Request`. Use it if the page depends on who asks."""
     problem_template: str = "problem.html"
+    """Your own error page. It sees `problem` (RFC 9457), `site`, `page` and what `problem_context` returns."""
     problem_paths: tuple[str, ...] = ()
+    """The paths at and below which a browser gets `problem_template` instead of the site's error page. Since plugin API
+    1.3.
+    """
     problem_context: "Callable[[Request], Awaitable[Mapping[str, Any]]] | None" = None
+    """An async function of the `Request`. The host also awaits it while the plugin is down. If it raises or takes over
+    2 s, the site's error page is shown.
+    """
     is_shared: bool = False
+    """True caches the rendered page, for a page that many people open at once. Since plugin API 1.3.
+
+    The context function still runs at each request. As long as it returns the same mapping object, the host sends the
+    same rendered page, compressed once and with an ETag. So return a new mapping after each change, and a separate
+    mapping for each language.
+
+    Such a template cannot use `site`, sees only `origin` of `page`, and must show no secret. The host renders the page
+    separately for a signed-in person.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Task:
-    """A background task in the plugin's nursery.
-
-    `run` is called as `run()` or, when it has a parameter of that name, as `run(task_status=...)`: then the plugin is
-    ready only once it called `task_status.started()`, within `start_timeout_s`. At stop, `ctx.draining` is set first;
-    the task has `stop_timeout_s` to end by itself before it is cancelled; 0 cancels it at once.
-
-    `restart` decides what its end means: "permanent" must never end, "transient" may return but not raise, and either
-    breach fails the plugin, which is restarted whole; a "temporary" task that raises is logged and counted, no more.
-
-    A `singleton` task runs in only one of all hosts and workers that share the database. It is cancelled when its
-    process loses the lease, and called again when it regains it. The plugin is ready without it.
-    """
+    """A background task in the plugin's own nursery."""
 
     name: str
+    """The task's name in the log and at `/-/plugins`."""
     run: Callable[..., Awaitable[None]]
+    """An async function. If it has a parameter `task_status`, the plugin is ready only after the function has called
+    `task_status.started()`.
+    """
     restart: RestartPolicy = "permanent"
+    """What happens when the task ends.
+
+    - A "permanent" task makes the plugin fail if it returns or raises.
+    - A "transient" task may return, and makes the plugin fail if it raises.
+    - If a "temporary" task raises, the host logs the error and marks the plugin as degraded.
+    """
     start_timeout_s: float = 30.0
+    """How long the task may take to be ready."""
     stop_timeout_s: float = 0.0
+    """How long the task may go on after `ctx.draining` is set, before the host cancels it.
+
+    When the host stops, it first gives open connections their grace period. About 20 s later it ends the process, even
+    if a task with a longer `stop_timeout_s` is still running.
+    """
     singleton: bool = False
+    """True runs the task in [only one of all hosts and workers](docs/plugins/extending.md#singleton-tasks) that share
+    the database. Since plugin API 1.5.
+
+    The plugin does not wait for such a task at its start, so `task_status.started()` has no effect.
+
+    The process that runs the task holds a *lease*: a row in the table `quartet_tasks.leases` that is valid for 15 s.
+    Every 2 s, the holder renews the lease, and the other processes try to take it. If renewals fail, the holder cancels
+    the task 10 s after it sent the last successful renewal. **So the task is cancelled at least 5 s before another
+    process can start it.**
+
+    - If the plugin stops or fails, another process starts the task within 2 s after the task has cleaned up.
+    - If the task returns or raises, its `restart` policy applies, and another process starts it within 2 s. So a task
+      that returns runs once in each process, one after the other.
+    - If the process is killed, freezes or loses its connection to Postgres, another process starts the task within 17
+      s. A restarted host waits just as long.
+    - While Postgres is down, the task runs nowhere.
+
+    Two runs can still overlap in these cases:
+
+    - A frozen process wakes up, and its task runs until the next `await`. A request that the task sent earlier can also
+      arrive late.
+    - A thread or a shielded block continues for more than 5 s after the cancellation.
+    - Postgres loses the lease in a failover to an asynchronous standby, the database's clock jumps, or the machine was
+      suspended. The old holder stops the task at its next renewal.
+
+    Each singleton task takes one database connection per process, in addition to the plugin's pool. It also works
+    behind a transaction pooler such as PgBouncer. If the host's database role may not create schemas, create the schema
+    `quartet_tasks` for that role yourself.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Metric:
-    """A metric of the plugin, exported as `NAME_OF_PLUGIN_name`; used as `ctx.metrics["name"]`.
+    """Declares one Prometheus metric, which the plugin uses as `ctx.metrics["name"]`.
 
-    Labels must be bounded sets of values. `buckets` are upper bounds in the metric's unit, for histograms. Of a
-    "counted_histogram" the plugin counts the buckets itself and shows them now and then (`CountedHistogram.show`).
+    A histogram's `observe` is too slow for ten thousand events per second. With a "counted_histogram", the plugin
+    counts the buckets itself, and publishes them periodically with `show(counts, total, **labels)`. `counts` has one
+    number per bucket, and one for larger values. `total` is the sum of all values.
     """
 
     kind: Literal["counter", "gauge", "histogram", "counted_histogram"]
+    """The kind of metric."""
     name: str
+    """The metric's name. `/metrics` exports it as `NAME_OF_PLUGIN_name` while the plugin runs."""
     help: str
+    """The metric's description."""
     labels: tuple[str, ...] = ()
+    """The names of the labels. Each label must have a limited set of values."""
     buckets: tuple[float, ...] = ()
+    """The upper bounds of a histogram's buckets."""
 
 
 @dataclass(frozen=True, slots=True)
 class HealthCheck:
-    """A check run every `interval_s` under `timeout_s`; raising means unhealthy, and the error is the reason shown.
-
-    While a `required` check fails, the plugin is not ready, and neither is the host if it requires the plugin (503 on
-    `/readyz`); any other only marks the plugin degraded.
-    """
+    """A check that the host runs regularly while the plugin runs."""
 
     name: str
+    """The name under which administrators and the log see the check's error."""
     check: Callable[[], Awaitable[None]]
+    """An async function. If it raises an exception, the check fails."""
     interval_s: float = 10.0
+    """How often the host runs the check."""
     timeout_s: float = 5.0
+    """How long the check may take."""
     required: bool = False
+    """Whether the plugin is ready only while the check passes. Any other failing check marks the plugin as degraded.
+
+    While a required check fails, `/readyz?plugin=NAME` answers 503. So does `/readyz`, if the operator has marked the
+    plugin as required. The plugin's start waits for the first result of each required check.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """One measured number for the overview: `value` None means "not measured yet"; `measured_at` is Unix seconds.
-
-    `adds_up`: each worker counts its own, and the sum is the host's. Otherwise the number measured last is shown.
-    `source` says what was measured, such as demo traffic. The card shows the figures of one source below these words.
-    """
+    """One live number on a `Card`."""
 
     label: str
+    """The words that name the number."""
     value: float | str | None
+    """The number. None means that nothing has been measured yet."""
     unit: str = ""
+    """The number's unit."""
     measured_at: float | None = None
+    """The time of the measurement, in Unix seconds."""
     adds_up: bool = False
+    """With several workers, True shows the sum of their values. Otherwise the card shows the newest value."""
     source: str = ""
+    """What was measured, such as demo traffic. The card shows it once, above all figures with that source. Since plugin
+    API 1.4.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """The plugin's place on the overview: the hard thing, the promise, and its live figures.
-
-    `proof_url` is POSTed by the card's button with `proof_body` and answers the result as JSON with `verdict`. With
-    `proves_at_start` the host posts it once after its start, as an administrator, and the card shows the result.
-    """
+    """Presents the plugin on the host's home page, with live numbers. The hook `quartet_card` returns it."""
 
     title: str
+    """The card's title."""
     href: str
+    """The address that the card links to."""
     hard_thing: str
+    """A short heading that names the problem that the plugin solves."""
     promise: str
+    """One sentence that says what the plugin guarantees."""
     figures: Callable[[], Awaitable[Sequence[Figure]]]
+    """An async function that returns a list of `Figure` objects within a second."""
     proof_url: str = ""
+    """The address to which the card's button posts. It must answer JSON with a `verdict`. A card without this address
+    has no button.
+    """
     proof_body: Mapping[str, Any] = field(default_factory=dict)
+    """The JSON body that the button posts."""
     proves_at_start: bool = False
+    """If true, the host posts to `proof_url` once after its start, as an administrator, and the card shows the result.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """A subcommand `quartet NAME-OF-PLUGIN name …`. `run` has the plugin's context and returns the exit code.
+    """A subcommand `quartet NAME-OF-PLUGIN name …`.
 
-    `services` are those of the plugin's that it uses; None is all of them. What it does not use is not started.
+    This example adds the command `quartet tide greet --name Ada` to a plugin named `tide`:
+
+    ```python
+    def greet_arguments(parser):
+        parser.add_argument("--name", default="world")
+
+
+    async def greet(ctx, arguments):
+        print(f"Hello, {arguments.name}")
+        return 0
+
+
+    @hookimpl
+    def quartet_commands():
+        return [Command("greet", "Greet somebody.", greet, greet_arguments)]
+    ```
     """
 
     name: str
+    """The subcommand's name."""
     help: str
+    """Its line in `--help`."""
     run: "Callable[[PluginContext, Namespace], Awaitable[int]]"
+    """An async function that does the work, and returns an exit code from 0 to 255. It gets the plugin's context and
+    the parsed arguments. The plugin's tasks and routes do not run.
+    """
     arguments: Callable[[ArgumentParser], None] | None = None
+    """A function that adds the options to a parser. The host adds `--config`, `--set` and `--safe-mode` itself. Of a
+    repeated option, the last value counts, unless you declare it with `action="append"`.
+    """
     services: frozenset[Service] | None = None
+    """Which of the plugin's services the command uses. None means all. Quartet does not start an embedded Postgres or
+    Redis that the command does not use.
+    """

@@ -24,82 +24,94 @@ PersonFinder = Callable[[Request], Awaitable[Person | None]]
 
 hookspec = pluggy.HookspecMarker("quartet")
 hookimpl = pluggy.HookimplMarker("quartet")
+"""Marks a function as one of the plugin's hooks.
+
+Hooks are synchronous and do no I/O. They return objects such as `Mount` and `Task`, which hold your async functions.
+The host refuses to load a plugin with a hook that is misspelt, asynchronous or not marked.
+"""
 plugin_hookspec = hookspec(firstresult=True)
 """`host.api.hookspec`: marks a hook that a plugin declares. Each implementation returns one object."""
 
 
 @hookspec(firstresult=True)
 def quartet_info() -> PluginInfo:
-    """Return the plugin's description, requirements and configuration model. The only required hook."""
+    """Return the plugin's description, requirements and configuration model. The host calls it once, at the load."""
     raise NotImplementedError
 
 
 @hookspec
 def quartet_metrics() -> Iterable[Metric]:
-    """The metrics that the plugin keeps."""
+    """Return the plugin's metrics. The host calls this hook first at each start."""
     return ()
 
 
 @hookspec(firstresult=True)
 def quartet_setup(ctx: "PluginContext") -> Any:
-    """Build whatever the plugin's routes and tasks share. The result is handed to the hooks below as `state`.
+    """Build whatever the plugin's routes and tasks share. The hooks below get the result as `state`.
 
-    Called anew at each start, with a fresh context: a restarted plugin begins with nothing left over.
+    The host calls it at each start with a new context, so a restarted plugin begins with nothing left over.
     """
 
 
 @hookspec
 def quartet_routes(ctx: "PluginContext", state: Any) -> Iterable[Mount | Page]:
-    """The ASGI apps and pages that the plugin serves."""
+    """Return the ASGI apps and the web pages that the plugin serves."""
     return ()
 
 
 @hookspec
 def quartet_tasks(ctx: "PluginContext", state: Any) -> Iterable[Task]:
-    """The plugin's background tasks, started in this order, stopped in the reverse."""
+    """Return the plugin's background tasks. The host starts them in this order, and stops them in the reverse."""
     return ()
 
 
 @hookspec
 def quartet_health(ctx: "PluginContext", state: Any) -> Iterable[HealthCheck]:
-    """The plugin's health checks."""
+    """Return the plugin's health checks."""
     return ()
 
 
 @hookspec(firstresult=True)
 def quartet_card(ctx: "PluginContext", state: Any) -> Card | None:
-    """The plugin's card on the overview."""
+    """Return the plugin's card for the host's home page, or None."""
 
 
 @hookspec(firstresult=True)
 def quartet_service(ctx: "PluginContext", state: Any) -> Any:
-    """An object whose methods other plugins may call, while this one is up: see `PluginContext.borrow`."""
+    """Return an object whose methods [other plugins may call](docs/plugins/extending.md#services), or None."""
 
 
 @hookspec(firstresult=True)
 def quartet_person(ctx: "PluginContext", state: Any) -> PersonFinder:
-    """An async function that says who has sent a request, or returns None. It must not read the body."""
+    """Return an async function that [says who has sent a request](docs/operating/sign-in.md#in-a-plugin).
+
+    That function returns a `Person` or None. It must not read the request's body.
+
+    Since plugin API 1.6.
+    """
     raise NotImplementedError
 
 
 @hookspec(firstresult=True)
 def quartet_belongings(ctx: "PluginContext", state: Any) -> Belongings:
-    """What the plugin keeps for people. The host lists it, and ends it when an administrator removes a person."""
+    """Return a `Belongings`, which lists and ends what the plugin keeps for people. Since plugin API 1.7."""
     raise NotImplementedError
 
 
 @hookspec(firstresult=True)
 def quartet_reconfigure(ctx: "PluginContext", state: Any, config: Any) -> bool:
-    """Take over a new configuration while running; False, or no such hook, has the plugin restarted instead.
+    """Apply the new configuration `config` while the plugin runs, and return True.
 
-    Called at a reload while the plugin is up, when its services and the host's own settings of it are the same.
-    `ctx.config` is still the old one, and the new one once True was returned. An exception is logged, and the plugin
-    restarted.
+    The host calls it at each reload that changes the plugin's section of the configuration. If the hook returns False,
+    raises an exception or is missing, the host restarts the plugin instead. It also restarts the plugin if the reload
+    changes the plugin's services or the host's own keys in that section.
+
+    `ctx.config` is the old configuration during the call, and the new one after the hook has returned True.
     """
     return False
 
 
 @hookspec
 def quartet_commands() -> Iterable[Command]:
-    """Subcommands of `quartet NAME-OF-PLUGIN`."""
+    """Return the subcommands of `quartet NAME-OF-PLUGIN`. Only the command line calls this hook."""
     return ()

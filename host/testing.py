@@ -69,14 +69,17 @@ def engine_sets() -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True)
 class RunningHost:
-    """A host inside the test. `http` is a client of it; `application` gives access to its insides."""
+    """The host that `running_host` gives to a test."""
 
     url: str
+    """The host's address."""
     http: "httpx.AsyncClient"
+    """A client that calls this host."""
     application: "Application"
+    """The host's own application object."""
 
     def headers_of(self, person: "Person") -> dict[str, str]:
-        """The headers with which a request or WebSocket to this host is that person's."""
+        """The headers that make a request or WebSocket to this host come from that `Person`."""
         secret = secrets.token_hex()
         self.application.sign_in.test_people[secret.encode()] = person
         self.application.sign_in.guard(self.application.dispatcher)
@@ -99,13 +102,20 @@ async def running_host(
     data_dir: Path,
     sets: tuple[str, ...] = (),
 ) -> AsyncIterator[RunningHost]:
-    """Run a host with only these plugins, by name, each with the keys of its section, for the block.
+    """Run a host with only these plugins inside the test, for a block.
 
-    Entered once every plugin is up or has failed; left once the host has stopped in order. `sets` are further
-    `key=value` items as for `--set`.
+    The block begins when every plugin has started or failed, and the host stops at its end. The host listens on a free
+    local port, and ignores any configuration of your machine.
+
+    Args:
+        plugins: for each plugin's name, the settings that you would write under `[plugins.NAME]`.
+        postgres_url, redis_url: the servers. By default, the host starts its own when a plugin needs them, which is
+            slower than the fixtures.
+        data_dir: the host's data folder.
+        sets: further `key=value` items, as for the option `--set` of `quartet run`.
 
     Raises:
-        HostError: the host cannot start; its configuration is wrong, for one.
+        HostError: the host cannot start, for example because its configuration is wrong.
     """
     # Every pytest run in this environment loads this module: what it needs only now is imported only now.
     import httpx
@@ -145,31 +155,35 @@ async def running_host(
 
 @dataclass(slots=True)
 class HostProcess:
-    """A host as a child process. `config` is its configuration file, `output` collects all that it prints."""
+    """The host that `host_process` or `started_host` gives to a test."""
 
     process: "subprocess.Popen[str]"
     config: Path
+    """The path of the host's configuration file."""
     url: str = ""
+    """The host's address."""
     output: list[str] = field(default_factory=list)
+    """The lines that the host has printed."""
     _reader: threading.Thread | None = field(default=None, init=False, repr=False)
 
     @property
     def pid(self) -> int:
+        """The host's process id."""
         return self.process.pid
 
     def signal(self, number: signal.Signals) -> None:
-        """Send it a signal."""
+        """Send a signal to the host."""
         self.process.send_signal(number)
 
     def wait(self, timeout_s: float = STOP_TIMEOUT_S) -> int:
-        """Wait for its end and return the exit code, negative when a signal ended it."""
+        """Wait until the host has ended, and return its exit code. The code is negative if a signal ended it."""
         if self.process.wait(timeout_s) >= 0 and self._reader is not None:
             # Its last lines may still be in the pipe. A child that outlives it keeps the pipe open.
             self._reader.join(timeout=2)
         return self.process.returncode
 
     def stop(self) -> int:
-        """SIGTERM it, unless it has ended, and return the exit code."""
+        """Stop the host with SIGTERM, unless it has ended, and return its exit code."""
         if self.process.poll() is None:
             self.signal(signal.SIGTERM)
         return self.wait()
@@ -184,12 +198,13 @@ def host_process(
     data_dir: Path,
     sets: tuple[str, ...] = (),
 ) -> Iterator[HostProcess]:
-    """Run `quartet run` as a child for the block: with only these plugins, or with the built-in ones by default.
+    """Run `quartet run` as a child process that you can signal and kill, for a block.
 
-    Entered once it is ready; at the end it is stopped, if it still runs, and killed when it does not stop.
+    It takes the arguments of `running_host`. Without `plugins`, it runs the built-in plugins. The block begins when the
+    host is ready. At its end the host is stopped, or killed if it does not stop.
 
     Raises:
-        RuntimeError: it did not become ready; the text is what it printed.
+        RuntimeError: the host did not become ready. The message has its output.
     """
     config = _write_config(data_dir, plugins, postgres_url, redis_url)
     with started_host(config, sets=sets) as host:
@@ -198,11 +213,7 @@ def host_process(
 
 @contextmanager
 def started_host(config: Path, *, sets: tuple[str, ...] = (), python: str = sys.executable) -> Iterator[HostProcess]:
-    """Run `quartet run` with a configuration file of one's own, by any `python`, for the block; see `host_process`.
-
-    Raises:
-        RuntimeError: it did not become ready; the text is what it printed.
-    """
+    """Like `host_process`, with a configuration file that you supply, and with any `python`."""
     # As `quartet` itself, without the working directory on the module path.
     command = [python, "-P", "-m", "quartet", "run", "--config", str(config)]
     # The host would note each of the kit's own values that the caller overrides.
@@ -233,7 +244,7 @@ def started_host(config: Path, *, sets: tuple[str, ...] = (), python: str = sys.
 def host_url(
     module_postgres_url: str, redis_server_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[str]:
-    """The URL of a host process with all built-in plugins, shared by the tests of a module."""
+    """A fixture: the URL of a host process with all built-in plugins, shared by the tests of a module."""
     data_dir = tmp_path_factory.mktemp("host")
     with host_process(postgres_url=module_postgres_url, redis_url=redis_server_url, data_dir=data_dir) as host:
         yield host.url

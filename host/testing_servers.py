@@ -105,7 +105,10 @@ def reused_postgres_url(postgres_server_url: str) -> Iterator[str]:
 
 @pytest.fixture
 def postgres_url(postgres_server_url: str, reused_postgres_url: str) -> Iterator[str]:
-    """An empty database for this test alone; sessions that an earlier test left in it are ended first."""
+    """A fixture: the URL of an empty database on a real Postgres, for this test alone.
+
+    It first ends the sessions that an earlier test has left in that database.
+    """
     import psycopg
 
     with psycopg.connect(reused_postgres_url, autocommit=True) as connection:
@@ -140,7 +143,7 @@ def redis_server_url() -> Iterator[str]:
 
 @pytest.fixture
 def redis_url(redis_server_url: str) -> str:
-    """The session's Redis, emptied before the test, scripts included."""
+    """A fixture: the URL of a real Redis, which is emptied before each test, scripts included."""
     from redis import Redis, RedisCluster, ResponseError
 
     is_cluster = False

@@ -24,14 +24,17 @@ SERVICE_RETRY_AFTER_S = 1
 
 @dataclass(slots=True)
 class Response:
-    """A complete answer, held in memory. `headers` are lower-case pairs of bytes, without Content-Length."""
+    """A complete answer, held in memory. The functions below make one."""
 
     status: int = 200
+    """The HTTP status."""
     body: bytes = b""
+    """The whole body."""
     headers: RawHeaders = field(default_factory=list)
+    """Pairs of bytes with names in lower case, without Content-Length."""
 
     async def send(self, send: Send, *, head: bool = False) -> None:
-        """Send the response; with `head`, omit the body (RFC 9110 §9.3.2)."""
+        """Send the response with ASGI's `send`. With `head`, leave out the body (RFC 9110 §9.3.2)."""
         headers = self.headers
         if self.status not in (204, 304):
             headers = [*headers, (b"content-length", b"%d" % len(self.body))]
@@ -77,13 +80,13 @@ def empty_response(status: int = 204, headers: Headers = ()) -> Response:
 
 
 def problem_response(problem: HttpProblem) -> Response:
-    """Build an uncacheable response with a problem document."""
+    """Answer with an `HttpProblem` as `application/problem+json` (RFC 9457). The answer must not be cached."""
     body = to_json(problem.body(), inf_nan_mode="null", fallback=str)
     return Response(problem.status, body, [_PROBLEM, (b"cache-control", b"no-store"), *encode_headers(problem.headers)])
 
 
 async def send_json(send: Send, status: int, document: Any, headers: Headers = ()) -> None:
-    """Send a JSON answer; see `json_response`."""
+    """Send the answer that `json_response` makes."""
     await json_response(document, status, headers).send(send)
 
 
@@ -93,10 +96,10 @@ async def send_problem(send: Send, problem: HttpProblem) -> None:
 
 
 def problem_from(error: BaseException) -> HttpProblem | None:
-    """Map an exception to an HTTP problem; return None if it indicates a bug.
+    """The `HttpProblem` that an exception stands for, or None if the exception indicates a bug.
 
-    `HttpProblem` is itself; a lent service that is away is 503 with Retry-After; a lost outcome is 503 of type
-    "unknown", which says that it may have been done. A group counts when every leaf does; its first leaf answers.
+    `ServiceUnavailable` becomes 503 with Retry-After. `OutcomeUnknown` becomes 503 of the type "unknown". If every
+    exception of a group stands for a problem, the group stands for the first of those problems.
     """
     if isinstance(error, HttpProblem):
         return error

@@ -63,8 +63,8 @@ async def read_json(
     """Read a JSON body, and validate it when a `model` is given.
 
     Raises:
-        HttpProblem: 400 when it is not JSON, 422 when it is not what the model asks for (`errors` lists the first
-            `FAULTS_MAX` faults, each with a JSON pointer), 413 when it is larger than `bytes_max`.
+        HttpProblem: 400 for malformed JSON, 413 beyond `bytes_max`, and 422 for a body that does not fit the model. Its
+            `errors` list the first 100 faults, each with a JSON pointer.
         ClientDisconnected: the client left in the middle.
     """
     return await parse_json_aside(await read_body(receive, bytes_max), model)

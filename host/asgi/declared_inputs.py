@@ -65,9 +65,10 @@ class _Names:
 
 
 class DeclaredInputs:
-    """The inputs of one operation. Each check raises `HttpProblem` 422, whose `errors` name the faults.
+    """Checks a request against the inputs that an `Operation` declares. Since plugin API 1.7.
 
-    A `Router` makes these checks itself. A mounted app calls them with what its framework has parsed.
+    A `Router` makes these checks itself. A mounted app calls them with what its framework has parsed. Each check raises
+    `HttpProblem` 422, whose `errors` name the faults.
 
     Raises:
         HostError: the models of the body cannot be checked.

@@ -53,16 +53,20 @@ def encode_event(data: Any, *, event: str = "", id: str | None = None, retry_ms:
 
 
 class EventStream:
-    """A stream of server-sent events: `async with EventStream(scope, receive, send, ctx.draining) as stream:`.
+    """Sends server-sent events. Entering its block begins the answer:
 
-    Entering begins the answer. The block ends early, as if it had returned, once the client leaves (within the loop's
-    next turn; what it awaits is cancelled) or when `draining` is set: then the client first gets
-    `event: bye` with a `retry` hint, so that it comes back to whoever serves next. After the block `ended_by` says
-    "app", "client" or "drain". An exception out of the block passes unchanged, and the answer stays unfinished.
+    ```python
+    async with EventStream(request.scope, request.receive, request.send, ctx.draining) as stream:
+        await stream.send({"level": 3}, event="tide")
+    ```
 
-    There is no queue: `send` waits for the client to take the bytes, and the server cuts a client that has stopped
-    reading after its `write_stall_s`. A producer that must not wait keeps a bounded channel in front and decides
-    there what "full" means. Silence longer than `heartbeat_s` is filled with comments, which also find dead peers.
+    The block is cancelled, and ends without an error, when the client leaves or when `draining` is set. In the second
+    case the client gets `event: bye`, and reconnects. An exception of the block passes unchanged, and leaves the answer
+    unfinished. After `heartbeat_s` of silence, the stream sends a comment as a heartbeat.
+
+    The stream has no queue. `send` waits for a slow client, and the server disconnects a client that has stopped
+    reading for `write_stall_s`. If the code that produces events must not wait, let it write to a bounded channel, and
+    send from that channel.
     """
 
     def __init__(
@@ -78,6 +82,7 @@ class EventStream:
     ) -> None:
         self.scope = scope
         self.ended_by = ""
+        """After the block, what has ended it: "app", "client" or "drain"."""
         self._receive = receive
         self._send = send
         self._draining = draining
@@ -92,25 +97,26 @@ class EventStream:
 
     @property
     def last_event_id(self) -> str:
-        """The id of the last event that a returning client has seen, "" for a new one."""
+        """The id of the last event that a reconnecting client saw, or "" for a new client."""
         return (header(self.scope, b"last-event-id") or b"").decode("utf-8", "replace")
 
     async def send(self, data: Any, *, event: str = "", id: str | None = None) -> None:
-        """Send one event; waits while the client is slow. May be called from several tasks.
+        """Send one event, and wait while the client is slow. Several tasks may call it.
 
-        A cancellation in the middle leaves it to the engine to finish the event or close the connection: no client
-        ever reads half an event and then the next.
+        After a cancellation, the server finishes the event or closes the connection. So no client reads half an event
+        and then the next.
         """
         await self._write(encode_event(data, event=event, id=id))
 
     async def send_encoded(self, events: bytes) -> None:
-        """As `send`, of what `encode_event` has made: encoded once, for any number of clients."""
+        """Send bytes that `encode_event` has made. So an event is encoded only once for any number of clients."""
         await self._write(events)
 
     def send_encoded_nowait(self, events: bytes) -> bool:
-        """As `send_encoded`, without waiting, so that one task can serve many streams.
+        """Like `send_encoded`, but without waiting, so that one task can serve many streams.
 
-        After False the events keep their place, but may not have left. Await `send_encoded(b"")` before the next call.
+        Returns False if the client is slow or the server cannot send at once. The events then keep their place. Await
+        `send_encoded(b"")` before the next call.
         """
         if self._send_now is None or self.ended_by:
             self._unsent += events

@@ -15,15 +15,31 @@ _PARTS_MAX: Final = 10_000
 
 @dataclass(frozen=True, slots=True)
 class Upload:
-    """A file of a form. The client has chosen `filename` and `content_type`, so trust neither."""
+    """A file of a `Form`."""
 
     filename: str
+    """The file's name. The client chooses it, so never use it as a path."""
     content_type: str
+    """The content type that the client claims."""
     content: bytes
+    """The file's bytes."""
 
 
 class Form(Mapping[str, str]):
-    """The texts of a form by name; of a repeated name the last counts. The two lists have all fields."""
+    """The fields of an HTML form, as a mapping from a field's name to its text. Since plugin API 1.8.
+
+    Declare the fields in the `Operation`, and read them with `request.form()`:
+
+    ```python
+    @Operation("POST", "/api/notes", "Add a note", form={"text": {"type": "string"}, "photo": {"format": "binary"}})
+    async def add_note(request: Request) -> Response:
+        form = await request.form()
+        sizes = [len(photo.content) for photo in form.files("photo")]
+        return json_response({"text": form.get("text", ""), "photo_bytes": sizes})
+    ```
+
+    A client may leave any field out. If a field is repeated, `form[name]` is its last text.
+    """
 
     def __init__(self, text_fields: Sequence[tuple[str, str]], file_fields: Sequence[tuple[str, Upload]]) -> None:
         self.text_fields = text_fields
@@ -40,11 +56,11 @@ class Form(Mapping[str, str]):
         return len(self._last_texts)
 
     def texts(self, name: str) -> list[str]:
-        """All texts of a name, such as the values of a group of checkboxes."""
+        """All texts of a repeated field, such as a group of checkboxes."""
         return [text for field, text in self.text_fields if field == name]
 
     def files(self, name: str) -> list[Upload]:
-        """The files of a name. A browser sends a file without name and content if none was chosen; that is left out."""
+        """The files of a field. The list is empty if the user has chosen no file."""
         return [file for field, file in self.file_fields if field == name and (file.filename or file.content)]
 
 

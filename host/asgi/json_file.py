@@ -15,10 +15,11 @@ Model = TypeVar("Model", bound=BaseModel)
 
 
 async def read_json_file(path: Path, model: type[Model]) -> Model:
-    """The JSON document at `path`, validated.
+    """Read a JSON document that a person has saved, as an object of the pydantic model.
 
     Raises:
-        HostError: it cannot be read, is no JSON in UTF-8, or is not what the model describes.
+        HostError: the file cannot be read, is not JSON in UTF-8, or does not fit the model. The message has the place
+            and the cause.
     """
     try:
         data = await trio.Path(path).read_bytes()

@@ -131,7 +131,7 @@ def is_incidental(name: str) -> bool:
 
 
 def read_flag(values: Mapping[str, str], name: str) -> bool:
-    """Whether a switch of a query or form is on. A name without a value turns it on.
+    """Read a boolean of a query or a form, as in `read_flag(request.query, "dry")`. A name without a value is true.
 
     Raises:
         HttpProblem: 422 if the value is neither a whole number nor a word such as true, false, yes or no.

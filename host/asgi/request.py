@@ -34,26 +34,26 @@ def _input_names(model: type[BaseModel]) -> set[str]:
 
 
 class Request:
-    """One request. Parts that cost something (headers as text, the query, the body) are made when asked for.
-
-    `params` holds the values of the path template; `headers` has lower-case names, repeated ones joined by ", "
-    (RFC 9110 §5.3). `send` is there for handlers that stream; such a handler returns None.
-    """
+    """One request, as a handler of a `Router` gets it."""
 
     __slots__ = ("_body", "_headers", "_query", "params", "receive", "scope", "send")
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, params: Mapping[str, str] | None = None) -> None:
         self.scope = scope
+        """ASGI's scope."""
         self.receive = receive
+        """ASGI's function `receive`."""
         self.send = send
+        """ASGI's function `send`. A handler that sends its answer with it returns None."""
         self.params: Mapping[str, str] = params or {}
+        """The values of the path's parameters."""
         self._headers: dict[str, str] | None = None
         self._query: Mapping[str, str] | None = None
         self._body: bytes | None = None
 
     @property
     def method(self) -> str:
-        """The method, upper case; "WEBSOCKET" for the handshake of a WebSocket."""
+        """The method in upper case, or "WEBSOCKET" for the handshake of a WebSocket."""
         return "WEBSOCKET" if self.scope["type"] == "websocket" else str(self.scope["method"])
 
     @property
@@ -63,23 +63,23 @@ class Request:
 
     @property
     def request_id(self) -> str:
-        """The id under which the host logs this request, "" outside a host."""
+        """The id under which the host logs this request, or "" outside a host."""
         return str(self.scope.get("quartet.request_id", ""))
 
     @property
     def person(self) -> Person | None:
-        """Who has signed in, or None."""
+        """The `Person` who has signed in, or None. Since plugin API 1.6."""
         return person_of(self.scope)
 
     @property
     def client(self) -> str:
-        """The peer's address, "" on a unix socket."""
+        """The peer's address, or "" on a Unix socket."""
         client = self.scope.get("client")
         return str(client[0]) if client else ""
 
     @property
     def headers(self) -> Mapping[str, str]:
-        """The headers as text."""
+        """The headers by their names in lower case. The values of a repeated header are joined by ", "."""
         if self._headers is None:
             headers: dict[str, str] = {}
             for raw_name, raw_value in self.scope["headers"]:
@@ -90,17 +90,15 @@ class Request:
 
     @property
     def query(self) -> Mapping[str, str]:
-        """The query's parameters; of a repeated one the last counts.
-
-        Raises:
-            HttpProblem: 400 when there are too many, and when you read a value that is not UTF-8.
+        """The query's parameters. If one is repeated, its last value counts. Too many parameters, or reading a value
+        that is not UTF-8, raise `HttpProblem` 400.
         """
         if self._query is None:
             self._query = query_values(self.scope)
         return self._query
 
     def query_as(self, model: type[Model]) -> Model:
-        """The query, validated. Raises `HttpProblem` 422 with every fault."""
+        """The query as an object of the pydantic model. Raises `HttpProblem` 422 with all errors."""
         try:
             return model.model_validate(self._query_for(model))
         except ValidationError as error:
@@ -120,7 +118,7 @@ class Request:
         return query
 
     async def body(self, bytes_max: int = JSON_BYTES_MAX) -> bytes:
-        """The whole body; kept, so that it can be asked for again. Raises like `read_body`."""
+        """The whole body. You may ask for it again. Raises `HttpProblem` 413 beyond `bytes_max`."""
         if self._body is None:
             self._body = await read_body(self.receive, bytes_max)
         return self._body
@@ -130,11 +128,20 @@ class Request:
     @overload
     async def json(self, model: None = None, bytes_max: int = ...) -> Any: ...
     async def json(self, model: type[BaseModel] | None = None, bytes_max: int = JSON_BYTES_MAX) -> Any:
-        """The body as JSON, validated by `model` when given. Raises like `read_json`."""
+        """The body as JSON, or as an object of the pydantic `model`. A body above 100 kB is validated in a thread.
+
+        Raises:
+            HttpProblem: 400 for malformed JSON, 413 beyond `bytes_max`, and 422 with the first 100 errors for a body
+                that does not fit the model.
+        """
         return await parse_json_aside(await self.body(bytes_max), model)
 
     async def form(self, bytes_max: int = JSON_BYTES_MAX) -> Form:
-        """The body as a form, URL-encoded or multipart. Raises like `read_body` and `read_form`."""
+        """The body as a `Form`, URL-encoded or multipart. Since plugin API 1.8.
+
+        Raises:
+            HttpProblem: 400 for a malformed form, 413 beyond `bytes_max`, and 415 for another kind of body.
+        """
         content_type = self.headers.get("content-type", "")
         body = await self.body(bytes_max)
         if len(body) > LOOP_BYTES_MAX:

@@ -31,13 +31,9 @@ class _Route:
 
 
 def routes_of(*sources: object, prefix: str = "") -> list[tuple[Operation, Any]]:
-    """Each operation that the sources declare, with its handler, in the order of definition.
+    """Return pairs of an operation and its handler, for an app that calls handlers in its own way.
 
-    A source is a handler, or an object or class whose methods are handlers. A method that overrides a handler keeps
-    its routes unless it declares others. `prefix` is put before each path.
-
-    Raises:
-        ValueError: a source declares no route.
+    The sources and `prefix` are those of `operations_of`. The pairs are in the order of their definition.
     """
     routes = []
     for source in sources:
@@ -52,10 +48,17 @@ def routes_of(*sources: object, prefix: str = "") -> list[tuple[Operation, Any]]
 def operations_of(
     *sources: object, prefix: str = "", below: str = "", without: Iterable[str] = ()
 ) -> tuple[Operation, ...]:
-    """The operations of `routes_of`, for a `Mount`. A class is enough, so its object need not exist yet.
+    """Return the operations that the sources declare, for a `Mount`.
+
+    A *source* is a function that `Operation` decorates, or an object with such methods. You can pass a class instead of
+    an object, if a task creates the object later. A method that overrides a handler keeps its routes, unless it
+    declares others. `prefix` goes before each path.
 
     Where several mounts share the sources, `below` keeps only the operations at and below one path, and `without`
     leaves out those at and below other paths.
+
+    Raises:
+        ValueError: a source declares no route.
     """
     left_out = tuple(f"{path}/" for path in without)
     return tuple(
@@ -66,15 +69,17 @@ def operations_of(
 
 
 class Router:
-    """An ASGI app that hands each request to the handler of its method and path.
+    """An ASGI app that passes each request to the handler for its method and path.
 
-    A template has literal segments and parameters: `/api/frontrow/runs/{run_id}`; `{rest:path}` as the last takes all
-    that follows. GET handlers serve HEAD too, OPTIONS is answered, an unknown path is 404 and a wrong method 405 with
-    Allow, all as problem+json. What `problem_from` knows is answered; any other exception passes on to the host. A
-    handler returns a `Response`, or None when it sent its answer by `request.send`.
+    `Router(*sources)` starts with the routes that the sources declare with `Operation`. You can also register a handler
+    with a decorator, such as `@router.get("/api/weather/{station}")`. As the last segment of a path, `{rest:path}`
+    matches the whole rest.
 
-    `Router(*sources)` starts with the routes that the sources declare, as `include` adds them.
-    With `checks_inputs`, it refuses undeclared inputs also outside a plugin, for example under `serve`.
+    A handler takes a `Request` and returns a `Response`, or None when it has sent its answer with `request.send`. The
+    router answers the exceptions that `problem_from` knows, and passes all others on to the host.
+
+    GET handlers also serve HEAD, and the router answers OPTIONS. An unknown path gets 404, and a wrong method gets 405.
+    With `checks_inputs`, the router refuses undeclared inputs also outside a plugin, for example under `serve`.
     """
 
     def __init__(self, *sources: object, checks_inputs: bool = False) -> None:
@@ -85,7 +90,7 @@ class Router:
         self.include(*sources)
 
     def include(self, *sources: object, prefix: str = "") -> None:
-        """Add the routes that functions, or the methods of objects, declare with `Operation`."""
+        """Add the routes that the sources declare with `Operation`. `prefix` goes before each path."""
         assert not any(isinstance(source, type) for source in sources), "a router needs objects, not their classes"
         for operation, handler in routes_of(*sources, prefix=prefix):
             self.add(operation.method, operation.path, _for_admins(operation, handler) if operation.admin else handler)
@@ -119,7 +124,7 @@ class Router:
         return node
 
     def route(self, method: str, template: str) -> Callable[[AnyHandler], AnyHandler]:
-        """A decorator that adds its function."""
+        """A decorator that adds a handler of any method."""
 
         def decorate(handler: AnyHandler) -> AnyHandler:
             self.add(method, template, handler)
@@ -152,7 +157,7 @@ class Router:
         return self.route("WEBSOCKET", template)
 
     def match(self, method: str, path: str) -> tuple[Handler | None, dict[str, str], frozenset[str]]:
-        """The handler, the parameters, and the methods that the path knows (none: there is no such path)."""
+        """Look up a route. Returns its handler, the path's parameters, and all methods that the path has."""
         route, params, methods = self._find(method, path)
         handler = None if route is None else route.handler
         return handler, params, methods

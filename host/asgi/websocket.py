@@ -20,16 +20,18 @@ HIGH_WATER_BYTES = 1024 * 1024
 
 @dataclass(frozen=True, slots=True)
 class WebSocketFrame:
-    """A message in the form in which it is sent: build it once, send it to as many sockets as you like.
-
-    `kind` is a word of yours for what a mount's policy may drop ("cursor", "presence"), "" for what it may not.
-    """
+    """A message for many sockets. Build it once with `text` or `binary`, and send it to each socket."""
 
     payload: str | bytes
+    """The message."""
     encoded: bytes
+    """The bytes as they are sent. A frame is never compressed."""
     kind: str = ""
+    """A word of yours, such as "cursor", by which a `WebSocketPolicy` may drop the frame. "" is never dropped."""
     parts: tuple["WebSocketFrame", ...] = field(default=(), kw_only=True)
+    """The frames that `joined` has put together."""
     at_once: bool = field(default=False, kw_only=True)
+    """The argument of that name of `joined`."""
 
     @classmethod
     def text(cls, payload: str, kind: str = "") -> "WebSocketFrame":
@@ -43,10 +45,12 @@ class WebSocketFrame:
 
     @classmethod
     def joined(cls, frames: Sequence["WebSocketFrame"], *, at_once: bool = False) -> "WebSocketFrame":
-        """Several messages that a socket queues in one step, all or none. The peer gets them one by one.
+        """Make one frame of several. A socket queues all or none of them, and its peer gets separate messages.
 
-        Of several, the result has `parts` instead of a payload, and a `kind` if they share it. With `at_once`,
-        `send_nowait` writes to an idle socket itself. Raises ValueError without frames.
+        The result has `parts` instead of a payload, and a `kind` if the parts share it. With `at_once`, `send_nowait`
+        writes to an idle socket itself, so yield after about 128 sockets. Raises ValueError without frames.
+
+        Since plugin API 1.5.
         """
         if not frames:
             raise ValueError("there are no frames to join")
@@ -58,23 +62,30 @@ class WebSocketFrame:
 
 
 class WebSocketClosed(Exception):
-    """The peer has left, or either side has closed; `code` says how (RFC 6455 §7.4)."""
+    """The peer has left, or either side has closed the WebSocket."""
 
     def __init__(self, code: int, reason: str) -> None:
         super().__init__(f"the WebSocket was closed with {code}" + (f": {reason}" if reason else ""))
         self.code = code
+        """The close code (RFC 6455 §7.4)."""
         self.reason = reason
+        """The reason that came with the code."""
 
 
 class WebSocket:
-    """One WebSocket: `async with WebSocket(scope, receive, send) as socket: async for message in socket: ...`.
+    """One WebSocket. Entering its block accepts the handshake:
 
-    Entering accepts the handshake; leaving the block closes with 1000, or with 1011 after an exception. Iteration ends
-    when the peer leaves or closes, or the host drains (the peer gets 1012). Afterwards `close_code` says how it ended.
+    ```python
+    async with WebSocket(request.scope, request.receive, request.send) as socket:
+        async for message in socket:
+            await socket.send(message)
+    ```
 
-    `send` and `send_nowait` keep their order, whichever tasks they are called by. What happens when the peer takes
-    less than it is sent is the mount's `WebSocketPolicy`. On the native engine they cost next to nothing for each
-    socket; on another engine a task of this block does the sending.
+    The loop gives `str` and `bytes`. It ends when the peer leaves or closes, or when the host drains, which closes with
+    1012. The end of the block closes with 1000, or with 1011 after an exception.
+
+    `send` and `send_nowait` keep their order, whichever tasks call them. The mount's `WebSocketPolicy` says what
+    happens when the peer reads too slowly. A handler may also use ASGI's own messages instead of this class.
     """
 
     def __init__(
@@ -88,6 +99,7 @@ class WebSocket:
     ) -> None:
         self.scope = scope
         self.close_code: int | None = None
+        """The code with which the socket has ended, or None while it is open."""
         self._receive = receive
         self._send = send
         self._accept: Message = {"type": "websocket.accept", "subprotocol": subprotocol, "headers": list(headers)}
@@ -125,7 +137,7 @@ class WebSocket:
             raise StopAsyncIteration from None
 
     async def receive(self) -> str | bytes:
-        """The next message. Raises `WebSocketClosed` once there will be none."""
+        """The next message. Raises `WebSocketClosed` after the end."""
         message = await self._receive()
         if message["type"] == "websocket.disconnect":
             self._note_end(message)
@@ -134,9 +146,12 @@ class WebSocket:
         return text if text is not None else bytes(message["bytes"])
 
     async def receive_unhandled(self, handle: Callable[[str | bytes], bool]) -> str | bytes:
-        """Give each message to `handle`, and return the first for which it returns False.
+        """Call `handle` with each message in order, and return the first message for which it returns False.
 
-        The native engine calls `handle` without waking this task. Raises what `handle` or `receive` raises.
+        This saves processor time in a busy room. Keep `handle` short and free of context variables, because it may run
+        in the server's own task. Raises what `handle` or `receive` raises.
+
+        Since plugin API 1.5.
         """
         stops: list[Exception | None] = []
 
@@ -160,14 +175,20 @@ class WebSocket:
         return message
 
     def read_on_tick(self, is_allowed: Callable[[], bool]) -> None:
-        """While `is_allowed()`, a busy native engine may read this socket one tick late, together with others."""
+        """Let a busy server read this socket in batches, up to 16 ms apart, while `is_allowed()` is true.
+
+        Over HTTP/2, every open stream of the connection must allow it, and a new request there waits for the next batch
+        too. On Hypercorn, this saves little.
+
+        Since plugin API 1.5.
+        """
         if self._extension is not None:
             self._extension["may_wait"] = is_allowed
 
     async def send(self, frame: WebSocketFrame | str | bytes) -> None:
-        """Send a message; waits while the line is full, when that is the policy. After the end it does nothing.
+        """Send a message. With the policy "wait", it waits while the queue is full. After the end it does nothing.
 
-        A cancellation leaves the message sent whole, in its place, or not at all.
+        After a cancellation, the message is either sent whole and in its place, or not at all.
         """
         if self._extension is not None:
             if isinstance(frame, WebSocketFrame):
@@ -178,10 +199,10 @@ class WebSocket:
             await self._send_queue.send(_framed(frame))
 
     def send_nowait(self, frame: WebSocketFrame | str | bytes) -> bool:
-        """Put a message in line, without waiting; whether it will be sent if the socket stays open.
+        """Put a message into the queue without waiting. Returns whether it will be sent if the socket stays open.
 
         Raises:
-            trio.WouldBlock: the line is full and the mount's policy is "wait".
+            trio.WouldBlock: the queue is full, and the mount's policy is "wait".
         """
         if not isinstance(frame, WebSocketFrame):
             frame = _framed(frame)

@@ -39,12 +39,36 @@ _API_PAGE_HEADERS: Final = (
 
 
 def mount_app(path: str, app: Callable[..., Awaitable[None]], *, on_asyncio: bool = False, **options: Any) -> Mount:
-    """Mount a whole app of any ASGI framework. Its own paths are those below `path`.
+    """Return a `Mount` for [a whole app](docs/plugins/mounted-apps.md) of any ASGI framework.
 
-    Its lifespan runs with the plugin: routes open when its start-up is complete, and it shuts down when its last
-    request is done. What fails in the lifespan fails the plugin. `options` are further fields of `Mount`; every content
-    type is accepted unless `content_types` says otherwise. Background tasks go on after their request's answer.
-    With `on_asyncio`, the app runs on an asyncio loop in a thread, as Django needs it.
+    The app's own paths are those below `path`. `options` are further fields of `Mount`. The mount accepts every content
+    type, unless `content_types` says otherwise. With `on_asyncio` (plugin API 1.6), the app runs on an asyncio loop in
+    a thread, as Django needs it.
+
+    The app's lifespan runs with the plugin, so it runs again in the same process when the plugin restarts. The app
+    mostly behaves as on uvicorn. Besides [the common
+    problems](docs/plugins/mounted-apps.md#common-problems-after-moving-from-uvicorn), these are the differences:
+
+    - The host's [limits](docs/operating/serving.md) apply: host names, body size, rate, and the time until the answer
+      begins. The fields of `Mount` change them.
+    - The host refuses WebSockets from other sites' pages. List those sites in `server.cors_origins`, or pass
+      `cross_origin=True`.
+    - If you mount a `FastAPI` object itself, its `/docs` and `/redoc` may run inline scripts and scripts from jsDelivr.
+      Set `docs_url=None` and `redoc_url=None` if those scripts must not run on your site.
+    - If a client disconnects before the end of the answer, its handler may run for at most `request_timeout_s` longer.
+      If your clean-up code awaits, protect it with `anyio.CancelScope(shield=True)`.
+    - While 1,000 requests of a plugin are still running after their clients have gone, the host cancels each further
+      such handler at once. At 10,000, new requests get 503.
+    - When the plugin stops, background tasks have 5 s to finish. If the whole host stops, these 5 s begin after
+      `grace_s`. A crash of the plugin cancels the tasks at once. So store work that must not be lost, and do it in a
+      `Task`.
+    - If the site runs below a path prefix, the host rewrites addresses in HTML, CSS, scripts and JSON. It sends these
+      answers in one piece, with a different `ETag` and without `Last-Modified`. To stream an answer, send it as
+      `text/event-stream` or `application/x-ndjson`.
+    - Sending to a closed WebSocket raises an error only some seconds after the close. Watch `receive` for the
+      disconnection.
+    - `total_tokens` of the default thread limiter applies to each plugin separately, and the limiter's statistics stay
+      at zero. Set the plugin's `threads_max` instead.
     """
     whole = _WholeApp(path, app, on_asyncio=on_asyncio)
     return Mount(path, whole, **{"content_types": (), "lifespan": True, "detached": True, **options})

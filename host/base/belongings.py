@@ -8,35 +8,44 @@ from host.base.person import Person
 
 @dataclass(frozen=True)
 class Holder:
-    """A person for whom a plugin keeps something. `summary` says what, such as "2 keys"."""
+    """A person for whom a plugin keeps something."""
 
     person: Person
+    """The person."""
     summary: str
+    """What the plugin keeps, such as "2 keys"."""
 
 
 class Belongings:
-    """The result of `quartet_belongings`. Override the methods that you need.
+    """Ends a person's access when an administrator [removes that person](docs/operating/people.md).
 
-    The host calls a method in one worker of one host, so the method must work on shared storage.
+    Return an object of your subclass from `quartet_belongings`, and override the methods that you need. The plugin must
+    run in every worker. The host calls a method in only one worker of one host, so keep the data in Postgres or Redis.
+
+    Since plugin API 1.7.
     """
 
     async def holders(self) -> Sequence[Holder]:
-        """Everybody for whom the plugin keeps something."""
+        """Return a `Holder` for each person for whom the plugin keeps something. It has 10 seconds."""
         return ()
 
     async def remove(self, person_id: str, successor: Person | None) -> Sequence[str]:
-        """End the person's access, and give `successor` what needs an owner. A second call must be safe.
+        """End the person's access, and give `successor` whatever needs an owner.
+
+        It has 20 seconds, and must be safe to repeat. Keep the person among your `holders` until it has finished. The
+        host first calls the plugins that implement `quartet_person`, then closes the person's WebSockets, and then
+        calls the other plugins.
 
         Returns:
             Sentences for the administrator, which say what was done or is left to do.
 
         Raises:
-            HttpProblem: the plugin refuses, and the administrator reads its detail.
+            HttpProblem: raise 409 if you cannot finish. Say in its detail what the administrator must do.
         """
         return ()
 
     async def learn(self, person: Person, known_at: float) -> None:
-        """The host has seen this person with these groups, which were true at the Unix time `known_at`.
+        """Learn which groups the person had at the Unix time `known_at`.
 
-        Calls repeat, and an older `known_at` may follow a newer one.
+        The host may repeat a call, and a call with an older time may come after one with a newer time.
         """

@@ -33,7 +33,13 @@ _ASYNCIO_HINT: Final = (
 
 
 def crash_in(error: BaseException) -> tuple[BaseException | None, BaseException | None]:
-    """Split an exception into the plugin's crash and the part that must propagate. Call it where it was caught."""
+    """Split an exception from another plugin's code, where you have caught it: `crash, passing = crash_in(error)`.
+
+    `crash` is that plugin's failure, including `SystemExit`. `passing` is a cancellation or Ctrl-C, which you must
+    raise again. Either can be None.
+
+    Since plugin API 1.5.
+    """
     if isinstance(error, BaseExceptionGroup):
         return error.split(_is_leaf_of_crash)
     return (None, error) if _is_closing(error) or not _is_leaf_of_crash(error) else (error, None)
@@ -73,7 +79,10 @@ def leaves(error: BaseException) -> list[BaseException]:
 
 
 def first_error(error: BaseException) -> BaseException:
-    """The first exception in nested groups, such as those that nurseries raise; the exception itself if it is none."""
+    """The first exception inside nested groups, such as those of nurseries, or else `error` itself.
+
+    Since plugin API 1.4.
+    """
     return leaves(error)[0]
 
 
@@ -119,7 +128,10 @@ def with_remedy(message: str) -> str:
 
 
 def first_line(error: BaseException) -> str:
-    """The kind and first line of an error (of the first in a group), for people: everybody may read it."""
+    """The kind and the first line of an exception, with known secrets hidden. Since plugin API 1.5.
+
+    Of a group, it describes the first exception.
+    """
     leaf = leaves(error)[0]
     text = redact_text(message_of(leaf))
     if isinstance(leaf, HostError):

@@ -11,12 +11,18 @@ _UNSUPPORTED_ERRNOS: Final = frozenset({errno.ENOTSUP, errno.EOPNOTSUPP, errno.E
 
 
 def sync_file(descriptor: int) -> None:
-    """Make the data and the size of an open file durable. Blocks. Raises OSError."""
+    """Make the data and the size of an open file survive a power cut, on macOS too. Since plugin API 1.2.
+
+    It blocks, and raises OSError.
+    """
     _sync(descriptor, getattr(os, "fdatasync", os.fsync))
 
 
 def sync_folder(path: str | os.PathLike[str]) -> None:
-    """Make the names in a folder durable, after a file was created or renamed in it. Blocks. Raises OSError."""
+    """Make the names in a folder survive a power cut, after a file was created or renamed in it. Since plugin API 1.2.
+
+    It blocks, and raises OSError.
+    """
     descriptor = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
     try:
         _sync(descriptor, os.fsync)

@@ -10,7 +10,7 @@ from typing import Any
 
 
 class HostError(Exception):
-    """Root of every error that the host raises on purpose."""
+    """The base class of every error that the host raises on purpose."""
 
 
 class ConfigError(HostError):
@@ -22,43 +22,48 @@ class ConfigError(HostError):
 
 
 class PluginError(HostError):
-    """A plugin broke a rule or raised. Names the plugin, where it came from, and the phase it was in."""
+    """A plugin has broken a rule, or has raised an exception."""
 
     def __init__(self, plugin: str, phase: str, reason: str, *, origin: str = "built-in", hint: str = "") -> None:
         text = f"plugin {plugin!r} ({origin}) failed in {phase}: {reason}"
         super().__init__(f"{text} — {hint}" if hint else text)
         self.plugin = plugin
+        """The plugin's name."""
         self.phase = phase
+        """The phase that the plugin was in, such as "run"."""
         self.reason = reason
+        """What went wrong."""
         self.origin = origin
+        """Where the plugin came from."""
         self.hint = hint
+        """What to do about it, or ""."""
 
 
 class ServiceError(HostError):
-    """A call to a service (Postgres, Redis, another plugin) got no answer.
+    """A call to Postgres, Redis or another plugin got no answer. Since plugin API 1.3.
 
-    Catch it where it does not matter whether the call had an effect. Raise only its two subclasses, which tell.
+    Catch it where it does not matter whether the call had an effect. Raise only its two subclasses.
     """
 
 
 class ServiceUnavailable(ServiceError):
-    """A service that the host lends (Postgres, Redis) cannot be reached, or cannot do it now: nothing was done.
+    """A service cannot be reached, or cannot do the work now. Nothing was done, so try again later.
 
-    Try again later.
+    If a route does not catch it, the client gets 503 with Retry-After.
     """
 
 
 class OutcomeUnknown(ServiceError):
-    """The connection was lost after the request was sent: it may have been carried out, or not.
+    """The connection was lost after the request was sent, so the request may have been carried out.
 
-    Never report this as a failure: ask the service what became of it, or answer "unknown".
+    Do not tell the user that it failed. Ask the service what became of it, or say that the result is unknown.
     """
 
 
 class HttpProblem(HostError):
-    """An answer in RFC 9457 `application/problem+json`. Raised in a handler, it becomes that answer.
+    """An error answer as `application/problem+json` (RFC 9457). Raised in a handler, it becomes that answer.
 
-    `extra` members stand beside `type`, `title`, `status` and `detail` in the body.
+    Further keywords become further members of the answer's body.
     """
 
     def __init__(
@@ -72,10 +77,15 @@ class HttpProblem(HostError):
         **extra: Any,
     ) -> None:
         self.status = status
+        """The HTTP status."""
         self.title = title or HTTPStatus(status).phrase
+        """A short name of the problem. By default it is the status's phrase, such as "Not Found"."""
         self.detail = detail
+        """What happened, and what to do."""
         self.type = type
+        """The kind of problem, by which a program can recognise it."""
         self.headers = dict(headers or {})
+        """Further headers of the answer."""
         self.extra = extra
         super().__init__(f"{status} {self.title}: {detail}" if detail else f"{status} {self.title}")
 

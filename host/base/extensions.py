@@ -23,7 +23,13 @@ def _nobody(plugin: str, hook: str) -> NoReturn:
 
 
 class Extensions(Generic[T]):
-    """The implementations of one hook. It follows starts, stops and reloads, so its owner may keep it."""
+    """The implementations of one hook that a plugin [declares](docs/plugins/extending.md#declare-a-hook).
+
+    The object follows starts, stops and reloads, so the declaring plugin may keep it. If that plugin runs in several
+    workers, each implementing plugin needs `workers="every"`, or the host refuses it.
+
+    Since plugin API 1.5.
+    """
 
     def __init__(
         self,
@@ -39,28 +45,41 @@ class Extensions(Generic[T]):
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The loaded plugins that implement the hook, whether they are up or down, sorted."""
+        """The plugins that implement the hook, sorted.
+
+        A plugin stays in this list while it restarts or has failed. It is missing if it is disabled or cannot be
+        imported. If your plugin must not work without a certain extension, let the operator name that plugin in your
+        settings, and call `use` with that name. The call then fails while the extension is missing.
+        """
         return self._names_by_hook.get(self._hook, ())
 
     def is_coming(self, plugin: str) -> bool:
-        """Whether the plugin starts or restarts now."""
+        """Whether the plugin is about to start, as in a reload. Since plugin API 1.6."""
         return self._supervisor is not None and self._supervisor.is_coming(plugin, self._hook)
 
     def may_keep(self, plugin: str) -> bool:
-        """Whether the extension still works after its plugin's stop, because that has no tasks or services."""
+        """Whether the plugin has no task or service, so that its extension still works after it has stopped.
+
+        Since plugin API 1.6.
+        """
         return self._supervisor is not None and self._supervisor.is_self_contained(plugin)
 
     async def wait(self, plugin: str) -> None:
-        """Wait while the plugin starts or restarts, for up to a minute. Called before `use`, it hides a reload."""
+        """Wait for up to a minute while the plugin starts or restarts. Call it before `use` to hide a reload.
+
+        Since plugin API 1.6.
+        """
         if self._supervisor is not None and self.is_coming(plugin):
             with trio.move_on_after(_WAIT_S):
                 await self._supervisor.wait_for(lambda: not self.is_coming(plugin))
 
     def use(self, plugin: str) -> AbstractContextManager[T]:
-        """Lend what the plugin's hook returned for the block, which is cancelled when that plugin ends.
+        """Lend the plugin's extension for a block.
+
+        If that plugin is stopped on purpose, as in a reload, running blocks have 15 s to finish.
 
         Raises:
-            ServiceUnavailable: the plugin is not up, or does not implement the hook; nothing was done.
-            OutcomeUnknown: the plugin ended during the block.
+            ServiceUnavailable: the plugin is not running, or does not implement the hook. Nothing was done.
+            OutcomeUnknown: the plugin ended during the block, so the host cancelled the block.
         """
         return self._use(plugin, self._hook)

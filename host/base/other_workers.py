@@ -6,33 +6,34 @@ from typing import Any
 Answer = Callable[[Any], Awaitable[Any]]
 
 
+# This class serves a host of one process, where there is nobody to ask. A subclass reaches the other workers.
 class Siblings:
-    """Lets a plugin that runs in every worker query the others, so a page can show the whole host.
-
-    This one is for a host of one process, where there is nobody to ask.
-    """
+    """`ctx.siblings`: the same plugin in the other workers. Questions and answers travel as JSON."""
 
     @property
     def is_leader(self) -> bool:
-        """Whether this worker leads now. At most one does, so it can do work that is needed only once."""
+        """Whether this worker is its host's leader now. It is always true in a host of one process."""
         return True
 
     @property
     def count(self) -> int:
-        """How many workers the host has, this one included."""
+        """How many workers the host has, this one included. Since plugin API 1.8."""
         return 1
 
     def answer(self, answer: Answer) -> None:
-        """Register `answer(question)` to handle other workers' queries. Its result must be JSON-serializable."""
+        """Register the async function `answer(question)`, which answers the other workers."""
 
     async def ask(self, question: Any = None) -> list[Any]:
-        """The answers of the others, in the order of their numbers. One that is down or late is left out."""
+        """Return the other workers' answers, in the order of the workers' numbers.
+
+        It leaves out a worker in which the plugin is down, or that takes more than 2 s.
+        """
         return []
 
     async def ask_every(self, question: Any = None) -> list[Any]:
-        """Like `ask`, for a change that must reach each worker in which the plugin is up.
+        """Like `ask`, for a change that must reach each worker in which the plugin is up. Since plugin API 1.8.
 
         Raises:
-            OutcomeUnknown: a worker is late, or its answer has failed.
+            OutcomeUnknown: a worker is late, or its function has failed.
         """
         return await self.ask(question)

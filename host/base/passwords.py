@@ -33,9 +33,10 @@ def is_password(password: str, kept: bytes) -> bool:
 
 
 def password_spellings(password: str) -> list[str]:
-    """The forms of a password that a check tries, at one hash each. Devices send "ü" as one character or as two.
+    """The one to three forms of a password that a check tries. Each form costs one hash. Since plugin API 1.7.
 
-    A stored hash is of the form that was sent, so a check must try each form.
+    Devices send "ü" as one character or as two, and a stored hash is of the form that was sent. So the forms are the
+    password as given, with composed accents, and with decomposed accents.
     """
     composed = unicodedata.normalize("NFC", password)
     decomposed = unicodedata.normalize("NFD", password)
@@ -43,9 +44,10 @@ def password_spellings(password: str) -> list[str]:
 
 
 class PasswordHasher:
-    """Hashes and checks passwords in `at_once` threads. Any number of tasks may use it.
+    """Makes and checks salted scrypt hashes in `at_once` threads. Any number of tasks may use it. Since plugin API 1.3.
 
-    Both methods raise `HttpProblem` 503 while `waiting_max` other calls wait for a thread.
+    One hash takes 30 to 50 ms and 16 MiB, and has 80 bytes. While `waiting_max` calls wait for a thread, further calls
+    raise `HttpProblem` 503 with Retry-After.
     """
 
     def __init__(self, at_once: int = 2, waiting_max: int = 50) -> None:
@@ -57,7 +59,10 @@ class PasswordHasher:
         return await self._in_thread(hash_password, password)
 
     async def matches(self, password: str, kept: bytes | None) -> bool:
-        """Whether `kept` is a hash of the password. None, for an unknown user, takes as long and gives False."""
+        """Whether `kept` is a hash of the password.
+
+        Pass None for an unknown user. That takes as long, and gives False.
+        """
         return await self._in_thread(is_password, password, kept or secrets.token_bytes(_SALT_BYTES + _DIGEST_BYTES))
 
     async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:

@@ -21,11 +21,14 @@ _CHARS_MAX: Final = 255
 
 @dataclass(frozen=True, slots=True)
 class Person:
-    """Somebody who has signed in. Store `id`, which stays the same. `name` is for display, and the id by default."""
+    """Somebody who has [signed in](docs/operating/sign-in.md). Since plugin API 1.6."""
 
     id: str
+    """The person's id. Store this value, because it stays the same."""
     name: str = ""
+    """The name to show. By default it is the id."""
     groups: tuple[str, ...] = ()
+    """The person's groups."""
 
     def __post_init__(self) -> None:
         groups: object = self.groups
@@ -39,22 +42,28 @@ class Person:
 
 
 def person_of(scope: Scope) -> Person | None:
-    """The person of a request or WebSocket, or None."""
+    """The `Person` who has sent a request or opened a WebSocket, or None. Since plugin API 1.6."""
     fields = scope.get(PERSON)
     return None if fields is None else Person(*fields)
 
 
 def sign_in_outage(scope: Scope) -> str | None:
-    """Why the host cannot check the request's sign-in now, or None."""
+    """Why the host cannot check the request's sign-in now, or None. Since plugin API 1.6."""
     status, reason = scope.get(REFUSAL, (0, None))
     return reason if status == 503 else None
 
 
 def is_jwt(token: bytes) -> bool:
-    """Whether a token has the form of a JWT: three parts, of which the first is a JSON object in base64."""
+    """Whether a token is a JWT instead of an API key. Since plugin API 1.6.
+
+    A JWT has three parts, of which the first is a JSON object in base64.
+    """
     return token.startswith(b"ey") and token.count(b".") == 2
 
 
 def is_stranger(scope: Scope) -> bool:
-    """Whether the path needs a person and the request has none. Only a mount with `own_sign_in` gets such requests."""
+    """Whether the path requires a sign-in, and the caller has not signed in. Since plugin API 1.6.
+
+    Only a `Mount` with `own_sign_in` gets such requests.
+    """
     return STRANGER in scope

@@ -45,14 +45,21 @@ class OutageLog:
 
 
 class SideJob(OutageLog):
-    """The log of work that its plugin can serve without. It suppresses every `Exception`, so the job fails alone."""
+    """An `OutageLog` for work that its plugin can serve without. Since plugin API 1.6.
+
+    With it, `run_polling` continues after every `Exception`. The job logs an unexpected error once, with its traceback.
+    In a loop of your own, put each attempt in `with job:`.
+    """
 
     _broken: ClassVar["WeakSet[SideJob]"] = WeakSet()
     _cause = ""
 
     @classmethod
     def failing(cls, log: "structlog.stdlib.BoundLogger") -> dict[str, str]:
-        """The text and cause of each job with this logger whose last attempt raised anything but a `ServiceError`."""
+        """For a health check, the current error of each failing job with this logger, keyed by the job's `text`.
+
+        A job whose last attempt raised a `ServiceError` does not count as failing.
+        """
         return {job._text: job._cause for job in cls._broken if job._log is log and job._cause}
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> bool:
@@ -75,11 +82,19 @@ async def run_polling(
     batch_max: int | None = None,
     wait_for_work: Callable[[], Awaitable[object]] = trio.lowlevel.checkpoint,
 ) -> None:
-    """Call `work` until cancelled. Between two calls, sleep for `interval_s` and then await `wait_for_work`.
+    """A loop for a task that regularly asks a service for work. It awaits `work()` until it is cancelled.
 
-    With `batch_max`, `work` returns how many items it handled, and the loop does not pause after a full batch. A
-    `ServiceError` goes to `outage`, and the loop continues after its pause. Any other error ends the loop, unless
+    ```python
+    await run_polling(send_due_mails, 2.0, OutageLog(ctx.log, "e-mails wait"), batch_max=10)
+    ```
+
+    Between two calls, it sleeps for `interval_s` and then awaits `wait_for_work()`. With `batch_max`, `work` returns
+    how many items it handled, and the loop does not pause after a full batch.
+
+    A `ServiceError` goes to `outage`, and the loop continues after its pause. Any other error ends the loop, unless
     `outage` is a `SideJob`.
+
+    Since plugin API 1.3.
     """
     while True:
         with outage:

@@ -14,25 +14,30 @@ _SIMILARITY_MIN: Final = 0.75
 
 @dataclass(frozen=True, slots=True)
 class Remark:
-    """A setting does not do what its writer would expect.
+    """Says that a setting has no effect, names nothing or cannot be applied. `PluginInfo.review` yields remarks.
 
-    Attributes:
-        key: the setting's path inside the reviewed section, such as ("cache", "ttl"). The host adds file and line.
-        text: what is wrong, and what to write instead. It must not contain a secret.
-        refuses: going on would cost money, data or access, so the host does not use the configuration.
+    Since plugin API 1.7.
     """
 
     key: tuple[str | int, ...]
+    """The setting's path in the plugin's section, such as `("cache", "ttl")`. The host adds the file and line."""
     text: str
+    """What is wrong, and what to write instead. It must not contain a secret."""
     refuses: bool = False
+    """If true, the host does not use the configuration. Set it where going on would cost money, data or access."""
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """Where the operator has given a setting: a line of the file, an environment variable or `--set`."""
+    """Where the operator has given a setting: a line of the file, an environment variable or `--set`.
+
+    Since plugin API 1.8.
+    """
 
     place: str
+    """That place as a text."""
     is_variable: bool = False
+    """Whether the place is an environment variable."""
 
     def __str__(self) -> str:
         return self.place
@@ -44,34 +49,32 @@ SourcesOf = Callable[[Sequence[str]], list[Source]]
 
 @dataclass(frozen=True, slots=True)
 class Surroundings:
-    """What a plugin's review knows beside the plugin's own section.
-
-    Attributes:
-        shared_dir: the plugin's `ctx.shared_dir`. It may not exist yet, and a review only reads it.
-        written: the keys at the top of the section that the operator has set.
-        workers: how many processes serve the site.
-        knows_groups: whether the sign-in can tell a person's groups.
-        path_prefix: the fixed path below which a proxy serves the site, or "".
-        websocket_message_bytes_max: the host's limit of that name.
-        extensions: for each hook's name, the enabled plugins that implement it.
-        sources_of: where a value or a table of the section was given.
-    """
+    """What `PluginInfo.review` knows about the host, besides the plugin's own section. Since plugin API 1.7."""
 
     shared_dir: Path
+    """The plugin's `ctx.shared_dir`. It may not exist yet, and a review only reads it."""
     written: frozenset[str] = frozenset()
+    """The keys at the top of the section that the operator has set."""
     workers: int = 1
+    """How many processes serve the site."""
     knows_groups: bool = False
+    """Whether the sign-in can tell a person's groups."""
     path_prefix: str = ""
+    """The fixed path below which a proxy serves the site, or ""."""
     websocket_message_bytes_max: int = 2**20
+    """The host's limit of that name."""
     extensions: Mapping[str, list[str]] = field(default_factory=dict)
+    """For each hook's name, the enabled plugins that implement it."""
     sources_of: SourcesOf = lambda path: []
+    """The same function as `ctx.sources_of`."""
 
 
 def without_effect(table: BaseModel, keys: str, reason: str, *, below: tuple[str | int, ...] = ()) -> Iterator[Remark]:
-    """A remark for each of these keys that differs from its default.
+    """Yield a `Remark` for each of these keys that differs from its default. Since plugin API 1.7.
 
-    `keys` has names between spaces, or is "*" for all but `enabled`. `reason` follows "it has no effect". `below` is
-    the path of `table`.
+    An example is `without_effect(config, "ttl size", "while the cache is off")`. `keys` has spaces between the names,
+    or is "*" for all keys but `enabled`. `reason` follows the words "it has no effect". `below` is the path of `table`
+    in the plugin's section.
     """
     fields = type(table).model_fields
     names = keys.split()
@@ -83,7 +86,7 @@ def without_effect(table: BaseModel, keys: str, reason: str, *, below: tuple[str
 
 
 def nearest_name(name: str, known: Iterable[str]) -> str | None:
-    """The known name of which `name` may be a misspelling."""
+    """The known name that was probably meant by `name`, or None. Since plugin API 1.7."""
     by_lower_case = {each.lower(): each for each in sorted(known)}
     near = difflib.get_close_matches(name.lower(), by_lower_case, n=1, cutoff=_SIMILARITY_MIN)
     return by_lower_case[near[0]] if near else None

@@ -7,7 +7,10 @@ from typing import Any
 
 
 def print_result(document: Any, *, indent: int | None = 2, summary: str = "") -> None:
-    """Print `document` to standard output. A terminal gets only the members that `summary` names, if any."""
+    """Print `document` as JSON into a pipe, and as lines and tables in a terminal. Since plugin API 1.6.
+
+    `summary` names the members that a terminal shows, separated by spaces. By default, it shows all members.
+    """
     text = json.dumps(document, indent=indent, default=str)
     if sys.stdout.isatty():
         text = "\n".join(_lines(json.loads(text), summary.split()))

@@ -25,10 +25,10 @@ _EXPECTED_URL: Final = '"embedded", a URL, or a reference { env = "NAME" } or { 
 
 
 class Secret:
-    """A value that must not be seen. `reveal()` is the only way to it, so every use can be found by that name.
+    """A value that must not be seen, such as a password. Only `reveal` returns it.
 
-    In a configuration it is a reference, `{ env = "NAME" }` or `{ file = "PATH" }`, resolved when the configuration is
-    read; a literal is refused there. JSON shows the reference, or `<redacted>` for one made in code from text.
+    The operator gives it as `{ env = "NAME" }` or `{ file = "PATH" }`, and the host refuses a literal value. JSON shows
+    that reference, or `<redacted>` for a secret that code has made from a text.
     """
 
     __slots__ = ("_reference", "_value")
@@ -42,7 +42,7 @@ class Secret:
         return self._value
 
     def shown(self) -> Any:
-        """A safe substitute for display: the secret's source, in configuration syntax."""
+        """A substitute that is safe to print: the secret's source, as the configuration names it."""
         return dict(self._reference) if self._reference else REDACTED
 
     def __repr__(self) -> str:

@@ -38,6 +38,8 @@ class Flaw(NamedTuple):
 def decode_text(data: bytes, name: str) -> str:
     """The text of a file called `name`: UTF-8, or the encoding that its byte-order mark names. The mark is left out.
 
+    Since plugin API 1.5.
+
     Raises:
         HostError: it is rich text or in another encoding; the message has the line and the likely cause.
     """

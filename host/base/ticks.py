@@ -9,9 +9,10 @@ _ROUNDING_S: Final = 1e-6
 
 
 async def next_tick(interval_s: float) -> float:
-    """Sleep until Trio's clock shows the next multiple of `interval_s`, which is at most `interval_s` away.
+    """Sleep until Trio's clock shows the next multiple of `interval_s`, and return that multiple. Since plugin API 1.3.
 
-    Tasks whose intervals are multiples of each other wake in the same turn of the loop. Returns that multiple.
+    Periodic tasks that use it wake together, so an idle host uses less processor time. The host's own tasks wake at
+    multiples of 0.2 s.
     """
     due_s = ((trio.current_time() + _ROUNDING_S) // interval_s + 1) * interval_s
     await trio.sleep_until(due_s)

@@ -2,9 +2,10 @@
 
 
 class TokenBucket:
-    """Starts full, holds up to `burst` tokens, and gains `per_s` per second.
+    """Limits the rate of one thing, such as the messages of a WebSocket. Since plugin API 1.3.
 
-    The caller passes the time to every method, in seconds of one monotonic clock.
+    The bucket starts full, holds up to `burst` tokens, and gains `per_s` tokens per second. Pass the time of one
+    monotonic clock to every call, such as `trio.current_time()`.
     """
 
     __slots__ = ("_at", "_burst", "_per_s", "_tokens")

@@ -132,7 +132,7 @@ Duration = Annotated[
         {"anyOf": [{"type": "string", "examples": ["250ms", "5s", "1h30m"]}, {"type": "number", "minimum": 0}]}
     ),
 ]
-"""Seconds as a float; "5s", "250ms", "1h30m" or a number of seconds in the configuration; never negative."""
+"""Seconds as a float, never negative. The operator writes "250ms", "5s", "1h30m" or a number of seconds."""
 
 RETENTION_CHECK: Final = BeforeValidator(_refuse_small_bare_number)
 """By this part of an annotation, the review recognises a `Retention`."""
@@ -144,7 +144,11 @@ Retention = Annotated[
         {"anyOf": [{"type": "string", "examples": ["12h", "30d"]}, {"type": "number", "minimum": _BARE_RETENTION_MIN}]}
     ),
 ]
-"""A `Duration` after which users' data are deleted. In the configuration, a number below 1,000 needs its unit."""
+"""A `Duration` after which your plugin deletes users' data. Since plugin API 1.8.
+
+The host refuses or notes [a value whose unit is in doubt](docs/operating/configuration.md#values). Use `Duration` for a
+short lifetime, such as a cache's.
+"""
 
 Size = Annotated[
     int,
@@ -152,7 +156,7 @@ Size = Annotated[
     PlainSerializer(format_size, return_type=str, when_used="json"),
     WithJsonSchema({"anyOf": [{"type": "string", "examples": ["64KiB", "16MiB"]}, {"type": "integer", "minimum": 0}]}),
 ]
-"""Bytes as an int; "64KiB", "16MiB", "10MB" or a number of bytes in the configuration; never negative."""
+"""Bytes as an int, never negative. The operator writes "64KiB", "16MiB", "10MB" or a number of bytes."""
 
 
 def _plain(number: Decimal) -> str:

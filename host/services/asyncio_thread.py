@@ -29,14 +29,28 @@ T = TypeVar("T")
 
 
 class AsyncioThread(Generic[R]):
-    """An asyncio loop with one resource, such as a client. `open_resource` is called and entered on that loop."""
+    """Runs [a library for asyncio](docs/plugins/mounted-apps.md#libraries-for-asyncio) on a loop in a thread.
+
+    `open_resource` returns an async context manager, which the thread enters on that loop. Its value, such as a client,
+    is the *resource*. Make `run` a task of the plugin, or enter `running()`. To read a stream or a subscription, make
+    it the resource, and fetch each item with `await thread.call(anext)`.
+
+    If the context manager raises before the plugin stops, the plugin fails, and restarts with a new loop. A function
+    that blocks the loop delays the other calls on this loop, even cancelled ones, but no other plugin.
+
+    Since plugin API 1.5.
+    """
 
     def __init__(self, open_resource: Callable[[], AbstractAsyncContextManager[R]]) -> None:
         self._open_resource = open_resource
         self._open: tuple[BlockingPortal, R, set[asyncio.Task[Any]]] | None = None
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Run the loop; started once the resource is open. Cancelled, it ends the calls, the resource and the loop."""
+        """Run the loop as a task, which is ready once the resource is open.
+
+        When the plugin stops, the running calls are cancelled. Then the resource's context manager exits normally.
+        These two steps have 10 s together. Any remaining asyncio tasks are cancelled last.
+        """
         stack, opened = ExitStack(), trio.Event()
         portal = stack.enter_context(start_blocking_portal("asyncio"))
         try:
@@ -65,11 +79,14 @@ class AsyncioThread(Generic[R]):
     async def call(
         self, function: Callable[Concatenate[R, P], Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
     ) -> T:
-        """Await `function(resource, *args, **kwargs)` on the loop. Cancelled, it waits for the function's clean-up.
+        """Await `function(resource, *args, **kwargs)` on the loop. Return its result, or raise its exception.
+
+        If the caller is cancelled, the function gets `CancelledError` once, so its clean-up code can still await. The
+        caller waits for that clean-up. After 5 s the function is cancelled again.
 
         Raises:
             ServiceUnavailable: the loop is not running, and the function was not called.
-            OutcomeUnknown: the function was cancelled on the loop, as it is when the loop stops.
+            OutcomeUnknown: the function was cancelled on the loop, as it is when the plugin stops.
         """
         if (opened := self._open) is None:
             raise ServiceUnavailable(_NOT_RUNNING)

@@ -35,14 +35,16 @@ Result = TypeVar("Result")
 
 
 class JobLimits(NamedTuple):
-    """What one job may use; 0 is no limit. Only Linux enforces the limit on memory."""
+    """What one call of a `ChildProcess` may use. 0 means no limit."""
 
     processor_s: float = 0
+    """The processor time."""
     memory_bytes: int = 0
+    """The memory. Only Linux enforces this limit."""
 
 
 class OverLimit(Exception):
-    """A job needed more than its limits allow. The message names the limit."""
+    """A call of a `ChildProcess` needed more than its limits allow. The message names the limit."""
 
 
 class _Pickler(pickle.Pickler):
@@ -54,7 +56,13 @@ class _Pickler(pickle.Pickler):
 
 
 class ChildProcess:
-    """Runs one job at a time in a process that starts when needed. Without `run`, it lasts as long as the host."""
+    """Runs long Python computations in a separate process. In a thread, they would slow down every request.
+
+    Create it once, and start `run` in a task of the plugin. The process starts with the first call, which takes about a
+    second. Without `run`, the process lasts as long as the host.
+
+    Since plugin API 1.3.
+    """
 
     def __init__(self, limits: JobLimits | None = None) -> None:
         self._limits = limits or JobLimits()
@@ -65,7 +73,7 @@ class ChildProcess:
         self._has_ended = False
 
     async def run(self) -> None:
-        """End the process when it is idle, and when cancelled. Later jobs are then refused."""
+        """End the process after five idle minutes, and when this task is cancelled. After that, calls are refused."""
         self._has_ended = False
         try:
             while True:
@@ -78,11 +86,13 @@ class ChildProcess:
             await self._stop()
 
     async def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
-        """Call a module's function in the process. A cancellation ends the process.
+        """Call a module's function in the process, one call at a time. Arguments and results are pickled.
+
+        A cancellation ends the process.
 
         Raises:
-            OverLimit: the job needed too much.
-            HttpProblem: the function raised it; or 503, when the process does not start or something else ended it.
+            OverLimit: the call needed more than its `JobLimits` allow.
+            HttpProblem: the function raised it. It is 503 if the process does not start, or something else ended it.
         """
         job = io.BytesIO()
         pickle.dump(self._code, job)

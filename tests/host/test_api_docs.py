@@ -1,88 +1,102 @@
-"""The reference for plugin authors covers every name of `host.api`, and each member where it covers its class."""
+"""The generated pages of the plugin API show every name that a plugin may use, and each with a text."""
 
-import dataclasses
 import inspect
-import re
-from collections.abc import Iterator
-from pathlib import Path
+from importlib import import_module
 
-from host import api, hookspecs, testing
-from tests.manual.pages import read
+import pytest
 
-REFERENCE = (Path(__file__).parents[2] / "docs" / "plugins" / "reference.md").read_text()
+from host import api, hookspecs
+from tests.manual.generated.plugin_api import definitions_of
+from tests.manual.generated.plugin_api_parts.docstrings import blocks_of
+from tests.manual.generated.plugin_api_parts.sections import Section, shown_members
+from tests.manual.generated.plugin_api_parts.source import find, members_of
+from tests.manual.generated.plugin_api_parts.topics import HIDDEN_MEMBERS, MADE_BY_QUARTET, TOPICS
+from tests.manual.pages import blocks, read
 
-_NOT_OURS = {"TYPE_CHECKING", "Any", "import_module"}
-NAMES = sorted({name for name in [*vars(api), *api._LATE] if name.isidentifier() and name[0] != "_"} - _NOT_OURS)
-CLASSES = {name: getattr(api, name) for name in NAMES if inspect.isclass(getattr(api, name))}
-
-
-def code_in(text: str) -> str:
-    """What stands in backticks, one span per line."""
-    return "\n".join(re.findall(r"`([^`\n]+)`", text))
+NOT_OURS = {"TYPE_CHECKING", "Any", "import_module"}
+SHOWN = {definition.name: definition for topic in TOPICS for definition in definitions_of(topic)}
 
 
-def text_about(name: str) -> str:
-    """The sections whose headings name a class. Without any, the paragraphs, list items and table rows that name it."""
-    sections = re.split(r"^(?=#+ )", REFERENCE, flags=re.MULTILINE)
-    own = [section for section in sections if f"`{name}`" in section.partition("\n")[0]]
-    blocks = re.split(r"\n\n|\n(?=- |\| )", REFERENCE)
-    return "\n".join(own or [block for block in blocks if re.search(rf"\b{name}\b", code_in(block))])
+def names_shown_of(module: str) -> list[str]:
+    return sorted(name for topic in TOPICS if topic.module == module for name in topic.names.split())
 
 
-def documented_members(name: str) -> set[str]:
-    """The words that its text uses as members: `word`, `await word(…)`, `thing.word` and `Class(word=…)`."""
-    code = code_in(text_about(name))
-    return {*re.findall(r"(?:^(?:await )?|\.)(\w+)", code, re.MULTILINE), *re.findall(r"(\w+)=", code)}
+def test_every_name_of_the_api_is_on_exactly_one_page() -> None:
+    names = {name for name in [*vars(api), *api._LATE] if name.isidentifier() and not name.startswith("_")}
+    assert names_shown_of("host.api") == sorted(names - NOT_OURS)
 
 
-def members_of(cls: type) -> Iterator[str]:
-    """The public fields, methods and properties that a class itself defines."""
-    yield from (member for member in vars(cls) if not member.startswith("_"))
-    if dataclasses.is_dataclass(cls):
-        yield from (field.name for field in dataclasses.fields(cls))
+def test_every_hook_is_on_a_page() -> None:
+    assert {name for name in vars(hookspecs) if name.startswith("quartet_")} <= SHOWN.keys()
 
 
-def test_every_name_of_the_api_is_documented() -> None:
-    assert set(NAMES) - set(re.findall(r"\w+", code_in(REFERENCE))) == set()
+@pytest.mark.parametrize("plugin", ["frontrow", "gateway", "liveboard"])
+def test_every_name_of_an_extension_module_is_on_a_page(plugin: str) -> None:
+    module = import_module(f"plugins.{plugin}.extension")
+    # The pages show the hooks without their class, and spell out the roles.
+    assert names_shown_of(module.__name__) == sorted({*module.__all__} - {"Hooks", "Role"})
 
 
-def test_every_member_of_the_api_is_documented_with_its_class() -> None:
-    missing = {name: set(members_of(cls)) - documented_members(name) for name, cls in CLASSES.items()}
-    assert {name: members for name, members in missing.items() if members} == {}
+def test_every_name_and_member_on_a_page_has_a_text() -> None:
+    without_text = [name for name, definition in SHOWN.items() if not definition.docstring]
+    for name, definition in SHOWN.items():
+        without_text += [f"{name}.{member.name}" for member in shown_members(definition) if not member.docstring]
+    assert without_text == []
 
 
-def test_a_common_word_documents_only_the_classes_that_have_such_a_member() -> None:
-    for word in ("close", "name"):
-        accepted = {name for name in CLASSES if word in documented_members(name)}
-        assert accepted == {name for name, cls in CLASSES.items() if word in members_of(cls)}, word
+def test_the_source_gives_the_public_members_that_a_class_has_at_run_time() -> None:
+    for topic in TOPICS:
+        for name in topic.names.split():
+            value = getattr(import_module(topic.module), name)
+            if inspect.isclass(value) and value.__name__ == name:
+                public = {member for member in vars(value) if not member.startswith("_")}
+                assert public - {"model_config"} <= members_of(SHOWN[name]).keys(), name
 
 
-def test_every_hook_is_documented_with_its_arguments() -> None:
-    hooks = {name: hook for name, hook in vars(hookspecs).items() if name.startswith("quartet_")}
-    rows = [f"| `{name}({', '.join(inspect.signature(hook).parameters)})` |" for name, hook in hooks.items()]
-    assert [row for row in rows if row not in REFERENCE] == []
+def test_the_lists_of_hidden_members_and_constructors_name_only_what_exists() -> None:
+    assert SHOWN.keys() >= MADE_BY_QUARTET
+    for name, hidden in HIDDEN_MEMBERS.items():
+        assert set(hidden.split()) <= members_of(SHOWN[name]).keys(), name
 
 
-def test_every_part_of_the_test_kit_is_documented() -> None:
-    for name in ("running_host", "host_process", "started_host", "host_url", "postgres_url", "redis_url"):
-        assert hasattr(testing, name)
-        assert f"`{name}" in REFERENCE
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("Task", 'restart: Literal["permanent", "transient", "temporary"] = "permanent",'),
+        ("Operation", "form: Mapping[str, Mapping[str, Any]] = {},"),
+        ("Request", "async def body(bytes_max: int = 1024 * 1024) -> bytes"),
+        ("Payment", "Payment(\n    *,\n    id: str,\n    amount: int,"),
+        ("quartet_setup", "@hookimpl\ndef quartet_setup(ctx: PluginContext) -> Any"),
+    ],
+)
+def test_a_signature_spells_out_what_a_reader_cannot_look_up(name: str, expected: str) -> None:
+    assert expected in "\n".join(Section(SHOWN[name], addresses={}).blocks())
 
 
-def test_every_link_within_the_page_has_its_heading() -> None:
-    headings = {
-        re.sub(r"[^a-z -]", "", line.lower()).strip().replace(" ", "-")
-        for line in re.findall("^#+ (.+)$", REFERENCE, re.M)
-    }
-    assert set(re.findall(r"\]\(#([^)]+)\)", REFERENCE)) <= headings
+def test_a_hidden_member_is_not_shown() -> None:
+    text = "\n".join(Section(find("host.api", "PluginContext"), addresses={}).blocks())
+    assert "draining" in text
+    assert "service_of" not in text
 
 
-def test_the_example_that_it_links_is_a_plugin() -> None:
-    assert "(tutorial.md#1-start-with-one-file)" in REFERENCE
-    example = re.search(r"```python\n(from host\.api.*?)```", read("plugins/tutorial.md"), re.S)
-    assert example is not None
+def test_a_docstring_becomes_markdown() -> None:
+    docstring = (
+        "A `Task`, a\n`Task`, and [a\npage](docs/operating/workers.md).\n\n"
+        "- one\n  item\n- two\n\n"
+        "```python\n`Task`\n\nrun()\n```\n\n"
+        "Raises:\n    One, Two: it\n        failed."
+    )
+    assert blocks_of(docstring, {"Task": "#task"}) == [
+        "A [`Task`](#task), a `Task`, and [a page](../operating/workers.md).",
+        "- one item\n- two",
+        "```python\n`Task`\n\nrun()\n```",
+        "Raises:\n\n- `One`, `Two`: it failed.",
+    ]
+
+
+def test_the_first_example_of_the_tutorial_is_a_plugin() -> None:
     made: dict[str, object] = {}
-    exec(example[1], made)
+    exec(blocks("python", read("plugins/tutorial.md"))[0], made)
     assert isinstance(made["quartet_info"](), api.PluginInfo)  # type: ignore[operator]
     (mount,) = made["quartet_routes"]()  # type: ignore[operator]
     assert [operation.path for operation in mount.operations] == ["/hello/{name}"]

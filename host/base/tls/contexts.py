@@ -35,13 +35,15 @@ def tls_context(
     "authority", or "nothing". By default, a client checks the name, and a server nothing.
 
     `authority` is a PEM file, `authority_pem` the text of such a file, and `authority_folder` a folder as for
-    `SSL_CERT_DIR`. Each certificate in them is trusted, also an intermediate authority without its root. Without any,
-    a client trusts the operating system's authorities, and a server none.
+    `SSL_CERT_DIR`. Each certificate in them is trusted, also an intermediate authority without its root. Without any, a
+    client trusts the operating system's authorities, and a server none.
 
     `certfile` is this side's own chain. It holds the key too, unless `keyfile` does. `protocols` are offered by ALPN.
 
     A client's context logs each reason of a failed handshake once per server. A caller that reports the reason itself
     passes `logs_failures=False`. A server's context does not know the client's address, so its listener logs.
+
+    Since plugin API 1.8.
     """
     checks = checks or ("name" if side == "client" else "nothing")
     context = _server(checks) if side == "server" else _client(logs_failures)

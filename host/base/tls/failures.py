@@ -51,7 +51,7 @@ _BY_REASON: Final = {
 
 
 def handshake_failure(error: BaseException, side: Side) -> str:
-    """Why a handshake failed, as `side` saw it. In the text, "it" is the other side.
+    """Why a handshake failed, as `side` saw it. In the text, "it" is the other side. Since plugin API 1.8.
 
     Returns "" if TLS has not caused `error`, or if the other side only hung up.
     """
@@ -78,6 +78,8 @@ class HandshakeLog:
 
     With `is_per_address=False` it logs only the first address of a reason. That suits a port that is open to anybody.
     `write(address, reason)` replaces the line in the host's log. Threads may share the object.
+
+    Since plugin API 1.8.
     """
 
     def __init__(

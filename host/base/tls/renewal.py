@@ -55,6 +55,8 @@ class MutualTls:
 
     Addresses may change, so the names in the certificates do not count. `server` and `client` serve `trio.SSLStream`,
     and use renewed files while `run_renewals` runs. The caller reports failed handshakes.
+
+    Since plugin API 1.8.
     """
 
     def __init__(self, certfile: Path, keyfile: Path, authority: Path) -> None:
@@ -62,14 +64,16 @@ class MutualTls:
         self._keyfile = keyfile
         self._authority = authority
         self.server = _Renewable(ssl.PROTOCOL_TLS_SERVER)
+        """The context for incoming connections."""
         self.client = _Renewable(ssl.PROTOCOL_TLS_CLIENT)
+        """The context for outgoing connections."""
         self.expiries: dict[Path, float] = {}
         """The earliest expiry in the certificate's file and in the authority's, as they are in use, in Unix seconds."""
         self._renewal = Renewal([certfile, keyfile, authority], self._load)
         self._load()
 
     async def run_renewals(self) -> None:
-        """Look for renewed files, for ever."""
+        """Pick up renewed files, until cancelled."""
         await self._renewal.run()
 
     def _load(self) -> None:

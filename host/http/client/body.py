@@ -14,19 +14,18 @@ from host.http.client.response import ResponseParser
 
 
 class Reply(httpx.AsyncByteStream):
-    """One response, whose body is read from its connection as its reader asks: `async for part in reply`.
+    """The answer of `TrioTransport.call`. One task at a time reads its body, with `async for part in reply`.
 
-    Gives the connection back at its end; `close` before that, also from another task, closes the connection and fails
-    the reader. One reader at a time. A reply that is forgotten unread has its connection closed by the garbage
-    collector, with a ResourceWarning.
-
-    `status`, `reason`, `http_version` and `headers` are as they came; `timer` goes on until the body's end.
+    At the body's end, the connection goes back to the pool. Close a reply that you do not read to its end. Otherwise
+    the garbage collector closes its connection, with a ResourceWarning.
     """
 
     def __init__(self, connection: Connection, timer: Timer) -> None:
         parser = connection.parser
         self.status = parser.status
+        """The HTTP status."""
         self.headers = parser.headers
+        """The headers as they came."""
         self.reason = parser.reason
         self.http_version = b"HTTP/1.1" if parser.version == "1.1" else b"HTTP/1.0"
         self.timer = timer
@@ -67,13 +66,13 @@ class Reply(httpx.AsyncByteStream):
         return data
 
     async def pass_on(self, take: Callable[[bytes], bool]) -> None:
-        """Have `take` called with each part of the body as it arrives, while this task sleeps.
+        """Call `take` with each part of the body as it arrives, without waking this task.
 
         Waking a task costs more than relaying a small part. `take` runs in the task of `TrioTransport.run_watch`, owns
-        the part, and returns whether it wants the next one too. This returns when it does not, at the body's end, and
-        whenever only ordinary reading can go on, for example without a watch. So follow it with ordinary reading.
+        the part, and returns whether it wants the next one too. This method returns when `take` returns False, and at
+        the body's end. It may return earlier, for example without a watch, so follow it with ordinary reading.
 
-        Raises what reading raises, and what `take` raises, which must be no `OSError`. An error or a cancellation
+        It raises what reading raises, and what `take` raises, which must be no `OSError`. An error or a cancellation
         closes the connection.
         """
         connection = self._connection
@@ -99,20 +98,23 @@ class Reply(httpx.AsyncByteStream):
         return None
 
     def decoded(self) -> AsyncIterator[bytes]:
-        """The body without its Content-Encoding. What was not encoded costs nothing; for the rest see httpx."""
+        """The parts of the body, decoded by its Content-Encoding as httpx does it."""
         if (self.header(b"content-encoding") or b"identity").lower() == b"identity":
             return self
         return httpx.Response(self.status, headers=self.headers, stream=self).aiter_bytes()
 
     def close(self) -> None:
-        """Done with this reply; closes the connection unless the body has been read to its end. Does not block."""
+        """Close the connection unless the body was read to its end. It does not block.
+
+        If another task is reading the body, that task gets an error.
+        """
         connection, self._connection = self._connection, None
         if connection is not None:
             self._ended = httpx.ReadError("The response was closed before its end")
             connection.abandon()
 
     async def aclose(self) -> None:
-        """`close`, by httpx's name."""
+        """The same as `close`, under httpx's name."""
         self.close()
 
     async def _wait_for_relay(self, connection: Connection, wire: PlainWire, take: Callable[[bytes], bool]) -> None:

@@ -20,20 +20,20 @@ _RESOLVED_MAX = 256
 
 @dataclass(frozen=True, slots=True)
 class Clocks:
-    """How long each phase of a request may take, in seconds. None means no limit of its own.
-
-    `pool_s`: waiting in the queue for a connection. `connect_s`: name lookup, TCP and TLS together. `write_s`: between
-    two moments at which the peer takes bytes. `first_byte_s`: from the request's last byte to the end of the response's
-    header section. `between_chunks_s`: between two arrivals of body bytes. `total_s`: from the call of the transport to
-    the last byte of the body, for each request that is sent (a redirect starts it again).
-    """
+    """How long each phase of a request may take, in seconds. None means that the phase has no limit of its own."""
 
     connect_s: float | None = None
+    """The name lookup, TCP and TLS together."""
     write_s: float | None = None
+    """The time between two moments at which the peer takes bytes."""
     first_byte_s: float | None = None
+    """The time from the request's last byte to the end of the response's headers."""
     between_chunks_s: float | None = None
+    """The time between two arrivals of the body's bytes."""
     pool_s: float | None = None
+    """The wait for a connection of the pool."""
     total_s: float | None = None
+    """The time from the call to the last byte of the body. A redirect starts it again."""
 
     def __post_init__(self) -> None:
         for name in self.__slots__:
@@ -41,10 +41,10 @@ class Clocks:
             assert seconds is None or seconds >= 0, f"{name} is {seconds}: a clock runs for 0 s or more"
 
     def merged(self, timeout: Mapping[str, float | None]) -> "Clocks":
-        """These clocks with those of a request over them.
+        """These clocks with a request's own timeouts applied.
 
-        A key that is there and not None wins. httpx's `read` is a limit for both `first_byte` and `between_chunks`
-        where the request does not give them itself; the tighter of `read` and the clock set here holds.
+        A timeout that is not None replaces its clock. httpx's `read` limits both `first_byte` and `between_chunks`,
+        unless the request gives those itself. The shorter of `read` and the clock then applies.
         """
         read = timeout.get("read")
         return Clocks(
@@ -80,19 +80,19 @@ class ClockTable:
 
 
 class Timer:
-    """The clocks of one exchange, with its total already running.
-
-    `total_at` is the moment on Trio's clock at which the total ends, `clocks.total_s` from now unless it is given. It
-    may be moved while the exchange goes on; a wait that has begun keeps the one it began with.
-    """
+    """The clocks of one request. Its total time starts to run when you create it."""
 
     __slots__ = ("clocks", "total_at")
 
     def __init__(self, clocks: Clocks, total_at: float | None = None) -> None:
         self.clocks = clocks
+        """The request's `Clocks`."""
         if total_at is None:
             total_at = math.inf if clocks.total_s is None else trio.current_time() + clocks.total_s
         self.total_at = total_at
+        """The time on Trio's clock at which the total ends, by default `clocks.total_s` from now. You may change it
+        during the request. A wait that has begun keeps its deadline.
+        """
 
     def deadline(self, seconds: float | None) -> float:
         """The moment, on Trio's clock, at which a phase of `seconds` that begins now must end."""
@@ -112,7 +112,10 @@ class Timer:
 
 
 def clock_of(error: BaseException) -> str | None:
-    """Which clock raised this time-out: connect, write, first_byte, between_chunks, pool or total; None for others."""
+    """The name of the clock that raised this timeout, or None for another error.
+
+    The names are connect, write, first_byte, between_chunks, pool and total.
+    """
     clock: Any = getattr(error, "clock", None)
     return clock if isinstance(clock, str) else None
 

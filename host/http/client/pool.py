@@ -21,18 +21,20 @@ from host.http.client.connect import Origin
 
 @dataclass(frozen=True, slots=True)
 class PoolLimits:
-    """The limits of a transport. A request that finds the queue full fails with `httpx.PoolTimeout` at once.
-
-    `idle_s`: how long a connection may lie idle; a server's `Keep-Alive: timeout` shortens it.
-    `header_bytes_max`: of one response's header section, informational responses before it included.
-    """
+    """The limits of a transport's pool of connections."""
 
     connections_max: int = 100
+    """The number of open connections."""
     connections_per_origin_max: int = 100
+    """The number of open connections to one origin."""
     idle_max: int = 100
+    """The number of idle connections."""
     idle_s: float = 30.0
+    """How long a connection may be idle. A server's `Keep-Alive: timeout` shortens it."""
     waiters_max: int = 10_000
+    """The number of requests that wait for a connection. A further request raises `httpx.PoolTimeout` at once."""
     header_bytes_max: int = 65536
+    """The size of one response's headers, including the informational responses before it."""
 
     def __post_init__(self) -> None:
         for name in self.__slots__:

@@ -82,14 +82,20 @@ class Proxy:
 
 
 def open_outbound_client(**options: Any) -> httpx.AsyncClient:
-    """A client that goes through the environment's proxy. `options` are those of `httpx.AsyncClient`."""
+    """A client that uses the operator's `HTTPS_PROXY` and `NO_PROXY`. Since plugin API 1.8.
+
+    `options` are those of `httpx.AsyncClient`.
+    """
     proxy = proxy_of(os.environ)
     transport = TrioTransport(clocks=DEFAULT_CLOCKS, connect=None if proxy is None else proxy.connect)
     return open_client(transport=transport, **options)
 
 
 def proxy_of(environment: Mapping[str, str]) -> Proxy | None:
-    """The proxy that an environment names, None when there is none."""
+    """The proxy that these environment variables name, or None. Use it for a transport of your own.
+
+    Since plugin API 1.8.
+    """
     variable = next((name for name in VARIABLES if environment.get(name)), None)
     if variable is None:
         return None
@@ -112,10 +118,12 @@ def proxy_of(environment: Mapping[str, str]) -> Proxy | None:
 
 
 def directly(exceptions: str) -> Callable[[str, int], bool]:
-    """Whether a host and port are asked without a proxy, by the value of `NO_PROXY`.
+    """Return a function that says whether a host and port need no proxy. `exceptions` is the value of `NO_PROXY`.
 
-    An item is `*`, a domain with all below it, an address or a network (10.0.0.0/8), each but the first with an
-    optional port. This machine itself is always asked directly.
+    An item is `*`, a domain with all below it, an address, or a network such as 10.0.0.0/8. Each item but `*` may have
+    a port. This machine itself never needs a proxy.
+
+    Since plugin API 1.8.
     """
     items = [item.strip().lower() for item in exceptions.split(",") if item.strip()]
 

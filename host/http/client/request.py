@@ -46,13 +46,13 @@ class EncodedRequest:
 
 
 class RequestTemplate:
-    """A request that is made again and again with other content: the rest of it is checked and put into bytes once.
+    """A request that you send thousands of times per second with `TrioTransport.call`, each time with other content.
 
-    `headers` are its own, beside Host and Content-Length.
+    The template checks and encodes the rest of the request once. Host and Content-Length are added to `headers`.
 
     Raises:
-        httpx.LocalProtocolError: It cannot be sent as it stands; the message says which part.
-        httpx.UnsupportedProtocol: The URL is not one of http or https, or has no host.
+        httpx.LocalProtocolError: the request cannot be sent. The message names the wrong part.
+        httpx.UnsupportedProtocol: the URL has no host, or its scheme is neither http nor https.
     """
 
     __slots__ = ("_empty", "_fields", "_head", "_method", "_url", "origin")

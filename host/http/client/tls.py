@@ -17,10 +17,11 @@ def https_context(
     with_system: bool = False,
     logs_failures: bool = True,
 ) -> ssl.SSLContext:
-    """A `tls_context` for what `verify`, `cert` and `trust_env` mean to httpx. Raises OSError, ValueError.
+    """The context that `open_client` uses for these arguments of httpx. Since plugin API 1.8.
 
     By default it trusts the authorities in `SSL_CERT_FILE`, or else in `SSL_CERT_DIR`, or else in Mozilla's list.
-    `with_system` adds the operating system's authorities to that list.
+    `with_system` adds the operating system's authorities to that list. Raises OSError or ValueError if a file cannot be
+    used.
     """
     if isinstance(verify, ssl.SSLContext):
         context = verify

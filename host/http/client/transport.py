@@ -64,11 +64,11 @@ STREAM_PACE_S = 0.033
 
 
 class TrioTransport(httpx.AsyncBaseTransport):
-    """HTTP/1.1 for httpx on Trio. Belongs to one Trio run; any number of tasks may use it at once.
+    """An `httpx.AsyncBaseTransport` for HTTP/1.1 on Trio. Any number of tasks of one Trio run may use it at once.
 
-    `clocks` hold for requests that do not bring their own. `verify`, `cert`, `trust_env`, `uds`, `local_address` and
-    `socket_options` mean what they mean to `httpx.AsyncHTTPTransport`; certificates are loaded when first needed.
-    `connect(scheme, host, port)` opens connections instead of the transport, through a proxy's tunnel for one.
+    `clocks` apply to requests that do not bring their own. `verify`, `cert`, `trust_env`, `uds`, `local_address` and
+    `socket_options` are those of `httpx.AsyncHTTPTransport`. The transport loads certificates when it first needs them.
+    `connect(scheme, host, port)` opens the connections in its place, for example through a proxy's tunnel.
     """
 
     def __init__(
@@ -105,13 +105,13 @@ class TrioTransport(httpx.AsyncBaseTransport):
         self._retried_total = 0
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
-        """Send one request; returns with the response's header section, its body still to be read.
+        """Send one request, and return when the response's headers have arrived.
+
+        The response holds a connection until you have read it to its end or closed it. A cancellation closes the
+        connection.
 
         Raises:
-            httpx.TransportError: One of httpx's own; `clock_of` tells which clock a time-out belongs to.
-
-        A cancellation closes the connection and gives its slot back. The response must be read to its end or closed:
-        until then it has a connection.
+            httpx.TransportError: one of httpx's own errors. `clock_of` says which clock has raised a timeout.
         """
         origin = origin_of(request.url, request.extensions.get("sni_hostname"))
         timer = Timer(self._clocks.resolve(request.extensions.get("timeout")))
@@ -134,31 +134,31 @@ class TrioTransport(httpx.AsyncBaseTransport):
     async def call(
         self, template: RequestTemplate, content: bytes, timer: Timer, headers: Sequence[tuple[bytes, bytes]] = ()
     ) -> Reply:
-        """Send a template's request with this content, and these headers over its own; without httpx's objects, which
-        cost as much as all the rest. `timer`: `Timer(clocks)`; this transport's own clocks are not looked at.
+        """Like `handle_async_request`, for a `RequestTemplate`. It needs none of httpx's objects, which halves the
+        cost.
 
-        Otherwise like `handle_async_request`.
+        `headers` replace the template's headers of the same names. Pass `Timer(clocks)` as `timer`, because the
+        transport's own clocks do not apply.
         """
         reply, _ = await self._send(template.origin, template.fill(content, headers), timer)
         return reply
 
     async def run_watch(self) -> None:
-        """Wait for the sockets of all connections in one task, until cancelled.
+        """Wait for the sockets of all connections in one task of yours, until it is cancelled.
 
-        Whoever has many requests or long streams under way then pays half as much for a read; clocks of reads are
-        noticed up to `watched_socket.TICK_S` late. Without it each reader waits by itself, as it does on a connection
-        that was opened before.
+        With many requests or long streams, a read then costs half as much. The timeout of a read may be noticed
+        slightly late. Connections that were opened earlier are not watched.
         """
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._watch.run_clock)
             await self._watch.run()
 
     async def aclose(self) -> None:
-        """Close every connection and send every waiting request away. Does not block; requests under way fail."""
+        """Close every connection, without blocking. Waiting and running requests fail."""
         self._pool.close()
 
     def close_expired(self) -> None:
-        """Close the connections that have lain idle too long; without traffic nothing else does."""
+        """Close the connections that have been idle for too long. Without traffic, nothing else closes them."""
         self._pool.close_expired(trio.current_time())
 
     def statistics(self) -> ClientStatistics:
@@ -246,13 +246,18 @@ def open_client(
     transport: TrioTransport | None = None,
     **options: Any,
 ) -> httpx.AsyncClient:
-    """An `httpx.AsyncClient` on a `TrioTransport`: use it with `async with`, or `aclose` it.
+    """An `httpx.AsyncClient` on a `TrioTransport`. Use it with `async with`, or close it with `aclose`.
 
-    `proxy`: a proxy's URL that all requests go through; `http2`: httpx mount patterns ("https://api.example.org") whose
-    requests use HTTP/2. Both go through httpx's own transport, which has httpx's clocks and limits. The environment's
-    proxy variables are not read. `mounts` are httpx's and win over both. `transport`: one that you made, to ask for its
-    statistics; it has limits, clocks and certificates of its own. `options` are the other arguments of
-    `httpx.AsyncClient`. A `timeout` given there or to a request tightens `clocks`.
+    It does not read the environment's proxy variables. A `timeout` of the client or of a request tightens `clocks`.
+
+    Args:
+        proxy: the URL of a proxy for all requests. They then use httpx's own transport, with its timeouts and limits.
+        http2: httpx's mount patterns, such as "https://api.example.org", whose requests use HTTP/2. They also use
+            httpx's own transport.
+        mounts: as in httpx. They take precedence over `proxy` and `http2`.
+        transport: a transport that you made, for example to read its statistics. It has its own limits, clocks and
+            certificates.
+        options: the other arguments of `httpx.AsyncClient`.
     """
     limits = limits or PoolLimits()
     if proxy is not None:

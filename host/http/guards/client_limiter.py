@@ -16,13 +16,16 @@ from host.http.guards.rate_limits import SECOND_NS, client_of, judge
 
 GUESSES: Final = RateLimit(per_s=1 / 30, burst=10)
 """Ten failures at once, and one more every half a minute: some 3,000 a day from one address."""
+# Beyond this many clients, a limiter forgets the one that it has seen least recently.
 _COUNTED_MAX: Final = 10_000
 
 
 class ClientLimiter:
-    """Counts client actions synchronously. Tracks `_COUNTED_MAX` clients, evicting the least recent.
+    """Limits how often one client may guess a secret or start expensive work. It counts in one worker's memory.
 
-    `what` names it for those who did too much of it.
+    The default allows ten attempts, and then one every 30 seconds.
+    `ClientLimiter(RateLimit(per_s=1, burst=5), "reports")` sets another limit, and names the work for the error
+    message. Each `thing`, such as an account, is counted separately. Random secrets of 80 bits or more need no limit.
     """
 
     def __init__(
@@ -37,23 +40,21 @@ class ClientLimiter:
         self._paid_at_ns: LRUCache[Hashable, int] = LRUCache(_COUNTED_MAX)
 
     def check(self, scope: Scope, thing: Hashable = "") -> None:
-        """Check the rate limit for a request's client; each `thing` is counted separately.
-
-        Raises:
-            HttpProblem: 429 with Retry-After, when it was counted too often.
-        """
+        """Raise `HttpProblem` 429 with Retry-After if the request's client is above the limit."""
         self._allow((thing, client_in(scope)), 1)
 
     def count(self, scope: Scope, thing: Hashable = "") -> None:
-        """Note that the client has done it."""
+        """Count one attempt of the request's client."""
         key = (thing, client_in(scope))
         self._paid_at_ns[key] = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns
 
     def take(self, scope: Scope, amount: int = 1, thing: Hashable = "") -> None:
-        """Check and count `amount` at once, such as the buyers or bytes of one request. A refusal counts nothing.
+        """Check and count `amount` at once, such as the bytes of an upload. A refusal counts nothing.
+
+        Since plugin API 1.3.
 
         Raises:
-            HttpProblem: 429 with Retry-After; 403 for an amount above the burst, which no waiting allows.
+            HttpProblem: 429 with Retry-After above the limit, and 403 for an amount above the burst.
         """
         if amount > self._limit.burst:
             raise HttpProblem(403, f"too many {self._what} at once; the limit is {self._limit.burst:,}")
@@ -76,6 +77,6 @@ class ClientLimiter:
 
 
 def client_in(scope: Scope) -> str:
-    """The name under which a request's client is counted."""
+    """The name under which `ClientLimiter` and `Turns` count a request's client. Since plugin API 1.3."""
     client = scope.get("client")
     return client_of(client[0]) if client else "unix"

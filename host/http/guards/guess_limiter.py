@@ -39,10 +39,11 @@ DELETE FROM {table} WHERE key IN (SELECT key FROM {table} WHERE paid_at < clock_
 
 
 class GuessLimiter:
-    """Any number of tasks may use it at once.
+    """Limits wrong passwords per client. All workers and hosts share one count. Since plugin API 1.3.
 
-    `table` is the plugin's own: `(key bytea PRIMARY KEY, paid_at timestamptz NOT NULL)`. Each wrong guess deletes the
-    rows that have run out.
+    Simultaneous guesses cannot get around the limit. By default, it allows ten wrong guesses, and then one every 30
+    seconds. `table` names a table from your migration, such as "myplugin.guesses", with the columns
+    `(key bytea PRIMARY KEY, paid_at timestamptz NOT NULL)`. Each wrong guess deletes the rows that have run out.
     """
 
     def __init__(self, postgres: "Postgres", table: str, limit: RateLimit = GUESSES) -> None:
@@ -55,13 +56,13 @@ class GuessLimiter:
         self._turns: WeakValueDictionary[bytes, trio.Lock] = WeakValueDictionary()
 
     async def attempt(self, scope: Scope, thing: str, is_right: Callable[[], Awaitable[bool]]) -> bool:
-        """Let a request's client guess once; the result of `is_right`. Each `thing` is counted separately.
+        """Let a request's client guess once, and return the result of `await is_right()`.
 
-        A guess whose check raises an error counts as wrong.
+        Each `thing` is counted separately. A guess whose check raises an error counts as wrong.
 
         Raises:
-            HttpProblem: 429 with Retry-After after too many wrong guesses, 503 after `ATTEMPT_S_MAX`.
-            ServiceUnavailable, OutcomeUnknown: the database is away.
+            HttpProblem: 429 with Retry-After after too many wrong guesses, and 503 if the attempt takes over 30 s.
+            ServiceUnavailable, OutcomeUnknown: the database is unreachable.
         """
         key = hashlib.sha256(ascii((thing, client_in(scope))).encode()).digest()
         # In turns, so that many right passwords from one address do not fill the count while they are checked.

@@ -53,11 +53,16 @@ def _common_shares() -> _Shares:
 
 
 class Turns:
-    """Lets `at_once` requests work at a time, in the order of their arrival. It belongs to one worker.
+    """Makes visitors take turns at slow work, so that one visitor cannot occupy it. Since plugin API 1.3.
 
-    `what` names the work in the plural, such as "proofs". A visitor has `places` requests running or waiting at most.
-    Work that mostly waits, or that runs in another process, names a `share_ms` of its own, and is then counted apart
-    from the visitor's other work. Administrators wait in the same line, without places or shares.
+    Create `turns = Turns("reports", ctx.is_admin)` once, and do the work inside
+    `async with turns.take(request.scope):`. `at_once` requests work at a time in each worker. The others wait in a
+    queue for up to 30 seconds, so keep each request short. A visitor may have `places` requests running or waiting.
+
+    The time that a visitor spends in all `Turns` of one worker counts towards [that visitor's share of the
+    processor](docs/operating/public-site.md#each-visitors-share). One request is charged five seconds at most. For work
+    that mostly waits or runs in another process, pass a `share_ms` of its own: a `RateLimit` in milliseconds.
+    Administrators wait in the queue too, but the other limits do not apply to them.
     """
 
     def __init__(
@@ -81,7 +86,7 @@ class Turns:
         """Wait for this request's turn, and keep it for the block. Do not take another turn within the block.
 
         Raises:
-            HttpProblem: 429 with Retry-After, when the visitor has no place or time left or the line is too long.
+            HttpProblem: 429 with Retry-After, if the visitor has no place or time left, or the queue is too long.
         """
         deadline = trio.current_time() + WAIT_MAX_S
         if self._is_admin(scope):

@@ -6,10 +6,11 @@ from host.asgi import RawHeaders, Request, Response
 from host.http.pages.compression import ENCODED, VARY, accepts_gzip, gzipped
 
 
+# The plain and the compressed form each have their own ETag (RFC 9110 §8.8.3). `compression` says why secrets stay out.
 class CachedDocument:
-    """Two forms of a document, each with a tag of its own (RFC 9110 §8.8.3). It must hold no secret: see `compression`.
+    """A large public document that is compressed once and sent many times. It must hold no secret.
 
-    Making one takes about 30 µs a KiB, so large ones are made in a thread. Never changes, and so may be shared.
+    Create it in a thread, because that takes about 30 µs per KiB. It never changes, so tasks may share it.
     """
 
     __slots__ = ("_packed", "_plain")
@@ -21,7 +22,10 @@ class CachedDocument:
         self._packed = (gzipped(content), f'"{tag}-gzip"', [*headers, ENCODED])
 
     def answer(self, request: Request, headers: RawHeaders) -> Response:
-        """The form that the client takes, with further `headers`; 304 when the client has it."""
+        """Answer with the document, its ETag and further `headers`, compressed if the client accepts that.
+
+        The status is 304 if the client already has the document.
+        """
         content, etag, own = self._packed if accepts_gzip(request) else self._plain
         given = [*own, (b"etag", etag.encode()), *headers]
         return Response(304, b"", given) if knows_tag(request, etag) else Response(200, content, given)
@@ -29,6 +33,7 @@ class CachedDocument:
 
 # Its first name in `host.api`.
 KeptDocument = CachedDocument
+"""Another name for `CachedDocument`."""
 
 
 def knows_tag(request: Request, etag: str) -> bool:

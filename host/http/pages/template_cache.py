@@ -16,7 +16,11 @@ _OPTIONS = ("is_async", "trim_blocks", "lstrip_blocks", "keep_trailing_newline")
 
 
 class TemplateCache(FileSystemBytecodeCache):
-    """A `bytecode_cache` for a Jinja environment. Without a usable folder, Jinja compiles the template as usual."""
+    """A `bytecode_cache` for your own Jinja environment, such as a Quart app's.
+
+    It keeps compiled templates in `~/.cache/quartet-templates`, which you may delete. Without a usable folder, Jinja
+    compiles the template as usual.
+    """
 
     def __init__(self) -> None:
         try:

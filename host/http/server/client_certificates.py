@@ -13,7 +13,10 @@ _PEM_BLOCK: Final = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----[^-]*-----END \1---
 
 
 def read_authority(file: Path) -> str:
-    """The certificates in a PEM file. Raises HostError if it holds none, a damaged one, or anything else."""
+    """The certificates in a PEM file, such as `client_ca` of `serve`. Since plugin API 1.7.
+
+    Raises `HostError` if the file holds no certificate, a damaged one, or anything else.
+    """
     try:
         text = file.read_text(encoding="utf-8-sig", errors="replace")
         certificates = _certificates_in(text)

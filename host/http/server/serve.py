@@ -36,29 +36,28 @@ async def serve(
     is_ready: Callable[[], bool] | None = None,
     task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
 ) -> None:
-    """Serve an app over HTTP/1.1 and WebSocket on listening sockets, with the host's own engine and its default limits.
+    """In a command, serve an ASGI app over HTTP/1.1 and WebSocket on sockets that are already listening.
 
-    Ready once connections are accepted. Runs until cancelled, which closes every connection at once, or until `drain`
-    is set and what is under way is finished. Closes `sockets`, which must not block (`setblocking(False)`). Whatever a
-    peer sends and whatever the app raises, it goes on. There is no dispatcher around the app: no mounts, no admin
-    token, no body limits but the engine's own.
+    It uses the host's HTTP server with its default limits. The host's routing and its checks of requests do not apply.
+    It runs until it is cancelled, which closes every connection at once. An exception of the app does not end it.
 
-    With `certfile`, it speaks TLS and picks up renewed files. `keyfile` has the private key, unless `certfile` has it.
-    Raises HostError if they cannot be used. With `client_ca` too, the handshake refuses each client without a
-    certificate of an authority in that file. The log names each refused address and reason once.
-    `expiries` gets the earliest expiry in each of these two files, in Unix seconds, also after a renewal.
-
-    `connections_max` replaces the default limit on open connections.
-
-    With `grpc`, it also speaks HTTP/2 without TLS, allows 32,768 streams per connection, and offers ASGI's trailers
-    over HTTP/2. The last part of a body then waits for its trailers, which must come in one message. The app
-    does not get the header `grpc-timeout`; it is cancelled when the client gives up.
-
-    While `is_ready` returns False, gRPC clients use their other servers: open HTTP/2 connections get GOAWAY, and new
-    ones get no SETTINGS. Clients that ask without waiting for those, such as curl, still reach the app.
-
-    `unary(scope)` may return a `handler(call, message)`, which then gets a connection's small calls with those headers
-    as a `UnaryCall`, in place of the app. An exception of either function ends the connection.
+    Args:
+        sockets: the listening sockets, which must not block (`setblocking(False)`). The server closes them.
+        drain: once this event is set, the server finishes the running requests and returns.
+        certfile, keyfile: turn on TLS. `certfile` may hold the key too. The server picks up renewed files, and raises
+            `HostError` if it cannot use them at the start.
+        client_ca: a PEM file of certificate authorities. Each client must show a certificate from one of them. Since
+            plugin API 1.7.
+        expiries: a dictionary that gets the earliest expiry in `certfile` and in `client_ca`, in Unix seconds, also
+            after a renewal. Since plugin API 1.8.
+        connections_max: replaces the default limit on open connections. Since plugin API 1.7.
+        grpc: adds HTTP/2 without TLS, allows 32,768 streams per connection, and supports one message of ASGI's trailers
+            over HTTP/2. The last part of a body then waits for its trailers. The app does not get the header
+            `grpc-timeout`, but is cancelled when the client gives up. Since plugin API 1.5.
+        unary: answers small gRPC calls without a task for each, as `UnaryCall` describes. Since plugin API 1.6.
+        is_ready: while this function returns False, the server tells gRPC clients to use their other servers. Other
+            clients, such as curl, still reach the app. Since plugin API 1.6.
+        task_status: is started once the server accepts connections.
     """
     if client_ca is not None and certfile is None:
         raise HostError("client_ca needs TLS: give certfile too")

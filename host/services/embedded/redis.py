@@ -47,13 +47,14 @@ async def run_embedded_redis(
     on_restart: Callable[[Restart], None] | None = None,
     task_status: trio.TaskStatus[Endpoint] = trio.TASK_STATUS_IGNORED,
 ) -> None:
-    """Run a private Redis; started with its `Endpoint` once it answers. It restarts empty, under the same URL.
+    """Run a private Redis, for a demo that must leave real work alone. Since plugin API 1.3.
 
-    `settings` override `SETTINGS`. Cancelled: the server is stopped, at last by SIGKILL.
+    `endpoint = await nursery.start(run_embedded_redis, folder)` returns once the server answers at `endpoint.url`. A
+    cancellation stops the server. After a crash it restarts empty, under the same URL. `settings` replace or add
+    settings of the server.
 
     Raises:
-        TakenByAnotherHost: the directory belongs to a host that runs.
-        HostError: no server is found, or the first start fails.
+        HostError: no server is found, the first start fails, or the folder belongs to another running host.
     """
     with claim_directories(data_dir, "redis", SOCKET_NAME, marker="run") as directories:
         binary = await trio.to_thread.run_sync(find_redis, directories.owner)

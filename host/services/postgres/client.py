@@ -42,15 +42,16 @@ from host.services.postgres.unavailable import (
 T = TypeVar("T")
 
 
+# `host.services.postgres.exchange` says what is certain after a cancellation.
 class Postgres:
-    """A bounded pool of `TrioConnection`, and the shortest ways to use it.
+    """`ctx.postgres`: a bounded pool of connections on Trio. Queries, parameters, types and errors are psycopg's.
 
-    `execute` and the `fetch_*` methods run one statement in autocommit mode. Within `transaction()` several succeed or
-    fail together. `connection()` lends the connection itself: LISTEN, COPY, cursors, session settings.
-    Statements take parameters as psycopg does (`%s`, `%(name)s`) and are prepared by themselves when they recur.
+    `execute` and the `fetch_*` methods run one statement in autocommit mode. Within `transaction()`, several statements
+    succeed or fail together. Any number of tasks may use the pool at once. A cancelled statement is cancelled on the
+    server too, and leaves its connection idle or closed.
 
-    Any number of tasks may call it at once. A cancelled statement is cancelled on the server as well; for
-    what is then certain see `host.services.postgres.exchange`.
+    Over TCP, a plugin that blocks the event loop for about 8 s can end the open transactions of its process, because
+    Postgres takes the host for [dead](docs/operating/postgres-and-redis.md#locks-of-a-dead-host).
     """
 
     def __init__(
@@ -117,12 +118,15 @@ class Postgres:
         )
 
     def apart(self, connections_max: int) -> "Postgres":
-        """A new pool to the same server, for work that must not take this pool's connections. The caller closes it."""
+        """A second pool to the same server, for a demo that must leave real work alone. Since plugin API 1.3.
+
+        Close it with `aclose`.
+        """
         return self._make_apart(self._conninfo, connections_max=connections_max)
 
     @property
     def conninfo(self) -> str:
-        """The database's URL, for a library with its own connections. It may contain a password."""
+        """The database's URL, for a library's own connections. It may contain a password. Since plugin API 1.5."""
         return self._conninfo
 
     async def __aenter__(self) -> Self:
@@ -132,12 +136,15 @@ class Postgres:
         await self.aclose()
 
     async def execute(self, query: Query, params: Params | None = None) -> int:
-        """Run a statement and return how many rows it affected or found, -1 when that has no meaning (DDL).
+        """Run a statement, and return how many rows it affected or found. A statement such as CREATE gives -1.
 
         Raises:
-            ServiceUnavailable: there is no connection, or the server cannot do it now; the statement had no effect.
-            OutcomeUnknown: the connection was lost after the statement was sent.
-            psycopg.Error: the server refused the statement, which had no effect.
+            ServiceUnavailable: there was no connection in time, or the server is shutting down, full or read-only.
+                Nothing was done.
+            OutcomeUnknown: the connection was lost after the statement was sent, or the synchronous standby did not
+                confirm the commit.
+            psycopg.Error: the server refused the statement, which had no effect. A write in a transaction that you made
+                read-only yourself raises `ReadOnlySqlTransaction`.
         """
         return await self._run(query, params, _count_rows)
 
@@ -159,17 +166,17 @@ class Postgres:
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[TrioConnection[TupleRow]]:
-        """Lend a connection inside BEGIN (READ COMMITTED) … COMMIT; an error or a cancellation rolls back.
+        """Lend a connection inside BEGIN … COMMIT (READ COMMITTED). An error or a cancellation rolls back.
 
-        `connection.transaction()` makes a savepoint, `raise psycopg.Rollback()` leaves without committing. Session
-        settings outlive the block: use SET LOCAL. `Cancelled` means that nothing was committed: a COMMIT that was sent
-        is seen through.
+        `connection.transaction()` makes a savepoint, and `raise psycopg.Rollback()` leaves without committing. Session
+        settings outlive the block, so use SET LOCAL. A cancellation does not interrupt a COMMIT that was sent, so
+        `Cancelled` means that nothing was committed.
 
         Raises:
-            ServiceUnavailable: there is no connection, it was lost before COMMIT, or the server cannot do it now:
-                nothing was committed.
-            OutcomeUnknown: it was lost after COMMIT was sent.
-            psycopg.Error: the server refused a statement or COMMIT; nothing was committed.
+            ServiceUnavailable: there is no connection, it was lost before COMMIT, or the server cannot do it now.
+                Nothing was committed.
+            OutcomeUnknown: the connection was lost after COMMIT was sent.
+            psycopg.Error: the server refused a statement or COMMIT. Nothing was committed.
         """
         connection = self._pool.acquire_nowait() or await self._pool.acquire()
         try:
@@ -187,17 +194,27 @@ class Postgres:
 
     @asynccontextmanager
     async def connection(self) -> AsyncIterator[TrioConnection[TupleRow]]:
-        """Lend a connection in autocommit mode; each statement is READ COMMITTED and a transaction of its own.
+        """Lend a connection in autocommit mode, for LISTEN, COPY, cursors and session settings.
 
-        Settings of the session, subscriptions, cursors and advisory locks end with the block, which costs a round trip.
-        Behind a transaction pooler they need `session_conninfo`.
+        Session settings, subscriptions, cursors and advisory locks end with the block, which costs a round trip.
 
-        Raises:
-            SessionNeeded: a statement needs a session, and there is only a transaction pooler.
-            ServiceUnavailable: there is no connection, or the server cannot do it now; the last statement had no
-                effect.
-            OutcomeUnknown: the connection was lost after the last statement was sent.
-            psycopg.Error: the server refused a statement.
+        A lent connection has the methods of psycopg's `AsyncConnection`: `execute`, `cursor`, `transaction`,
+        `pipeline`, `notifies`, and COPY by `cursor().copy()`. Instead of `tpc_*`, run `PREPARE TRANSACTION` as a
+        statement. Instead of `TypeInfo.fetch`, make `TypeInfo(name, oid, array_oid)` from a row of `pg_type`.
+
+        A transaction pooler, such as PgBouncer, may give each transaction a different database session. Behind such a
+        pooler, this method keeps one session only if the operator has set `[postgres] session_url`. Without a session,
+        the host refuses the following SQL before it is sent, with an error that is both a `HostError` and psycopg's
+        `NotSupportedError`:
+
+        - `SET`, `RESET`, `set_config(…, false)`, temporary tables, cursors `WITH HOLD` and `PREPARE` work only in
+          `transaction()` and in migrations. There they last to the end of the block, and cost a new connection.
+          `SET LOCAL` and `ON COMMIT DROP` work everywhere.
+        - `currval()` and `lastval()` work only in a transaction. `RETURNING` works everywhere.
+        - `LISTEN` and `pg_advisory_lock` are refused. `NOTIFY` and `pg_advisory_xact_lock` work everywhere.
+
+        The host reads the statement's text and the bodies of `DO` blocks. It cannot see what a stored function or
+        dynamic SQL does to the session. Otherwise, statements raise as in `execute`.
         """
         pool = self._session_pool
         connection = pool.acquire_nowait() or await pool.acquire()
@@ -216,13 +233,13 @@ class Postgres:
         await self._pool.require_reachable()
 
     async def aclose(self) -> None:
-        """Close idle connections now and checked-out ones on release; reject waiting callers."""
+        """Close a pool from `apart`, and refuse the waiting callers. Lent connections close on their return."""
         self._pool.close()
         self._session_pool.close()
         await trio.lowlevel.cancel_shielded_checkpoint()
 
     def statistics(self) -> PostgresStatistics:
-        """The pool's current statistics, or the sums of both pools."""
+        """The pool's counters. With `session_url`, they are the sums of both pools."""
         first = self._pool.statistics()
         if self._session_pool is self._pool:
             return first

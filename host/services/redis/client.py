@@ -87,13 +87,26 @@ class RedisStatistics:
 
 
 class Redis(Commands):
-    """redis-py's commands, as many at once as one likes.
+    """`ctx.redis`: redis-py's asynchronous commands, as in `await ctx.redis.set("key", "value", px=500)`.
 
-    `name` is shown in CLIENT LIST as `quartet:NAME`. `timeout_s` bounds the time from the call to its reply; when
-    the server says nothing at all for that long while replies are due, the connection is closed and replaced.
-    `in_flight_max` bounds the calls written and not yet answered; when it is full the others wait, unsent, and fail
-    with `ServiceUnavailable` when their time is up. `connections_max` bounds the connections lent by `dedicated`
-    and `pubsub`.
+    The client uses one connection, and sends all waiting commands together. Replies are bytes. `register_script(lua)`
+    returns a callable, as in redis-py. All commands raise the errors of `execute_command`.
+
+    On a Redis Cluster, these rules apply:
+
+    - The keys of a command, a script or a transaction must share a hash tag, as `cart:{42}:items` and `cart:{42}:total`
+      do. A script must name all its keys in `KEYS`. While their slot moves, the call waits until the keys are on one
+      node.
+    - MGET, MSET, DEL, UNLINK, EXISTS and TOUCH are split by slot, and are atomic per slot. A partial write raises
+      `OutcomeUnknown`.
+    - `pipeline(transaction=False)` is split by node, and keeps its order per key.
+    - SCAN, KEYS, DBSIZE, FLUSHDB, FLUSHALL, SCRIPT and FUNCTION LOAD cover all primaries. SCAN and KEYS can miss keys
+      whose slot moves meanwhile.
+    - PING, INFO, TIME, CONFIG, PUBLISH and a script without keys go to one live node. PUBLISH counts only that node's
+      subscribers.
+    - `dedicated()` follows its keys. WATCH and its transaction need one slot. A blocking command starts its timeout
+      again when its slot moves.
+    - `pubsub()` moves off a failed node, and reports `Missed`. Keyspace notifications come from one node only.
     """
 
     def __init__(
@@ -107,6 +120,13 @@ class Redis(Commands):
         reconnect_wait_s: float = 1.0,
         connections_max: int = 32,
     ) -> None:
+        """`name` is shown in CLIENT LIST as `quartet:NAME`.
+
+        `timeout_s` limits the time from a call to its reply. If the server says nothing at all for that long while
+        replies are due, the connection is replaced. `in_flight_max` limits the calls that are written and not yet
+        answered. Further calls wait unsent, and fail with `ServiceUnavailable` when their time is up.
+        `connections_max` limits the connections that `dedicated` and `pubsub` lend.
+        """
         self._url = url
         self.address = parse_redis_url(url)
         self.name = name
@@ -132,14 +152,17 @@ class Redis(Commands):
         return f"<Redis {self.name} at {self.address}, {self._state()[0]}>"
 
     def apart(self) -> "Redis":
-        """A new client of the same server, for work that must not queue before this one's. The caller starts `run`."""
+        """A second client of the same server, for a demo that must leave real work alone. Start its `run`.
+
+        Since plugin API 1.3.
+        """
         return type(self)(self._url, name=self.name, timeout_s=self._timeout_s)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Keep the connection until cancelled. Ready once the first attempt has succeeded or failed.
+        """Keep the connection until cancelled. The host runs this for `ctx.redis`, and you run it for `apart`.
 
-        To be run once, in the nursery of those who use it. Cancelled, it closes every connection and leaves no caller
-        waiting.
+        Run it once, in the nursery of the client's users. It is ready once the first attempt to connect has succeeded
+        or failed. A cancellation closes every connection, and leaves no caller waiting.
         """
         assert self._link.state == "idle", "a Redis is run once"
         try:
@@ -155,18 +178,19 @@ class Redis(Commands):
             self._link.set_state("closed", "it was closed")
 
     async def execute_command(self, *args: Any, **options: Any) -> Any:
-        """Run a command, as in `execute_command("SET", key, value, "NX")`; returns redis-py's shape of its reply.
+        """Run any command by its words, as in `execute_command("SET", key, value, "NX")`. The reply is redis-py's.
 
-        Any number of tasks may call it at once. Cancelled, the command may be carried out or not; its reply is
-        discarded.
+        Any number of tasks may call it at once. A cancelled command may still be carried out.
 
         Raises:
-            ServiceUnavailable: nothing was sent, or the server cannot do it now; nothing was done.
-            OutcomeUnknown: sent, and the connection was lost, or the server did not answer in time.
-            redis.exceptions.ResponseError: every other error reply.
-            redis.exceptions.DataError: arguments that cannot be sent.
-            HostError: a command that would hold up or change the connection for everybody.
-            CrossSlot: on a cluster, a command that cannot be split has keys in several slots; nothing was sent.
+            ServiceUnavailable: the command was not sent, or the server is full, loading, busy with a script or a
+                replica. Nothing was done.
+            OutcomeUnknown: the connection was lost after sending, the server did not answer in time, or it ran only a
+                part of a pipeline.
+            redis.exceptions.ResponseError: any other error of the server.
+            redis.exceptions.DataError: an argument cannot be sent.
+            HostError: the command would block or change the shared connection, or its keys are in several slots of a
+                cluster. Nothing was sent.
         """
         verb = verb_of(args[0])
         if verb.is_risky:
@@ -186,15 +210,17 @@ class Redis(Commands):
         return shape(verb, await wait_task_rescheduled(call.abort), options)
 
     def pipeline(self, transaction: bool = True) -> Pipeline:
-        """Commands to be staged and then sent as one unit, by default within MULTI and EXEC."""
+        """Collect commands, and send them as one unit. By default, they run within MULTI and EXEC."""
         execute_batch = self._execute_on_cluster if self._link.multiplexed is None else None
         return Pipeline(self._execute_packed, transaction=transaction, execute_batch=execute_batch)  # type: ignore[abstract]
 
     async def execute_many(self, commands: Sequence[tuple[Any, ...]]) -> list[Any]:
         """Send commands of one name as a pipeline without a transaction, with less work per command.
 
-        The replies are Redis's own (`b"OK"` instead of True), and an error reply stands among them as an exception.
-        It raises what `Pipeline.execute` raises for the whole unit, and `DataError` if the names differ.
+        The replies are Redis's own (`b"OK"` instead of True), and an error reply stands among them as an exception. It
+        raises what a pipeline raises for the whole unit, and `DataError` if the names differ.
+
+        Since plugin API 1.5.
         """
         if not commands:
             return []
@@ -207,11 +233,10 @@ class Redis(Commands):
 
     @asynccontextmanager
     async def dedicated(self) -> AsyncGenerator[Dedicated]:
-        """Open a connection for this task alone, for blocking commands and WATCH; it is closed at the end.
+        """Open a connection for this task alone, for blocking commands and WATCH. The end of the block closes it.
 
         Raises:
-            ServiceUnavailable: it cannot be opened, or `connections_max` are lent out and none came back within
-                `timeout_s`.
+            ServiceUnavailable: the connection cannot be opened, or all connections are lent and none came back in time.
         """
         async with self._lend():
             dedicated = await self._open_dedicated()
@@ -222,11 +247,24 @@ class Redis(Commands):
 
     @asynccontextmanager
     async def pubsub(self, *, queue_items: int = 1000, queue_bytes: int = 16 * 1024 * 1024) -> AsyncGenerator[PubSub]:
-        """Open a subscriber with a connection of its own; see `PubSub`. A server that is down does not fail it.
+        """Open a subscriber with a connection of its own. This also works while the server is down.
+
+        ```python
+        async with ctx.redis.pubsub() as subscriber:
+            await subscriber.subscribe("weather")  # or psubscribe("weather.*")
+            async for message in subscriber:
+                ...
+        ```
+
+        The loop gives a `PubSubMessage` for each message, and a `Missed` where some may be missing. If more than
+        `queue_items` or `queue_bytes` wait for your loop, the oldest messages are dropped.
+
+        If the Redis user may not use a channel, `subscribe` raises `ServiceUnavailable` at once, and a `Missed` follows
+        when the right is granted. A refused `publish` raises an error that is both `ServiceUnavailable` and redis-py's
+        `NoPermissionError`.
 
         Raises:
-            ServiceUnavailable: `run` is not running, or `connections_max` are lent out and none came back within
-                `timeout_s`.
+            ServiceUnavailable: `run` is not running, or all connections are lent and none came back in time.
         """
         async with self._lend():
             if self._nursery is None:
@@ -266,7 +304,7 @@ class Redis(Commands):
                 await self.execute_command("PING")
 
     def statistics(self) -> RedisStatistics:
-        """A snapshot; costs nothing worth mentioning."""
+        """The connection's counters."""
         nodes = self._router.nodes if self._router is not None else None
         links = [node.link for node in nodes.all] if nodes is not None else [self._link]
         queues = [link.multiplexed.calls for link in links if link.multiplexed is not None]

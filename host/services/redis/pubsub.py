@@ -34,23 +34,26 @@ _Name = tuple[_Kind, bytes]
 
 @dataclass(frozen=True, slots=True)
 class PubSubMessage:
-    """One published message. `pattern` is the pattern that let it in, None for a channel subscribed by name."""
+    """One published message."""
 
     channel: str
+    """The channel on which it was published."""
     data: bytes
+    """The message."""
     pattern: str | None = None
+    """The pattern that it matched, or None if you subscribed to the channel by its name."""
 
 
 @dataclass(frozen=True, slots=True)
 class Missed:
-    """Marks a possible gap in the messages. `dropped` is the number lost, or None if unknown.
-
-    "reconnected": the connection was lost, or the subscription took effect only now. "overflow": the reader was too
-    slow, and the oldest in its queue made room.
-    """
+    """Marks a possible gap in a subscriber's messages. Reload your state after it."""
 
     reason: Literal["reconnected", "overflow"]
+    """"reconnected" if the connection was lost, or the subscription took effect only now. "overflow" if the reader was
+    too slow.
+    """
     dropped: int | None = None
+    """The number of lost messages, or None if it is unknown."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -33,7 +33,7 @@ def quartet_routes():
 
 @pytest.mark.parametrize("operations", ["operations_of(add_note, other)", "()"])
 async def test_the_manuals_form_needs_no_content_type_on_its_mount(tmp_path, operations):
-    example = re.search(r"### `Form`.*?```python\n(.*?)```", (ROOT / "docs/plugins/reference.md").read_text(), re.S)[1]
+    example = re.search(r"```python\n(@Operation.*?)```", (ROOT / "docs/plugins/forms.md").read_text(), re.S)[1]
     source = PLUGIN.replace("EXAMPLE", example).replace("OPERATIONS", operations)
     async with running_host(plugin_file(tmp_path, "notes", source), data_dir=tmp_path) as host:
         http = host.http

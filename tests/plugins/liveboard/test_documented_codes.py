@@ -30,8 +30,9 @@ def test_every_reason_for_a_refused_operation_has_a_row() -> None:
     assert codes_in_table("liveboard/protocol.md", "`reason`") == reasons
 
 
-def test_every_code_of_a_board_error_has_a_row() -> None:
+def test_every_code_of_a_board_error_is_listed() -> None:
     folder = Path(extension.__file__).with_name("for_plugins")
     source = "".join(path.read_text(encoding="utf-8") for path in folder.glob("*.py"))
     codes = set(re.findall(r'BoardError\(.*, "(\w+)"\)', source))
-    assert codes_in_table("plugins/liveboard.md", "`code` of a `BoardError`") == codes
+    section = read("plugins/liveboard-classes.md").partition("### `BoardError.code`")[2]
+    assert set(re.findall(r"^- `(\w+)`:", section, re.MULTILINE)) == codes

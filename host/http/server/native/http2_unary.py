@@ -28,15 +28,25 @@ class _Session(Protocol):
 
 
 class UnaryCall(Protocol):
-    """A call with one request. Its handler ends it with `answer` or `hand_to`, which do nothing once it `is_over`."""
+    """A small gRPC call with one request, which `serve` lets you answer without starting a task. Since plugin API 1.6.
+
+    The server calls `unary(scope)`. Return None to leave the calls with these headers to the app. Or return a function
+    that gets a `UnaryCall` and the call's message, and ends the call with `answer` or `hand_to`. An exception of either
+    function ends the connection. While a call is unanswered, the server delays its answer to an HTTP/2 PING by up to
+    0.4 s.
+    """
 
     is_over: bool
+    """True once the call has ended, or its client has given up. The methods then do nothing."""
 
     def answer(self, message: bytes) -> bool:
         """End the call with one message. Returns False, and sends nothing, if a long one would wait for the client."""
 
     def hand_to(self, app: ASGIApp | None = None) -> None:
-        """Have an app serve the call in a task; by default the server's app."""
+        """Let an app serve the call in a task. By default, that is the server's app.
+
+        Use it if `answer` has returned False, or if you must answer with an error.
+        """
 
 
 class UnaryStream:
