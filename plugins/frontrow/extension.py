@@ -40,7 +40,7 @@ class Event:
     id: str
     """The event's id. It stays the same when the event comes again."""
     kind: str
-    """One of [the kinds of events](docs/frontrow/reference.md#kinds-of-events), such as `booking.confirmed`."""
+    """One of [the kinds of events](docs/frontrow/events.md#kinds-of-events), such as `booking.confirmed`."""
     booking_id: str
     """The booking's id, which is also the order's id."""
     event_id: int

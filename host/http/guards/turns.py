@@ -60,9 +60,9 @@ class Turns:
     queue for up to 30 seconds, so keep each request short. A visitor may have `places` requests running or waiting.
 
     The time that a visitor spends in all `Turns` of one worker counts towards [that visitor's share of the
-    processor](docs/operating/public-site.md#each-visitors-share). One request is charged five seconds at most. For work
-    that mostly waits or runs in another process, pass a `share_ms` of its own: a `RateLimit` in milliseconds.
-    Administrators wait in the queue too, but the other limits do not apply to them.
+    processor](docs/operating/visitor-limits.md). One request is charged five seconds at most. For work that mostly
+    waits or runs in another process, pass a `share_ms` of its own: a `RateLimit` in milliseconds. Administrators wait
+    in the queue too, but the other limits do not apply to them.
     """
 
     def __init__(
