@@ -107,7 +107,9 @@ def problem_from(error: BaseException) -> HttpProblem | None:
         return HttpProblem(503, for_visitors(str(error)), headers={"Retry-After": str(SERVICE_RETRY_AFTER_S)})
     if isinstance(error, OutcomeUnknown):
         server = server_in(str(error))
-        detail = f"{server} did not answer, so this may or may not have been done" if server else str(error)
+        if not server:
+            return HttpProblem(503, str(error), type="unknown", title="Outcome unknown")
+        detail = f"{server} did not answer, so this may or may not have been done. Check before you repeat it"
         return HttpProblem(503, detail, type="unknown", title="Outcome unknown")
     if isinstance(error, BaseExceptionGroup):
         problems = [problem_from(leaf) for leaf in error.exceptions]

@@ -240,16 +240,18 @@ class SignIn:
 
     def _refusal_of_stranger(self, scope: Scope, *, has_wrong_token: bool) -> HttpProblem:
         usual_reason = WRONG_TOKEN if has_wrong_token else "sign in to use this part of the site"
-        status, reason = scope.get(REFUSAL, (401, usual_reason))
         login_url = self._settings.login_url
-        kind = "about:blank"
+        has_own_sign_in = self._sessions is not None and not login_url
         # Also at 503: Dex answers 500 to a grant that it cannot renew, and only a new sign-in helps then.
-        if self._sessions is not None and not login_url:
+        if has_own_sign_in:
             login_url = SIGN_IN + "?next={next}"
-            if REFUSAL not in scope:
-                kind = SIGN_IN_NEEDED
         login_url = login_url.replace("{next}", quote(_address_of(scope), safe=""))
-        return HttpProblem(status, reason, type=kind, headers={"WWW-Authenticate": "Bearer"}, login_url=login_url)
+        headers = {"WWW-Authenticate": "Bearer"}
+        if REFUSAL in scope:
+            status, reason = scope[REFUSAL]
+            return HttpProblem(status, reason, headers=headers, login_url=login_url)
+        kind = SIGN_IN_NEEDED if has_own_sign_in else "about:blank"
+        return HttpProblem(401, usual_reason, type=kind, headers=headers, login_url=login_url)
 
 
 def _refuse_page_of_another(request: Request, person: Person) -> None:

@@ -16,7 +16,8 @@ def no_demo() -> HttpProblem:
 
 def sold(seats: Sequence[int], **extra: Any) -> HttpProblem:
     """Somebody else owns it: final."""
-    return HttpProblem(409, "somebody else owns a seat of these", type="sold", title="Sold", seats=list(seats), **extra)
+    text = "one of these seats is sold; choose other seats"
+    return HttpProblem(409, text, type="sold", title="Sold", seats=list(seats), **extra)
 
 
 def sold_out(area: int, left: int) -> HttpProblem:
@@ -32,7 +33,7 @@ def held(left_ms: int) -> HttpProblem:
     retry_after_s = math.ceil(left_ms / 1000) + random.randrange(3)
     return HttpProblem(
         409,
-        "somebody else holds a seat of these, and may not book it",
+        "another buyer holds one of these seats, but may give it up; choose other seats, or try again later",
         type="held",
         title="Held",
         headers={"Retry-After": str(retry_after_s)},
@@ -42,7 +43,8 @@ def held(left_ms: int) -> HttpProblem:
 
 def blocked(seats: Sequence[int]) -> HttpProblem:
     """An operator blocked these seats."""
-    return HttpProblem(409, "one of these seats is not for sale", type="blocked", title="Blocked", seats=list(seats))
+    text = "one of these seats is not for sale online; choose other seats"
+    return HttpProblem(409, text, type="blocked", title="Blocked", seats=list(seats))
 
 
 def not_on_sale(state: str, **extra: Any) -> HttpProblem:
@@ -58,13 +60,13 @@ def limit(most: int, owned: int) -> HttpProblem:
 
 def mismatch() -> HttpProblem:
     """The Idempotency-Key came with another request before."""
-    text = "this Idempotency-Key was used for another request"
+    text = "this Idempotency-Key was used for another request; use a new key for each new request"
     return HttpProblem(422, text, type="idempotency-mismatch", title="Key reused")
 
 
 def in_flight() -> HttpProblem:
     """The first request with this key has no answer yet."""
-    text = "the first request with this Idempotency-Key is still under way"
+    text = "the first request with this Idempotency-Key is still under way; send it again in a moment"
     return HttpProblem(409, text, type="in-flight", title="In flight", headers={"Retry-After": "1"})
 
 

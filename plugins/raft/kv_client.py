@@ -83,9 +83,17 @@ async def write_command(runner: NodeRunner, command: bytes, session: Session | N
     applied = await runner.propose(_in_session(command, session), timeout_s)
     result = applied.result
     if session is not None and result[:1] == EXPIRED:
-        raise HttpProblem(409, f"there is no session {session.client}, or it has expired", type="session-expired")
+        detail = (
+            f"there is no session {session.client}, or it has expired: "
+            "open a new session, and read the key to learn whether an earlier attempt was applied"
+        )
+        raise HttpProblem(409, detail, type="session-expired")
     if session is not None and result[:1] == STALE:
-        raise HttpProblem(409, f"session {session.client} is beyond command {session.sequence}", type="session-stale")
+        detail = (
+            f"session {session.client} is beyond command {session.sequence}: "
+            "send only one write of a session at a time, with rising numbers"
+        )
+        raise HttpProblem(409, detail, type="session-stale")
     if result == FULL:
         raise HttpProblem(507, "the store is at its quota: delete keys, or raise --quota-bytes", type="no-space")
     return _answer(runner, applied.index, result, started)

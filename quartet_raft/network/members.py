@@ -235,13 +235,14 @@ class Members:
         if (voters, learners) == (now.voters, now.learners):
             raise MembershipError(f"node {number} is not a member", "no-member")
         if not voters:
-            raise MembershipError(f"node {number} is the only voter", "last-voter")
+            raise MembershipError(f"node {number} is the only voter: add another node first", "last-voter")
         there = [
             member for member in voters if member in (self._runner.id, self._transport.member_at(number_of(member)))
         ]
         if len(there) <= len(voters) // 2:
             text = f"only {len(there)} of the {len(voters)} voters that would be left can be reached"
-            raise MembershipError(f"{text}: the group would stop", "no-majority")
+            advice = "Start or remove the members that are down first"
+            raise MembershipError(f"{text}: the group would stop. {advice}", "no-majority")
         # The member may have joined since `run` last looked.
         self._seen_members.update(now.members)
         await self._runner.change_members(voters, learners, CHANGE_TIMEOUT_S)

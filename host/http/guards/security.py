@@ -174,7 +174,8 @@ def check_origin(policy: Policy, origin: bytes | None, host: bytes | None, *, cr
         text = "the browser hides which site's page has sent this. Open the site directly, and with https"
         raise HttpProblem(403, text, title="Foreign origin")
     shown = origin.decode("latin-1")[:200]
-    raise HttpProblem(403, f"pages of {shown} may not do this here", title="Foreign origin")
+    text = f"pages of {shown} may not do this here; add that site to server.cors_origins if you trust it"
+    raise HttpProblem(403, text, title="Foreign origin")
 
 
 def check_content_type(headers: Mapping[bytes, bytes], accepted: frozenset[bytes]) -> None:

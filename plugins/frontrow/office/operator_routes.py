@@ -143,7 +143,8 @@ class OperatorRoutes:
         except (ValueError, NoOrder):
             raise HttpProblem(404, "there is no such order") from None
         if order.state not in ("refunding", "refunded"):
-            raise HttpProblem(409, f"the order is {order.state}", type="not-confirmed", state=order.state)
+            text = f"the order is {order.state}, and only a confirmed order can be refunded; cancel an unpaid one"
+            raise HttpProblem(409, text, type="not-confirmed", state=order.state)
         return json_response(order_document(order, await self._operators.refunds_of(order.id), for_staff=True))
 
     @Operation(

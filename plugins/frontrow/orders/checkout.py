@@ -139,7 +139,8 @@ class Checkout:
         is_rehearsal = not is_demo(order_id) and await self._is_rehearsal(hold)
         order = await self.pricing.make_order(hold, order_id, wanted, pay_s, is_rehearsal=is_rehearsal)
         if order.id != order_id and order.buyer != buyer:
-            raise HttpProblem(409, "this hold is another buyer's order", type="hold-lost", title="Hold lost")
+            text = "this hold is another buyer's order; start again with a new hold"
+            raise HttpProblem(409, text, type="hold-lost", title="Hold lost")
         if order.id != order_id:
             return order
         await keep_return_url(self._postgres, order.id, wanted.return_url)
@@ -147,7 +148,7 @@ class Checkout:
         margin_s = self._settings.checkout_margin
         if await self._hold_service.extend(hold, round((pay_s + margin_s) * 1000)) == TAKEN:
             await self.store.apply(Transition(order.id, "cancel", reason="hold-lost"))
-            text = "the hold lapsed, and somebody else holds a seat of it now"
+            text = "the hold has expired, and another buyer holds one of its seats; start again with a new hold"
             raise HttpProblem(409, text, type="hold-lost", title="Hold lost")
         self._made[order.id] = trio.current_time() + order.left_ms / 1000, order
         return order

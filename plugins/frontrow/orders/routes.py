@@ -187,7 +187,7 @@ class OrderRoutes:
             return json_response(order_document(booking))
         order = await self._known(self._checkout.cancel(order_id))
         if order.state != "cancelled":
-            text = f"the order is {order.state}"
+            text = f"the order is {order.state}, so it cannot be cancelled; the box office can refund a paid order"
             if order.is_reserved and order.pay_by == NEVER:
                 text = "the tickets of this reservation are issued, so only the box office can cancel it"
             raise HttpProblem(409, text, type="too-late", state=order.state)
@@ -371,7 +371,10 @@ def _paid(order: Order, ignored: list[str]) -> Response:
         return problem_response(HttpProblem(409, text, type="seats-gone", title="Seats gone", order=document))
     if order.state == "declined":
         return problem_response(HttpProblem(402, order.reason, type="payment-declined", order=document))
-    if order.state in ("expired", "cancelled"):
-        text = f"the order is {order.state}"
-        return problem_response(HttpProblem(409, text, type=order.state, title="Too late", order=document))
+    if order.state == "expired":
+        text = "the order is expired, because its time to pay is over; start again with a new hold"
+        return problem_response(HttpProblem(409, text, type="expired", title="Too late", order=document))
+    if order.state == "cancelled":
+        text = "the order is cancelled; start again with a new hold"
+        return problem_response(HttpProblem(409, text, type="cancelled", title="Too late", order=document))
     return json_response(document, 202, {"Location": document["url"], "Retry-After": "1"})

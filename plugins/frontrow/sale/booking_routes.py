@@ -256,7 +256,7 @@ class BookingRoutes:
             await self._hold_service.release(hold)
             return await self._keep(key, 409, problems.sold(await self._sold_of(hold)).body())
         if verdict == box_office.GONE:
-            text = "the hold lapsed, and somebody else holds a seat of it now"
+            text = "the hold has expired, and another buyer holds one of its seats; start again with a new hold"
             return await self._keep(key, 409, HttpProblem(409, text, type="hold-lost", title="Hold lost").body())
         if verdict == box_office.LIMIT:
             event = await self._venues.require(hold.event_id)

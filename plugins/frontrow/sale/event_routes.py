@@ -119,8 +119,9 @@ class EventRoutes:
         plan = await request.json(VenuePlan, PLAN_BYTES_MAX)
         try:
             venue_id = await self._venues.import_plan(plan)
-        except VenueExists as error:
-            raise HttpProblem(409, str(error), type="venue-exists", title="Venue exists") from None
+        except VenueExists:
+            text = f"there is a venue {plan.name!r} already; use that venue, or choose another name"
+            raise HttpProblem(409, text, type="venue-exists", title="Venue exists") from None
         url = f"{VENUES}/{venue_id}"
         warnings = await trio.to_thread.run_sync(plan_warnings, plan, limiter=self._ctx.threads)
         document = {"id": venue_id, "name": plan.name, "url": url, "warnings": warnings}
@@ -321,7 +322,9 @@ class EventRoutes:
             )
             if found is None:
                 lacks = why_none(live.availability, wanted.tier, wanted.count, wanted.accessible)
-                text = f"no {wanted.count} such seats are free" + (" side by side" if lacks == "neighbours" else "")
+                text = f"no {wanted.count} such seats are free; ask for fewer seats or another tier"
+                if lacks == "neighbours":
+                    text = f"no {wanted.count} such seats are free side by side; ask for fewer seats, or send `apart`"
                 raise HttpProblem(409, text, type="none-together", title="Not available", lacks=lacks)
             if key:
                 await self._searches.save(asked, found)

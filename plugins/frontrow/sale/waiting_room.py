@@ -182,7 +182,7 @@ class WaitingRooms:
         found = await self.ticket(event_id, ticket_id) if ticket_id else None
         queue = f"/api/frontrow/events/{event_id}/queue"
         if found is None or found[1].buyer != buyer:
-            text = "this sale has a waiting room: enter it, and show the ticket"
+            text = "this sale has a waiting room: enter it, and send its `ticket` with the hold when it is your turn"
             raise HttpProblem(403, text, type="waiting-room", title="Waiting room", queue=queue)
         document = found[1].document(found[0])
         if not document["admitted"]:

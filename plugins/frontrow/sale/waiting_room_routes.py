@@ -162,7 +162,8 @@ class WaitingRoomRoutes:
         if room is None:
             raise _no_room()
         if not room.is_open:
-            raise HttpProblem(409, "the lottery is drawn at the opening", type="not-drawn", opens_at=room.announced_at)
+            text = "the lottery is drawn at the opening; ask again after opens_at"
+            raise HttpProblem(409, text, type="not-drawn", opens_at=room.announced_at)
         places = [{"ticket": ticket, "place": place} for ticket, place in await self._rooms.lottery(event_id)]
         return json_response(room.document() | {"order_by": "HMAC-SHA256(seed, ticket)", "places": places})
 

@@ -89,7 +89,7 @@ class Background:
             while frames := await reader.next_frames():
                 reader.sent(sum(map(len, frames)))
                 if not response_id and (response_id := (response_in(frames[0]) or {}).get("id") or ""):
-                    cancelled = ApiError(409, "cancelled", "it was cancelled")
+                    cancelled = ApiError(409, "cancelled", "The background response was cancelled.")
                     self._stops[state.tenant, response_id] = partial(flight.stop, cancelled)
             found = await self._store.get(state.tenant, response_id)
             if flight.entry is None and found is not None:

@@ -215,7 +215,11 @@ async def _follow_stream(
         await exchange.send_part(tail, is_last=True)
         return
     if reader.is_cut:
-        error = ApiError(503, "slow_reader", "this client read too slowly, others were waiting")
+        message = (
+            "This client read a shared stream too slowly, and others were waiting. "
+            "Try again. With Cache-Control: no-store, a request shares no stream."
+        )
+        error = ApiError(503, "slow_reader", message)
     elif isinstance(flight.failure, ApiError):
         error = flight.failure
     else:

@@ -429,7 +429,8 @@ class Api:
                 if probe is not None and await self._answered_alike(self._semantic, probe, exchange, parsed, controls):
                     return
         if controls.only_if_cached:
-            raise ApiError(504, "not_cached", "the answer is not in the cache", should_retry=False)
+            message = "The answer is not in the cache. Send the request without Cache-Control: only-if-cached."
+            raise ApiError(504, "not_cached", message, should_retry=False)
         if controls.no_cache:
             await self._store.forget_elsewhere(key)
         await self.delivery.shared(exchange, key, call, parsed, single_flight=self._settings.cache.single_flight)

@@ -50,7 +50,8 @@ def _inflated(packed: bytes, bytes_max: int) -> bytes:
     except zlib.error:
         raw = b""
     if len(raw) > bytes_max:
-        raise ApiError(413, "request_too_large", f"The unpacked body is larger than {bytes_max} bytes.")
+        message = f"The unpacked body is larger than {bytes_max} bytes. Send less, or raise body_bytes_max."
+        raise ApiError(413, "request_too_large", message)
     if not inflater.eof or inflater.unused_data:
         raise ApiError(400, None, "The request's body does not match its Content-Encoding.")
     return raw

@@ -10,6 +10,14 @@ FAULTS_MAX: Final = 100
 """Maximum errors reported per input."""
 
 
+class _BadLine(Exception):
+    """A line of the input is JSON, but no valid request."""
+
+    def __init__(self, code: str, message: str) -> None:
+        super().__init__(message)
+        self.code = code
+
+
 @dataclass(frozen=True, slots=True)
 class Line:
     """One request; `number` is its line in the input, from 0."""
@@ -28,17 +36,18 @@ def read_lines(content: bytes, endpoint: str, requests_max: int) -> tuple[list[L
         if not text.strip():
             continue
         if len(lines) == requests_max:
-            faults.append(_fault("too_many_tasks", f"a batch has at most {requests_max} requests", number))
+            message = f"A batch has at most {requests_max} requests. Split the file, or raise batches.requests_max."
+            faults.append(_fault("too_many_tasks", message, number))
             break
         try:
             line = _line(number, orjson.loads(text), endpoint)
             if line.custom_id in seen:
-                raise ValueError(f"duplicate_custom_id: {line.custom_id[:100]!r} is there twice")
+                message = f"{line.custom_id[:100]!r} is there twice. Give each line its own custom_id."
+                raise _BadLine("duplicate_custom_id", message)
         except orjson.JSONDecodeError:
             faults.append(_fault("invalid_json_line", "This line is not parseable as valid JSON.", number))
-        except ValueError as error:
-            code, _, message = str(error).partition(": ")
-            faults.append(_fault(code, message, number))
+        except _BadLine as error:
+            faults.append(_fault(error.code, str(error), number))
         else:
             seen.add(line.custom_id)
             lines.append(line)
@@ -71,19 +80,19 @@ def _output(line: Line, name: str, response: Any, error: Any) -> bytes:
 
 def _line(number: int, document: Any, endpoint: str) -> Line:
     if not isinstance(document, dict):
-        raise ValueError("invalid_request: A line is a JSON object.")
+        raise _BadLine("invalid_request", "A line is a JSON object.")
     custom_id, body = document.get("custom_id"), document.get("body")
     if not isinstance(custom_id, str) or not custom_id:
-        raise ValueError("missing_required_parameter: Missing required parameter: 'custom_id'.")
+        raise _BadLine("missing_required_parameter", "Missing required parameter: 'custom_id'.")
     if document.get("method", "POST") != "POST":
-        raise ValueError("invalid_method: The method must be POST.")
+        raise _BadLine("invalid_method", "The method must be POST.")
     # Some clients leave /v1 out.
     if document.get("url") not in (endpoint, endpoint.removeprefix("/v1")):
-        raise ValueError(f"mismatched_url: The url must be the endpoint of the batch, {endpoint}.")
+        raise _BadLine("mismatched_url", f"The url must be the endpoint of the batch, {endpoint}.")
     if not isinstance(body, dict):
-        raise ValueError("missing_required_parameter: Missing required parameter: 'body'.")
+        raise _BadLine("missing_required_parameter", "Missing required parameter: 'body'.")
     if body.get("stream"):
-        raise ValueError("invalid_request: A request of a batch cannot be streamed.")
+        raise _BadLine("invalid_request", "A request of a batch cannot be streamed.")
     return Line(number, custom_id, orjson.dumps(body))
 
 

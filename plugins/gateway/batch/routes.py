@@ -81,7 +81,7 @@ class BatchRoutes:
         # A hundred megabytes are looked through for a while.
         fields, filename, content = await trio.to_thread.run_sync(_read_upload, raw, content_type)
         if await self._store.bytes_used() + len(content) > settings.files_bytes_max:
-            message = "The gateway has no room for more files: delete some, or wait until they expire"
+            message = "The gateway has no room for more files. Delete some, or raise batches.files_bytes_max."
             raise ApiError(413, "storage_limit_exceeded", message)
         now = int(time.time())
         kept_s = int(fields.get("expires_after[seconds]") or settings.kept)

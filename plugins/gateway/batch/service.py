@@ -33,5 +33,6 @@ class Batches:
             file = await self.store.file(tenant, file_id)
             content = None if file is None else await self.store.content(tenant, file_id)
         except ServiceError:
-            raise ApiError(503, "files_unavailable", "Files cannot be read now. Try again.", retry_after_s=1) from None
+            message = "Files cannot be read now, because Postgres is unavailable. Try again."
+            raise ApiError(503, "files_unavailable", message, retry_after_s=1) from None
         return None if file is None or content is None else (file.filename, content)

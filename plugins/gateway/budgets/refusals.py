@@ -16,9 +16,9 @@ def refusal(account: Account, what: str, wait_ms: int) -> ApiError:
     """The 429 for a "budget" that is used up or "reserved", or a limit on "parallel", "tokens" or "requests"."""
     who = "the team of this key" if account.tenant.startswith(TEAM) else "this key"
     if what == "budget":
-        message = f"{who.capitalize()} has used up its budget"
+        message = f"{who.capitalize()} has used up its budget. An administrator can raise it."
         if account.spending.unsettled_nano_usd:
-            message += ". A part of that is an estimate for interrupted requests. An administrator can settle it."
+            message += " A part of the spend is an estimate for interrupted requests. An administrator can settle it."
         return ApiError(429, "insufficient_quota", message, type="insufficient_quota", should_retry=False)
     if what == "reserved":
         message = (
@@ -47,4 +47,5 @@ def revoked() -> ApiError:
 
 def limits_unavailable() -> ApiError:
     """The 503 for limits whose store is away."""
-    return ApiError(503, "limits_unavailable", "The limits of this key cannot be checked now", retry_after_s=RETRY_S)
+    message = "The limits of this key cannot be checked now, because Postgres or Redis is unavailable. Try again."
+    return ApiError(503, "limits_unavailable", message, retry_after_s=RETRY_S)

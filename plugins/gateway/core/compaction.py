@@ -179,7 +179,8 @@ def _compacted(answer: dict[str, Any], seed: Seed, usage: Usage | None) -> dict[
     reason = (answer.get("incomplete_details") or {}).get("reason")
     is_limited = reason == "max_output_tokens" and (seed.body or {}).get("max_output_tokens") is not None
     if not text.strip() or (answer.get("status", "completed") != "completed" and not is_limited):
-        error = UpstreamError("The model did not write a complete summary.", code="summary_incomplete", status=400)
+        message = "The model did not write a complete summary. Try again, or use another model."
+        error = UpstreamError(message, code="summary_incomplete", status=400)
         error.usage = usage
         raise error
     content = encoded_summary(text)

@@ -173,12 +173,11 @@ def failure_of_status(
 def _transient(status: int, code: str | None, message: str, retry_after_s: float | None) -> Failure:
     has_no_capacity = lacks_capacity(status, message)
     is_overloaded = has_no_capacity or status in (503, 529)
-    error = ApiError(
-        503 if is_overloaded else status if status in (500, 504) else 502,
-        code or ("server_is_overloaded" if is_overloaded else "upstream_error"),
-        message,
-        retry_after_s=retry_after_s,
-    )
+    if is_overloaded:
+        error = ApiError(503, code or "server_is_overloaded", message, retry_after_s=retry_after_s)
+    else:
+        shown_status = status if status in (500, 504) else 502
+        error = ApiError(shown_status, code or "upstream_error", message, retry_after_s=retry_after_s)
     if has_no_capacity:
         # Only the service tier or the providers that this request chose have no capacity.
         return Failure(error, "retry", False, "capacity")
@@ -186,13 +185,13 @@ def _transient(status: int, code: str | None, message: str, retry_after_s: float
 
 
 _CLOCKS: Final[Mapping[str, tuple[str, str]]] = {
-    "connect": ("connect_timeout", "could not be connected to in time"),
+    "connect": ("connect_timeout", "could not be connected to in time. Try again, or raise clocks.connect"),
     "write": ("write_timeout", "stopped taking the request"),
-    "first_byte": ("first_token_timeout", "did not begin to answer in time"),
-    "first_token": ("first_token_timeout", "did not send a first token in time"),
-    "between_chunks": ("idle_timeout", "fell silent in the middle of its answer"),
-    "pool": ("pool_timeout", "has all its connections in use"),
-    "total": ("total_timeout", "exceeded the total timeout"),
+    "first_byte": ("first_token_timeout", "did not begin to answer in time. Try again, or raise the timeout"),
+    "first_token": ("first_token_timeout", "did not send a first token in time. Try again, or raise the timeout"),
+    "between_chunks": ("idle_timeout", "fell silent in the middle of its answer. Try again, or raise the timeout"),
+    "pool": ("pool_timeout", "has all its connections in use. Try again, or raise upstream_connections_max"),
+    "total": ("total_timeout", "exceeded the total timeout. Try again, or raise clocks.total"),
 }
 
 
@@ -207,8 +206,8 @@ def failure_of_clock(provider: str, clock: str) -> Failure:
 def failure_of_connection(provider: str, *, refused: bool) -> Failure:
     """The connection could not be made, or was lost before the answer was whole."""
     if refused:
-        error = ApiError(502, "upstream_unreachable", f"{provider} cannot be reached")
-        return Failure(error, "retry", True, "unreachable")
+        message = f"{provider} cannot be reached. Check its base_url, the network and the proxy"
+        return Failure(ApiError(502, "upstream_unreachable", message), "retry", True, "unreachable")
     error = ApiError(502, "upstream_disconnected", f"{provider} broke off before its answer was complete")
     return Failure(error, "retry", True, "disconnected")
 

@@ -115,7 +115,8 @@ class Admission(Accounts):
         if key is None and is_jwt(shown):
             raise ApiError(401, "invalid_api_key", "This token signs nobody in. Send it to /-/person for the reason.")
         if key is None or key.has_expired:
-            raise ApiError(401, "invalid_api_key", "Incorrect API key provided, or it has expired")
+            message = "Incorrect API key provided, or it has expired. Send a key of this gateway, not of a provider."
+            raise ApiError(401, "invalid_api_key", message)
         if key.team is None and key.team_name:
             raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key no longer exists")
         if key.owner_has_left:
@@ -137,7 +138,7 @@ class Admission(Accounts):
             if len(members) < len(route.members):
                 route = replace(route, members=tuple(members), cost_bounds={})
         if not route.members or not key.may_use(name, route.name):
-            message = f"This key may not use the model {name[:200]!r}"
+            message = f"This key may not use the model {name[:200]!r}. GET /v1/models lists the allowed models."
             raise ApiError(403, "model_not_allowed", message, param="model")
         if key.has_budget and (target := route.unpriced) is not None:
             if route.priced is not None:

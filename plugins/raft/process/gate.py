@@ -25,7 +25,6 @@ STREAMS_MAX: Final = 8192
 """Open streams and calls that wait for a lock. The engine allows more streams and connections, for other calls."""
 _LOCKS: Final = ("/lock", "/Lock", "/campaign", "/Campaign")
 _STREAMS: Final = ("/watch", "/Watch", "/observe", "/Observe", "/LeaseKeepAlive")
-_STOPPING: Final = ("stopping", "this node is stopping: use another node")
 _SHORT: Final = "/kv/"
 """These calls end soon by themselves, so they are spared the cost of a cancel scope."""
 _ADMITTED_LATER: Final = ("/etcdserverpb.KV/", "/v3/kv/")
@@ -106,7 +105,10 @@ class Gate:
                     return
                 finally:
                     del self._open[request]
-        await _refuse(scope, send, *(("state-differs", REFUSAL) if self._is_closed else _STOPPING), has_begun=has_begun)
+        if self._is_closed:
+            await _refuse(scope, send, "state-differs", REFUSAL, has_begun=has_begun)
+        else:
+            await _refuse(scope, send, "stopping", "this node is stopping: use another node", has_begun=has_begun)
 
 
 async def _refuse(scope: Scope, send: Send, kind: str, reason: str, *, has_begun: bool) -> None:

@@ -82,7 +82,7 @@ class ProcessStore:
                 raise HttpProblem(307, f"node {error.leader} leads", headers=headers, leader=error.leader) from None
             raise kv_client.problem_of(error) from None
         except MembershipError as error:
-            raise HttpProblem(404 if error.type == "no-member" else 409, str(error), type=error.type) from None
+            raise problem_of_members(error) from None
         except OutcomeUnknown as error:
             raise kv_client.problem_of(error) from None
         except NodeStopped as error:
@@ -200,3 +200,8 @@ def listen(address: Address) -> socket.socket:
     listening.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     listening.setblocking(False)
     return listening
+
+
+def problem_of_members(error: MembershipError) -> HttpProblem:
+    """The answer for a change of members that was refused."""
+    return HttpProblem(404 if error.type == "no-member" else 409, str(error), type=error.type)

@@ -14,7 +14,8 @@ from tests.manual.regenerate import Page
 _SOURCE: Final = "the texts that `--help` prints"
 _SYSTEMS: Final = {"frontrow": "FrontRow", "raft": "Raft", "liveboard": "Liveboard", "gateway": "The gateway"}
 _HOST_INTRODUCTION: Final = """\
-This page lists the commands of the program `quartet`, their [common options](#common-options) and their [exit codes](#exit-codes).
+This page lists the commands of the program `quartet`, their [common options](#common-options)
+and their [exit codes](#exit-codes).
 Plugins add commands of their own, which `quartet NAME --help` lists: see those of {links}."""
 _PLUGIN_INTRODUCTION: Final = """\
 This page lists the commands that begin with `quartet {name}`. All of them also take \
