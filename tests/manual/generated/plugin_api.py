@@ -24,8 +24,8 @@ def _addresses_from(page: Topic) -> dict[str, str]:
 
 def _page_of(topic: Topic) -> Page:
     addresses = _addresses_from(topic)
-    names = "the other names" if topic.hooks_from else "the names"
-    blocks = [f"{topic.introduction} Import {names} on this page from `{topic.module}`."]
+    names = "all names except the hooks" if topic.hooks_from else "the names on this page"
+    blocks = [f"{topic.introduction} Import {names} from `{topic.module}`."]
     for definition in definitions_of(topic):
         blocks += Section(definition, addresses).blocks()
     return Page(f"plugins/{topic.file}", topic.title, "the docstrings in the source", "\n\n".join(blocks))
