@@ -27,7 +27,7 @@ def helper(): ...
     "host/hookspecs.py": "def quartet_tide(ctx): ...",
     "host/moon.py": "def phase(): ...\ndef orbit(): ...",
     "host/inner.py": "def height(): ...",
-    "docs/plugins/reference.md": "`host.api` has `Tide`, with `height(at)`. Hook: `quartet_tide`. No helper, `orbit`.",
+    "docs/plugins/hooks.md": "`host.api` has `Tide`, with `height(at)`. Hook: `quartet_tide`. No helper, `orbit`.",
     "docs/plugins/extending.md": "```python\nfrom host.moon import phase\n```",
     "docs/development/architecture.md": "`host.inner` has `height`, and `host.api` has `helper`.",
 }

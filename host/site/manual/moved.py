@@ -12,7 +12,7 @@ from typing import Final
 from host.site.manual.places import MANUAL
 
 _TABLE: Final = Path(__file__).with_name("moved.toml")
-_PAGE_KEY: Final = "page"
+_PAGE_KEY: Final = ""
 
 
 @dataclass(frozen=True, slots=True)

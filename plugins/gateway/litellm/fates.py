@@ -47,11 +47,13 @@ def rule_of(section: str, name: str) -> Rule:
 def _rules() -> dict[str, dict[str, Rule]]:
     sections = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf-8"))
     reasons = sections.pop("reasons")
+    del sections["results"]
     return {name: _rules_of_section(section, reasons) for name, section in sections.items()}
 
 
 def _rules_of_section(section: dict[str, Any], reasons: dict[str, str]) -> dict[str, Rule]:
-    rules = dict.fromkeys(section.get("carried", "").split(), Rule(Fate.CARRIED))
+    carried = " ".join(section.get("carried", {}).values())
+    rules = dict.fromkeys(carried.split(), Rule(Fate.CARRIED))
     for fate in (Fate.HARMLESS, Fate.BLOCKING):
         for reason, words in section.get(fate.value, {}).items():
             for word in words.split():

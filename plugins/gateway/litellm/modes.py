@@ -10,7 +10,7 @@ from plugins.gateway.litellm.providers import Model
 from plugins.gateway.litellm.secrecy import shown
 from plugins.gateway.litellm.source import Table
 
-_ENDPOINTS: Final = {
+ENDPOINTS: Final = {
     **dict.fromkeys(("chat", "completion", "responses", "anthropic_messages", "batch"), "chat"),
     "embedding": "embeddings",
     "moderation": "moderations",
@@ -33,7 +33,7 @@ def check_mode(model: Model, given: Table, info: Table) -> bool:
     modes = [mode for mode, names in provider.litellm.modes.items() if re.search(names, model.name)]
     if written := info.take("mode", str):
         modes.append(written)
-    lacking = next((mode for mode in modes if not _is_served(mode, provider.dialect, model.name)), None)
+    lacking = next((mode for mode in modes if not is_served(mode, provider.dialect, model.name)), None)
     if lacking is None:
         return True
     reason = f"the gateway lacks this API for the model at {shown(model.prefix)}, so such deployments are left out"
@@ -41,8 +41,9 @@ def check_mode(model: Model, given: Table, info: Table) -> bool:
     return False
 
 
-def _is_served(mode: str, kind: Kind, model: str) -> bool:
-    endpoint = _ENDPOINTS.get(mode)
+def is_served(mode: str, kind: Kind, model: str) -> bool:
+    """Whether the gateway has the API of one of LiteLLM's modes for this model, which may be a wildcard."""
+    endpoint = ENDPOINTS.get(mode)
     if endpoint is None:
         return False
     if endpoint == "realtime":

@@ -70,7 +70,7 @@ _GROUPS: Final = (
 _CLOSE_CODES: Final = f"""\
 ## Close codes of Realtime sessions
 
-If the provider closes [a Realtime session](api.md#realtime), the client gets the provider's close code.
+If the provider closes [a Realtime session](realtime.md), the client gets the provider's close code.
 The gateway has two codes of its own:
 
 | close code | meaning |
