@@ -24,7 +24,10 @@ _CREATE: Final = "CREATE VIRTUAL TABLE passage USING fts5(title, heading, names,
 _INSERT: Final = "INSERT INTO passage (rowid, title, heading, names, text) VALUES (?, ?, ?, ?, ?)"
 # A better match has a lower bm25.
 _MATCHES: Final = "SELECT rowid, -bm25(passage) FROM passage WHERE passage MATCH ?"
-_EXCERPT: Final = "SELECT snippet(passage, 3, ?, ?, '…', 36) FROM passage WHERE passage MATCH ? AND rowid = ?"
+_EXCERPT_WORDS: Final = 36
+_EXCERPT: Final = (
+    f"SELECT snippet(passage, 3, ?, ?, '…', {_EXCERPT_WORDS}) FROM passage WHERE passage MATCH ? AND rowid = ?"
+)
 _MARK_START: Final = "\x02"
 _MARK_END: Final = "\x03"
 
@@ -117,12 +120,12 @@ class SearchIndex:
         if not name.isalnum():
             # A pasted command, option or message stands in the manual as it is. The index ignores its punctuation.
             for number in scores:
-                if name in self._entries[number].passage.text.lower():
+                if _has_verbatim(self._entries[number].passage, name):
                     scores[number] *= _VERBATIM_WEIGHT
         ranked = sorted(scores, key=scores.__getitem__, reverse=True)
         ranked.sort(key=lambda number: name not in self._entries[number].names)
         chosen = self._spread(ranked, name)
-        results = [self._result(number, " OR ".join(found)) for number in chosen]
+        results = [self._result(number, " OR ".join(found), name) for number in chosen]
         return Answer(results, unknown_words, has_more=len(ranked) > len(chosen))
 
     def _add(self, document: Document, passage: Passage) -> None:
@@ -178,14 +181,35 @@ class SearchIndex:
                 chosen.append(number)
         return chosen[:RESULTS_MAX]
 
-    def _result(self, number: int, expression: str) -> Result:
+    def _result(self, number: int, expression: str, name: str) -> Result:
         entry = self._entries[number]
         (excerpt,) = self._database.execute(_EXCERPT, (_MARK_START, _MARK_END, expression, number)).fetchone()
+        if name.startswith("-"):
+            excerpt = _around_option(entry.passage.text, name) or excerpt
         marked = escape(excerpt).replace(_MARK_START, Markup("<mark>")).replace(_MARK_END, Markup("</mark>"))
         if entry.passage.anchor == entry.document.anchor:
             return Result(entry.document.url, entry.document.title, "", marked)
         url = f"{entry.document.url}#{entry.passage.anchor}"
         return Result(url, entry.document.title, entry.passage.heading, marked)
+
+
+def _has_verbatim(passage: Passage, name: str) -> bool:
+    is_heading = not passage.is_row and as_name(passage.heading) == name
+    return is_heading or name in passage.text.lower()
+
+
+def _around_option(text: str, option: str) -> str | None:
+    """The words around an option. The index cannot tell `--set` from "set", so its excerpt may lack the option."""
+    before, found, after = text.partition(option)
+    if not found:
+        return None
+    start = before.rsplit(" ", _EXCERPT_WORDS // 2)
+    end = after.split(" ", _EXCERPT_WORDS // 2)
+    if len(start) > _EXCERPT_WORDS // 2:
+        start[0] = "…"
+    if len(end) > _EXCERPT_WORDS // 2:
+        end[-1] = "…"
+    return " ".join(start) + _MARK_START + option + _MARK_END + " ".join(end)
 
 
 def _reference_urls(contents: Document | None) -> set[str]:

@@ -21,6 +21,7 @@ QUESTIONS = {
     "forgot admin password": "operating/security#forgotten-or-leaked-admin-token",
     "set up https": "operating/proxies",
     "How do I get everything back from last night's backup?": "operating/backups",
+    "How much RAM do I need": "operating/workers#ram-and-disk-space",
     "start on boot": "operating/install#systemd",
     "How do I draw the rows and seats of our hall?": "frontrow/office#draw-a-seat-plan",
     "What do I need so that customers can pay by card?": "frontrow/selling-tickets",
@@ -28,13 +29,13 @@ QUESTIONS = {
     "sell tickets for cash": "frontrow/office#the-desk",
     "How do I keep some seats back for guests?": "frontrow/office#keep-seats-back",
     "connect with etcdctl": "raft/etcd#examples-with-etcdctl-and-curl",
-    "no leader elected": "raft/reference#row.no-leader",
+    "no leader elected": "raft/errors#row.no-leader",
     "Can I try out a network split in the browser?": "raft/guide",
     "How do I invite my students to a board?": "liveboard/class",
     "add sticky notes": "liveboard/guide",
     "How do I point my existing OpenAI app at the gateway?": "gateway/guide",
     "turn off cache": "gateway/cache",
-    "Why am I getting a 429 too many requests error?": "operating/reference#row.429",
+    "Why am I getting a 429 too many requests error?": "operating/errors#row.429",
     "install a plugin": "operating/configuration#install-a-plugin",
     "test my plugin": "plugins/testing",
 }
@@ -86,8 +87,8 @@ def test_every_command_is_found(library):
     assert missed == []
 
 
-def test_row_that_explains_a_command_comes_before_rows_that_mention_it(library):
-    assert best(library, "quartet doctor")[0].url == "/-/manual/operating/command-line#row.doctor"
+def test_section_that_explains_a_command_comes_before_sections_that_mention_it(library):
+    assert best(library, "quartet doctor")[0].url == "/-/manual/operating/command-line#quartet-doctor"
 
 
 @pytest.mark.parametrize("code", ["insufficient_quota", "model_not_allowed", "no-leader", "sign-in-needed"])
