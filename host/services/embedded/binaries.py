@@ -13,10 +13,10 @@ from host.base.errors import HostError
 from host.services.embedded import conda_forge
 from host.services.embedded.installing import how_to_install
 from host.services.embedded.owner import Owner
+from host.services.versions import POSTGRES_MAJOR_MIN
 
 log = logging.getLogger("quartet.embedded")
 
-POSTGRES_MAJOR_MIN = 14
 # What new data are made with, and older data upgraded to.
 POSTGRES_MAJOR = 18
 VALKEY_MAJOR = 9
@@ -30,7 +30,9 @@ _POSTGRES_DIRS = (
 )
 _REDIS_NAMES = ("redis-server", "valkey-server")
 _REDIS_DIRS = ("/usr/bin", "/usr/sbin", "/usr/local/bin", "/opt/homebrew/bin")
-_INSTALL_POSTGRES = "install PostgreSQL 14 or later (apt install postgresql, brew install postgresql)"
+_INSTALL_POSTGRES = (
+    f"install PostgreSQL {POSTGRES_MAJOR_MIN} or later (apt install postgresql, brew install postgresql)"
+)
 _INSTALL_REDIS = "install Redis or Valkey (apt install redis-server, brew install redis)"
 
 

@@ -17,9 +17,9 @@ from host.services.postgres.pooler import Pooler
 from host.services.postgres.session_needs import SESSION_URL_REMEDY
 from host.services.postgres.session_settings import encoding_obstacle
 from host.services.postgres.session_state import adapt_and_judge
+from host.services.versions import POSTGRES_MAJOR_MIN
 
-VERSION_MIN: Final = 14
-"""The oldest major version of Postgres that Quartet supports."""
+VERSION_MIN: Final = POSTGRES_MAJOR_MIN
 
 # What the limits of the server, the role and the database leave beside the open connections, without this one.
 _ROOM: Final = """

@@ -14,13 +14,13 @@ from plugins.frontrow.accounts.passwords import LENGTH_MAX, LENGTH_MIN
 
 
 def _arguments(parser: ArgumentParser) -> None:
-    parser.add_argument("name", type=_name, help="the name to sign in with at /frontrow/office")
+    parser.add_argument("name", type=_name, help="the name to sign in with at /frontrow/office, in upper or lower case")
     parser.add_argument(
         "--role",
         choices=ROLES,
         help="what the account may do; without it, an existing account keeps its role and a new one is an organiser",
     )
-    parser.epilog = "example: quartet frontrow account ada. The password is asked for, or read from a pipe."
+    parser.epilog = "example: quartet frontrow account ada"
 
 
 def _name(text: str) -> str:
@@ -70,5 +70,5 @@ _SERVICES: Final = frozenset({"postgres"})
 
 def commands() -> Iterator[Command]:
     """The command."""
-    text = "Create an account for the office, or set an account's password."
+    text = "Create an account for the office, or set its password, which you type or send through a pipe."
     yield Command("account", text, _account, _arguments, services=_SERVICES)  # type: ignore[arg-type]
