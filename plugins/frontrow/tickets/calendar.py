@@ -18,14 +18,17 @@ def calendar_file(performance: Performance, url: str = "") -> bytes | None:
     # Imported here to keep the start of the host short.
     from icalendar import Calendar, Event
 
+    # A local time needs a VTIMEZONE. The parser ical.js reads only the first date of each RDATE in it,
+    # and is then an hour off in summer. Times in UTC need no rules.
+    starts_at = performance.starts_at.astimezone(UTC)
+    ends_at = performance.ends_at or starts_at + LENGTH
     event = Event()
     event.add("uid", performance.calendar_uid or f"frontrow-event-{performance.event_id}")
     event.add("dtstamp", datetime.now(UTC))
     event.add("sequence", performance.calendar_sequence % 2**31)
     event.add("summary", performance.name)
-    event.add("dtstart", _unambiguous(performance.starts_at))
-    usual_end = (performance.starts_at.astimezone(UTC) + LENGTH).astimezone(performance.starts_at.tzinfo)
-    event.add("dtend", _unambiguous(performance.ends_at or usual_end))
+    event.add("dtstart", starts_at)
+    event.add("dtend", ends_at.astimezone(UTC))
     event.add("location", ", ".join(filter(None, (performance.place, *performance.address.splitlines()))))
     event.add("status", "CANCELLED" if performance.cancelled_at else "CONFIRMED")
     if url:
@@ -34,15 +37,9 @@ def calendar_file(performance: Performance, url: str = "") -> bytes | None:
     calendar.add("prodid", "-//Quartet//FrontRow//EN")
     calendar.add("version", "2.0")
     calendar.add_component(event)
-    calendar.add_missing_timezones()
     return bytes(calendar.to_ical())
 
 
 def as_rehearsal(performance: Performance, language: Language) -> Performance:
     """The performance under a name that tells the buyer's calendar of the rehearsal."""
     return replace(performance, name=texts_in(language)["rehearsal_subject"].format(subject=performance.name))
-
-
-def _unambiguous(time: datetime) -> datetime:
-    """A local time that occurs twice means the first (RFC 5545 §3.3.5), so the second is written in UTC."""
-    return time.astimezone(UTC) if time.fold else time

@@ -84,12 +84,12 @@ async def test_pdf_has_a_page_for_each_ticket_with_names_in_many_scripts(shop):
     assert answer.content.count(b"/Type /Page\n") == 2
 
 
-async def test_calendar_file_has_the_time_of_the_place(shop):
+async def test_calendar_file_has_its_times_in_utc(shop):
     order = await buy(shop, 0)
     answer = await shop.client.get(f"{order['url']}/calendar.ics")
     (event,) = icalendar.Calendar.from_ical(answer.content).walk("VEVENT")
     assert event["DTSTART"].dt.astimezone(UTC) == datetime(2083, 1, 15, 19, tzinfo=UTC)
-    assert event["DTSTART"].params["TZID"] == "Europe/Paris"
+    assert {"DTSTART:20830115T190000Z", "DTEND:20830115T210000Z"} <= set(answer.text.splitlines())
     assert event["LOCATION"] == "Grande salle, 1 rue du Port, 44000 Nantes"
 
 
