@@ -11,6 +11,7 @@ from datetime import UTC, datetime
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Final
 
+from plugins.frontrow.core.items import Item, total_of
 from plugins.frontrow.core.payment import WON_BACK
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.orders.invoices import Invoice
@@ -81,11 +82,13 @@ def entries_of(
     given_back: Sequence[Part],
     corrections: Sequence[Invoice] = (),
     carried: int = 0,
+    invoiced: Sequence[Item] = (),
 ) -> Iterator[Entry]:
     """The entries of an order. `kept` is what its places cost, `given_back` the parts that were refunded before.
 
     `corrections` are the documents that changed its tax rates. They count on their own day, and the payment keeps
     the rates of its day, so a month that was exported stays as it was. `carried` came from another order.
+    The payment names the `invoiced` places, because the order's places may have been swapped or renamed since.
     """
     if not captured:
         return
@@ -95,16 +98,19 @@ def entries_of(
     corrected = []
     for document in corrections:
         sign = 1 if document.kind == "invoice" else -1
-        listed = [Part(item.amount, item.tax_rate, places=item.places) for item in document.items if item.amount]
+        listed = _as_parts(item for item in document.items if item.amount)
         parts += (replace(part, amount=-sign * part.amount) for part in listed)
         for rate, amount in by_tax(document.total, listed):
             about = _places(listed, rate), document.number
             corrected.append(Entry(document.issued_at, order_id, sign * amount, rate, *about, is_correction=True))
     paid = dict(by_tax(captured, parts))
+    # A reservation may have released places between its invoice and its payment.
+    paid_for = _as_parts(invoiced) if total_of(invoiced) == captured else []
     for (tax_rate, amount), moved in zip(paid.items(), shares(carried, list(paid.values())), strict=True):
+        places = _places(paid_for, tax_rate) or _places(parts, tax_rate)
         for gross, is_moved in ((moved, True), (amount - moved, False)):
             if gross:
-                yield Entry(paid_at, order_id, gross, tax_rate, _places(parts, tax_rate), is_moved=is_moved)
+                yield Entry(paid_at, order_id, gross, tax_rate, places, is_moved=is_moved)
     yield from corrected
     for part in given_back:
         places = part.places or _places(kept, part.tax_rate)
@@ -121,7 +127,7 @@ def entries_of(
 
 def parts_of(refund: Refund) -> list[Part]:
     """A refund as parts: one per tax rate if it ends the order, else one per item."""
-    parts = [Part(item.amount, item.tax_rate, places=item.places) for item in refund.items]
+    parts = _as_parts(refund.items)
     if refund.is_whole:
         parts = [Part(amount, rate, places=_places(parts, rate)) for rate, amount in by_tax(refund.amount, parts)]
     lowers_price = not refund.is_whole and refund.state != "replaced"
@@ -147,6 +153,10 @@ def times_of(steps: str) -> dict[str, datetime]:
         name, _, at_ms = step.partition("@")
         times.setdefault(name, datetime.fromtimestamp(int(at_ms) / 1000, UTC))
     return times
+
+
+def _as_parts(items: Iterable[Item]) -> list[Part]:
+    return [Part(item.amount, item.tax_rate, places=item.places) for item in items]
 
 
 def _places(parts: Iterable[Part], tax_rate: Decimal) -> str:

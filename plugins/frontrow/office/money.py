@@ -14,6 +14,7 @@ from typing import Final
 
 from host.api import Postgres
 from plugins.frontrow.core.desk import EXCHANGE, IMPORTED, WITHOUT_PROVIDER
+from plugins.frontrow.core.items import Item, items_from_json
 from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of, parts_of
 from plugins.frontrow.orders.invoices import Invoice, Invoices
@@ -61,7 +62,7 @@ SELECT known.id::text, known.event_id, event.name, coalesce(performance.time_zon
 """
 # A reservation may have had several invoices before it was paid. The last of them counts, unless it expired.
 _FIRST_INVOICES: Final = """
-SELECT DISTINCT ON (order_id) order_id::text, number FROM frontrow.invoices
+SELECT DISTINCT ON (order_id) order_id::text, number, content -> 'items' FROM frontrow.invoices
  WHERE order_id = ANY(%s::uuid[]) AND kind = 'invoice'
    AND NOT (content ? 'due_by' AND (SELECT steps FROM frontrow.orders WHERE id = order_id) LIKE '%%expired@%%')
  ORDER BY order_id, CASE WHEN content ? 'due_by' THEN -position ELSE position END
@@ -155,7 +156,11 @@ async def journal(
         parts: dict[str, list[Part]] = defaultdict(list)
         for refund in await refunds_of(postgres, ids):
             parts[refund.order_id] += parts_of(refund)
-        invoices: dict[str, str] = dict(await postgres.fetch_all(_FIRST_INVOICES, [ids]))
+        invoices: dict[str, str] = {}
+        invoiced: dict[str, tuple[Item, ...]] = {}
+        for order_id, number, items in await postgres.fetch_all(_FIRST_INVOICES, [ids]):
+            invoices[order_id] = number
+            invoiced[order_id] = items_from_json(items)
         carried: dict[str, int] = dict(await postgres.fetch_all(_CARRIED, [ids]))
         corrections: dict[str, list[Invoice]] = defaultdict(list)
         for document in await Invoices(postgres).rate_corrections(ids):
@@ -165,7 +170,7 @@ async def journal(
             zone, (captured, refunded, steps) = zone_of(zone_name), money
             kept = [Part(line.price, line.tax_rate, places=line.places) for line in lines.get(order_id, ())]
             changes = parts[order_id], corrections[order_id], carried.get(order_id, 0)
-            for entry in entries_of(order_id, captured, refunded, steps, kept, *changes):
+            for entry in entries_of(order_id, captured, refunded, steps, kept, *changes, invoiced.get(order_id, ())):
                 at = entry.at.astimezone(zone)
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)

@@ -107,6 +107,17 @@ async def test_each_entry_names_the_seats_that_its_money_is_for(organiser, shop)
     ]
 
 
+async def test_payment_names_the_seats_of_its_invoice_after_a_swap_and_a_refund(organiser, shop):
+    order = await shop.order(0, 1)
+    await shop.pay(order)
+    path = f"/orders/{order['id']}"
+    await organiser.see(path)
+    await organiser.send(f"{path}/places", exchange="yes", **{f"new-{shop.seats[0]}": "A 3"})
+    await organiser.send(f"{path}/places", seat=str(shop.seats[2]))
+    rows = [row async for page in journal(shop.front_row.ctx.postgres) for row in page]
+    assert [(row.places, row.entry.gross) for row in rows] == [("Main A 1, Main A 2", 10000), ("Main A 3", -5000)]
+
+
 async def test_payouts_say_what_is_still_to_come(organiser, shop):
     await shop.pay(await shop.order(0, 1))
     assert "Still to come: 100.00 EUR" in await organiser.see("/money")
