@@ -20,6 +20,9 @@ class Statement:
     sql: str
 
 
+STANDSTILL_S: Final = 600
+"""How long an order with something left to do may stand still."""
+
 _ON_SALE: Final = "frontrow.events AS event ON event.is_public AND event.id"
 
 SALE_INVARIANTS: Final = (
@@ -169,8 +172,8 @@ SALE_INVARIANTS: Final = (
     Statement(
         "nothing_stands_still",
         "No order with something left to do has stood still for ten minutes.",
-        """SELECT count(*) FROM frontrow.orders AS known
-            WHERE greatest(changed_at, pay_by) < clock_timestamp() - interval '10 minutes'
+        f"""SELECT count(*) FROM frontrow.orders AS known
+            WHERE greatest(changed_at, pay_by) < clock_timestamp() - interval '{STANDSTILL_S} seconds'
               AND (state IN ('held', 'authorised', 'claimed', 'unpaid', 'captured', 'voiding')
                    OR state = 'refunding' AND NOT EXISTS (SELECT FROM frontrow.refunds WHERE order_id = known.id
                                                              AND state NOT IN ('done', 'replaced'))

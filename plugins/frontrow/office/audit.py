@@ -11,7 +11,7 @@ import trio
 from psycopg.types.json import Jsonb
 
 from host.api import Postgres, SideJob
-from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS, judge_sale
+from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS, STANDSTILL_S, judge_sale
 from plugins.frontrow.office.repeats import doubtful_repeats
 from plugins.frontrow.seats.wall_clock import WallClock
 
@@ -19,6 +19,8 @@ AUDITS_KEPT: Final = 1000
 VISITOR: Final = "visitor"
 """The cause of an audit that a visitor asked for. Those are kept apart, so that they push out no others."""
 VISITORS_AUDITS_KEPT: Final = 3
+CATCH_UP_S: Final = 30.0
+"""After a long stop of the site, the orders that became due meanwhile get this time to end before an audit."""
 
 _KEEP: Final = """
 INSERT INTO frontrow.audits (cause, verdict, elapsed_ms, findings) VALUES (%s, %s, %s, %s)
@@ -58,6 +60,8 @@ class Auditor:
             with job:
                 age_s = await self._postgres.fetch_value(_AGE)
                 if age_s is None or age_s >= self._interval_s:
+                    if age_s is not None and age_s >= STANDSTILL_S:
+                        await trio.sleep(min(CATCH_UP_S, self._interval_s))
                     await self.check("timer")
                 else:
                     pause_s -= age_s

@@ -1,11 +1,17 @@
 """The invariants across all events: they hold after everything that may happen, and each sees what breaks it."""
 
 import uuid
+from types import SimpleNamespace
 
 import psycopg
 import pytest
+import structlog
+import trio
+from trio.testing import MockClock, wait_all_tasks_blocked
 
 from plugins.frontrow.core.sale_invariants import COUNT_ALL, SALE_INVARIANTS
+from plugins.frontrow.office.audit import Auditor
+from plugins.frontrow.seats.wall_clock import WallClock
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
 from tests.waiting import eventually
@@ -45,6 +51,33 @@ async def test_house_is_audited_on_a_timer(postgres_url, redis_url, tmp_path):
             return len(await front_row.office.auditor.latest(2)) == 2
 
         await eventually(twice)
+
+
+@pytest.fixture
+def mock_clock():
+    return MockClock()
+
+
+@pytest.mark.parametrize(("age_s", "audits_at_once"), [(None, 1), (90, 1), (3600, 0)])
+async def test_audit_after_a_long_stop_lets_overdue_orders_end_first(mock_clock, age_s, audits_at_once):
+    causes = []
+
+    async def age_of_newest_audit(_statement):
+        return age_s
+
+    async def check(cause):
+        causes.append(cause)
+
+    auditor = Auditor(SimpleNamespace(fetch_value=age_of_newest_audit), structlog.get_logger(), 60.0, WallClock())
+    auditor.check = check
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(auditor.run)
+        await wait_all_tasks_blocked()
+        assert len(causes) == audits_at_once
+        mock_clock.jump(59)
+        await wait_all_tasks_blocked()
+        assert causes == ["timer"]
+        nursery.cancel_scope.cancel()
 
 
 BREAKERS = {
