@@ -338,7 +338,8 @@ _COMMANDS: Final = (
         _orders_arguments,
         "reconcile",
         note="The command exits with 1 if an order differs, or if the provider gives no answer about an order.\n"
-        "It includes rehearsals only while payments are not real.",
+        "It includes rehearsals only while payments are not real.\n"
+        "It changes nothing. To record a missing refund, press Compare with the payment provider in the office.",
     ),
     _OfficeCommand(
         "audit",
