@@ -140,7 +140,10 @@ def _postgres(settings: Settings, inventory: Inventory) -> Iterator[Remark]:
         yield from without_effect(postgres, "session_url", 'while postgres.url is "embedded"', below=below)
     elif os.access(settings.data.dir, os.X_OK) and has_run(settings.data.dir, "postgres"):
         text = f"the embedded database of {settings.data.dir} is out of use"
-        remedy = "copy it with `quartet dump` and `quartet restore`, then move postgres and postgres.lock away"
+        remedy = (
+            "unless you have copied it already, run `quartet dump FILE --set postgres.url=embedded` and "
+            "`quartet restore FILE`. Then move postgres and postgres.lock out of the data folder"
+        )
         yield Remark((*below, "url"), f"{text} — {remedy}")
 
 

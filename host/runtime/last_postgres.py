@@ -85,8 +85,8 @@ def record_postgres(settings: Settings) -> None:
 def change_of_postgres(settings: Settings) -> Remark | None:
     """The remark about leaving the external database that the folder was last used with.
 
-    It refuses the embedded database unless the operator has chosen it: by a variable or `--set`, or by an edit of the
-    file that named the other database.
+    It refuses the embedded database unless a variable or `--set` has chosen it. A file that lacks the URL is no choice,
+    because it may be an older copy.
     """
     file = settings.data.dir.absolute() / RECORD_NAME
     if not os.path.isfile(file):
@@ -99,10 +99,12 @@ def change_of_postgres(settings: Settings) -> Remark | None:
     if last.database in (_EMBEDDED, now.database):
         return None
     change = f"{file.parent} was last used with {last.database} (from {last.named_by}), and now gets {now.database}"
-    is_chosen = bool(_override(settings)) or now.named_by == last.named_by
-    if is_chosen or not settings.postgres.url.is_embedded:
+    if _override(settings) or not settings.postgres.url.is_embedded:
         return Remark(_URL_KEY, change)
-    remedy = f"give the same URL as last time, or delete {file} to use the embedded database from now on"
+    remedy = (
+        "give the same URL as last time, or bring that database's data here with `quartet restore`. "
+        f"To go on without those data, delete {file}"
+    )
     return Remark(_URL_KEY, f"{change} — {remedy}", refuses=True)
 
 

@@ -71,12 +71,14 @@ def test_only_an_operators_choice_leads_back_to_the_embedded_database(folder):
         assert not change_of_postgres(chosen).refuses
 
 
-def test_an_edit_of_the_file_is_a_choice_and_another_file_is_none(folder):
+def test_a_file_without_the_url_does_not_lead_back_to_the_embedded_database(folder):
     (folder / "site.toml").write_text('[postgres]\nurl = { env = "DATABASE" }\n')
     record_postgres(settings_in(folder, "site.toml", DATABASE=URL))
     assert change_of_postgres(settings_in(folder)).refuses
     (folder / "site.toml").write_text("")
-    assert not change_of_postgres(settings_in(folder, "site.toml")).refuses
+    fallback = change_of_postgres(settings_in(folder, "site.toml"))
+    assert fallback.refuses
+    assert "quartet restore" in fallback.text
 
 
 @pytest.mark.parametrize("content", ["", "[]"])

@@ -115,7 +115,10 @@ async def test_a_url_does_not_leave_the_embedded_database_without_a_word(tmp_pat
     assert (await check(path, external)).lines == []
     async with started(path):
         pass
-    assert "is out of use" in (await check(path, external)).text
+    note = (await check(path, external)).text
+    assert "is out of use" in note
+    # Without the option, the dump would save the new database.
+    assert "quartet dump FILE --set postgres.url=embedded" in note
 
 
 @pytest.mark.parametrize(("free_mib", "states"), [(0, ["failure"]), (100, ["warning"]), (1000, [])])
