@@ -16,7 +16,7 @@ from host.commands.options import add_config_options, settings_from
 from host.commands.start_lines import start_lines
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
-from host.config.sources import CONFIG_NAME, ENV_CONFIG, find_config
+from host.config.sources import CONFIG_NAME, ENV_CONFIG, find_config, shipped_config
 from host.loader.inventory import take_inventory
 from host.services.logs import configure_logging
 
@@ -74,6 +74,9 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     def read() -> Settings:
         settings = _settings(arguments, secret_files())
         settings.raw.name_original(original)
+        if settings.path != shipped_config():
+            # If the file is gone at a reload, the shipped defaults must not take its place.
+            arguments.config = settings.path
         return settings
 
     settings = read()

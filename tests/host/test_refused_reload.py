@@ -2,6 +2,8 @@
 
 import json
 import signal
+import subprocess
+import sys
 
 import httpx
 import pytest
@@ -112,3 +114,21 @@ async def test_every_worker_shows_a_refusal_of_the_manager_or_of_one_worker(tmp_
         assert "the reload failed in worker" in finding["found"]
         apply(good, signal.SIGUSR2)
         wait_for(0)
+
+
+@pytest.mark.slow
+def test_a_reload_does_not_take_the_defaults_for_a_file_that_is_gone(tmp_path):
+    path = write(tmp_path, {"plugins": site_with(tmp_path)["plugins"]})
+    sets = ["--set=server.port=0", "--set=overview.prove_at_start=false"]
+    command = [sys.executable, "-m", "host.cli", "run", *sets]
+    with subprocess.Popen(command, cwd=tmp_path, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as host:
+        try:
+            next(line for line in host.stdout if "Ready on " in line)
+            path.unlink()
+            host.send_signal(signal.SIGHUP)
+            end = next(line for line in host.stdout if "configuration read again" in line or "is not used" in line)
+        finally:
+            host.terminate()
+            host.communicate()
+    assert "the new configuration is not used" in end
+    assert "config.toml" in end
