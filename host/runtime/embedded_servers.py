@@ -10,6 +10,7 @@ import trio
 from host.base.data_dir import ensure_directory
 from host.config.settings import Settings
 from host.loader.inventory import Inventory
+from host.runtime.data_folder_use import run_marking_use
 from host.runtime.external_servers import connections_per_worker, users_of
 from host.runtime.last_postgres import record_postgres
 from host.services.embedded import Endpoint, run_embedded_postgres, run_embedded_redis
@@ -26,6 +27,7 @@ class EmbeddedServers:
     def __init__(self, announce: Callable[[str], None]) -> None:
         self.endpoints: dict[str, Endpoint] = {}
         self._announce = announce
+        self._has_marked_folder = False
 
     def url_of(self, settings: Settings, service: Literal["postgres", "redis"]) -> str:
         """A service's URL. An embedded server may not start until a reload enables a plugin that needs it."""
@@ -44,7 +46,11 @@ class EmbeddedServers:
         needed: set[str] = {service for service in used if getattr(settings, service).url.is_embedded}
         # One more worker runs while they are replaced.
         connections = connections_per_worker(inventory, settings) * (settings.server.worker_count + 1)
-        await self.start_these(nursery, ensure_directory(settings.data.dir.absolute()), needed, connections)
+        data_dir = ensure_directory(settings.data.dir.absolute())
+        await self.start_these(nursery, data_dir, needed, connections)
+        if not self._has_marked_folder:
+            await nursery.start(run_marking_use, data_dir)
+            self._has_marked_folder = True
         if "postgres" in used:
             record_postgres(settings)
 

@@ -131,3 +131,19 @@ def test_the_doctor_notices_a_full_disk_while_the_host_is_stopped(tmp_path, doct
 def test_the_doctor_notices_a_refused_write_on_a_disk_with_room(tmp_path, monkeypatch):
     monkeypatch.setattr(machine.tempfile, "TemporaryFile", lambda dir: open("/dev/full", "wb"))  # noqa: SIM115
     assert "no space left" in machine.check_data_dir(tmp_path).found
+
+
+@pytest.mark.slow
+async def test_a_host_warns_if_another_host_uses_its_data_folder(tmp_path):
+    path = write(tmp_path, site_with(tmp_path))
+    with capture_logs() as logged:
+
+        def warnings():
+            return [line for line in logged if "another host uses this data folder" in line["event"]]
+
+        async with started(path):
+            assert warnings() == []
+            async with started(path):
+                assert len(warnings()) == 1
+        async with started(path):
+            assert len(warnings()) == 1
