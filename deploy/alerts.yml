@@ -56,21 +56,22 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.plugin }} waits for connections to Postgres on {{ $labels.instance }}"
+      # One failure keeps a rate above 0 for the whole window, so `for` must be longer than the window.
       - alert: QuartetPostgresAway
-        expr: rate(quartet_postgres_connect_failures_total[5m]) > 0
-        for: 2m
+        expr: rate(quartet_postgres_connect_failures_total[2m]) > 0
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.plugin }} cannot connect to Postgres on {{ $labels.instance }}"
       - alert: QuartetRedisAway
-        expr: rate(quartet_redis_connect_failures_total[5m]) > 0
-        for: 2m
+        expr: rate(quartet_redis_connect_failures_total[2m]) > 0
+        for: 3m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.plugin }} cannot connect to Redis on {{ $labels.instance }}"
       - alert: QuartetEngineRefuses
-        expr: rate(quartet_engine_refused_connections_total[5m]) > 0
-        for: 2m
+        expr: rate(quartet_engine_refused_connections_total[2m]) > 0
+        for: 3m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} refuses connections: connections_max is reached"

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import httpx
 import pytest
+import yaml
 
 from host.config.loading import load_settings
 
@@ -36,6 +37,19 @@ def test_a_host_that_is_down_raises_an_alert() -> None:
     # `up` is Prometheus's own, so the host does not export it.
     assert 'expr: up{job="quartet"} == 0' in (DEPLOY / "alerts.yml").read_text()
     assert "job_name: quartet\n" in (ROOT / "docs/operating/monitoring.md").read_text()
+
+
+@pytest.mark.slow
+def test_an_alert_that_waits_does_not_fire_for_one_failure() -> None:
+    # One failure keeps a rate above 0 for the rate's whole window.
+    (group,) = yaml.safe_load((DEPLOY / "alerts.yml").read_text())["groups"]
+    checked = 0
+    for rule in group["rules"]:
+        window = re.fullmatch(r"rate\(\w+\[(\d+)m\]\) > 0", rule["expr"])
+        if window is not None:
+            assert int(rule["for"].removesuffix("m")) > int(window[1]), rule["alert"]
+            checked += 1
+    assert checked > 0
 
 
 def test_dashboard_has_panels_that_do_not_cover_each_other() -> None:
