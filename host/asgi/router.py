@@ -269,6 +269,9 @@ def _without_handler(method: str, path: str, methods: frozenset[str]) -> Respons
     allow = {"Allow": ", ".join(sorted(known))}
     if method == "OPTIONS":
         return empty_response(204, allow)
+    if method == "GET" and "WEBSOCKET" in methods:
+        text = f"{path} takes a WebSocket. If you have opened one, let the proxy pass on the header Upgrade"
+        return problem_response(HttpProblem(405, text, headers=allow))
     return problem_response(HttpProblem(405, f"{path} does not take {method}", headers=allow))
 
 

@@ -174,7 +174,10 @@ def check_origin(policy: Policy, origin: bytes | None, host: bytes | None, *, cr
         text = "the browser hides which site's page has sent this. Open the site directly, and with https"
         raise HttpProblem(403, text, title="Foreign origin")
     shown = origin.decode("latin-1")[:200]
-    text = f"pages of {shown} may not do this here; add that site to server.cors_origins if you trust it"
+    text = (
+        f"pages of {shown} may not do this here. If that is this site, let the proxy pass on the header Host. "
+        "If it is another site that you trust, add it to server.cors_origins"
+    )
     raise HttpProblem(403, text, title="Foreign origin")
 
 

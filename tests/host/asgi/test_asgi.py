@@ -248,6 +248,16 @@ async def test_router_wrong_method_is_405_with_allow(router: Router) -> None:
     assert (await ask(router, "OPTIONS", "/runs")).status == 204
 
 
+@pytest.mark.slow
+async def test_router_says_that_a_handshake_has_lost_its_upgrade(router: Router) -> None:
+    async def talk(request: Request) -> None: ...
+
+    router.add("WEBSOCKET", "/socket", talk)
+    peer = await ask(router, "GET", "/socket")
+    assert peer.status == 405
+    assert "let the proxy pass on the header Upgrade" in json.loads(peer.body)["detail"]
+
+
 async def test_router_answers_head_like_get_without_the_body(router: Router) -> None:
     get, head = await ask(router, "GET", "/runs/latest"), await ask(router, "HEAD", "/runs/latest")
     assert (head.status, head.body) == (200, b"")

@@ -109,8 +109,9 @@ def test_origin_none_own_and_configured_pass(origin: bytes | None) -> None:
 
 @pytest.mark.parametrize("origin", [b"null", b"https://evil.example", b"http://app.example", b""])
 def test_origin_foreign_is_403_but_for_mounts_that_let_all_in(origin: bytes) -> None:
-    with pytest.raises(HttpProblem, match="403"):
+    with pytest.raises(HttpProblem, match="403") as refusal:
         check_origin(CORS, origin, b"localhost:8000", cross_origin=False)
+    assert ("let the proxy pass on the header Host" in refusal.value.detail) is (origin != b"null")
     check_origin(CORS, origin, b"localhost:8000", cross_origin=True)
 
 
