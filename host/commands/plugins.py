@@ -97,6 +97,9 @@ def _install(arguments: Namespace, terminal: Terminal) -> int:
         # An installer skips a wheel whose version is installed, even if it was built again with other code.
         after = _run_installer([*installer, "--force-reinstall", "--no-deps", source], arguments.source)
     new = sorted(after.keys() - before.keys())
+    _, left_out = find_candidates()
+    for error in left_out:
+        terminal.note(f"note: {error}")
     if not new:
         terminal.line(f"{arguments.source} is installed, and brings no new plugin: see quartet plugins list")
         if is_archive or path.is_dir() or after != before:

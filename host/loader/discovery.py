@@ -184,7 +184,11 @@ def find_candidates(
         if not _NAME.fullmatch(entry.name):
             reason, hint = "its entry point is not named in lower snake case", "rename it, as in `weather_feed`"
         elif entry.name in found:
-            reason, hint = f"the name is taken by {found[entry.name].origin}", "uninstall one of the two"
+            reason = f"the name is taken by {found[entry.name].origin}"
+            hint = "uninstall one of the two"
+            if found[entry.name].module == entry.value:
+                # As after a package was renamed. Uninstalling one would delete the files of the other.
+                hint = "the two packages have the same module: uninstall both, and install the one that you want"
         else:
             found[entry.name] = candidate
             continue

@@ -127,6 +127,12 @@ def test_install_of_a_folder_says_how_to_enable_its_plugin(tmp_path: Path, monke
     assert "[plugins.weather]\n  enabled = true" in done.stdout
     assert "weather " in scratch.quartet("plugins", "list").stdout
     assert "brings no new plugin" in scratch.quartet("plugins", "install", "weather").stdout
+    write_plugin("weather", tmp_path / "renamed")
+    project = tmp_path / "renamed" / "pyproject.toml"
+    project.write_text(project.read_text().replace('"quartet-weather"', '"quartet-weather-feed"'))
+    clash = scratch.quartet("plugins", "install", "renamed")
+    assert "the name is taken" in clash.stderr
+    assert "uninstall both" in clash.stderr
     missing = scratch.quartet("plugins", "install", "./nowhere")
     assert (missing.returncode, "./nowhere was not installed" in missing.stderr) == (1, True)
 
