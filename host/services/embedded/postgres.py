@@ -1,6 +1,7 @@
 """The embedded Postgres: made once, upgraded when need be, started in a fraction of a second, stopped with the host."""
 
 import os
+import shlex
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from urllib.parse import quote
@@ -55,6 +56,7 @@ async def run_embedded_postgres(
     """
     drop_foreign_variables()
     with claim_directories(data_dir, "postgres", SOCKET_NAME, marker=f"{cluster.DATA}*/PG_VERSION") as directories:
+        _refuse_data_of_root(directories)
         all_settings = {**SETTINGS, **(settings or {})}
         binaries = await _prepared(directories, all_settings, upgrades)
         server = PostgresServer(directories, binaries, all_settings)
@@ -69,6 +71,15 @@ async def run_embedded_postgres(
             task_status.started(endpoint)
 
         await supervisor.run(announce)
+
+
+def _refuse_data_of_root(directories: ServerDirectories) -> None:
+    """Raise `HostError` if the data belong to root, as after a `cp -r`. Postgres never runs as root."""
+    data = directories.home / cluster.DATA
+    if directories.owner.needs_switch and data.exists() and data.stat().st_uid == 0:
+        user = directories.owner.name
+        remedy = shlex.join(["chown", "-R", user, str(directories.home)])
+        raise HostError(f"{data} belongs to root, and the embedded Postgres runs as {user} — run `{remedy}`")
 
 
 async def _prepared(directories: ServerDirectories, settings: Mapping[str, str], upgrades: bool) -> PostgresBinaries:

@@ -153,12 +153,18 @@ class Supervisor:
 
 async def _bound_log(path: Path) -> None:
     """Keep `path` below a size. Truncating under the server is safe, since it writes with O_APPEND."""
+    is_failing = False
     while True:
         await trio.sleep(_LOG_CHECK_S)
         try:
             trim_log(path)
         except OSError as error:
-            log.warning("cannot bound %s: %s", path, error)
+            if not is_failing:
+                hint = "if you have moved the data folder, stop the host and correct data.dir"
+                log.warning("cannot limit the size of %s: %s — %s", path, error.strerror, hint)
+            is_failing = True
+        else:
+            is_failing = False
 
 
 def trim_log(path: Path, bytes_max: int = LOG_BYTES_MAX, bytes_kept: int = LOG_BYTES_KEPT) -> None:

@@ -372,3 +372,19 @@ async def test_redis_that_is_called_by_a_link_is_run_by_that_name(directory, mon
     (target.parent / "redis-server").symlink_to(target)
     monkeypatch.setenv("PATH", str(target.parent))
     assert binaries.find_redis(server_user()).program == target.parent / "redis-server"
+
+
+@root_only
+@pytest.mark.slow
+async def test_data_that_root_has_copied_without_their_owner_are_refused_with_the_remedy(directory):
+    data = directory / "postgres" / "pgdata"
+    data.mkdir(parents=True)
+    (data / "PG_VERSION").write_text("18\n")
+    remedy = f"chown -R {server_user().name} {data.parent}"
+    # The first attempt changes the owner of the folder above the data.
+    for _ in range(2):
+        with pytest.RaisesGroup(
+            pytest.RaisesExc(HostError, match=remedy), allow_unwrapped=True, flatten_subgroups=True
+        ):
+            async with running("postgres", directory):
+                pass

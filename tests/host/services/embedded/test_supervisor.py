@@ -133,3 +133,13 @@ async def test_log_is_bounded_while_the_server_runs(tmp_path, autojump_clock, mo
     with trio.move_on_after(12):
         await Supervisor(server).run(lambda: None)
     assert trimmed == [server.directories.log] * 2
+
+
+@pytest.mark.slow
+async def test_log_that_is_gone_is_reported_once(tmp_path, autojump_clock, caplog):
+    server = FakeServer(tmp_path)
+    server.directories.log.unlink()
+    with trio.move_on_after(30):
+        await Supervisor(server).run(lambda: None)
+    (warning,) = caplog.messages
+    assert "if you have moved the data folder" in warning
