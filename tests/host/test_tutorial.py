@@ -15,6 +15,10 @@ TESTING = TUTORIAL.with_name("testing.md")
 # "… in `path`:" and the block that follows.
 FILE = re.compile(r"[Ii]n `([\w/.]+)`:\n\n```\w+\n(.*?)```", re.DOTALL)
 HOOK = re.compile(r"@hookimpl\ndef (\w+)\(.*?(?=\n\n\n|\Z)", re.DOTALL)
+# A further line for the end of the tutorial's test.
+NUL_IS_REFUSED = (
+    """        assert (await host.http.post("/api/tide/marks", json={"text": "\\0"})).status_code == 422\n"""
+)
 
 
 def put_hooks_in(module: str, block: str) -> str:
@@ -41,6 +45,8 @@ def test_tutorial_works_as_it_stands(tmp_path: Path) -> None:
     shown_tests = re.findall(r"```python\n(.*?)```", TESTING.read_text(), re.DOTALL)
     for number, block in enumerate(shown_tests):
         (folder / "tests" / f"test_shown_{number}.py").write_text(block)
+    marks = folder / "tests" / "test_marks.py"
+    marks.write_text(marks.read_text() + NUL_IS_REFUSED)
     scratch.install(folder)
     tests = scratch.pytest(folder)
     assert tests.returncode == 0, tests.stdout + tests.stderr

@@ -27,6 +27,8 @@ def build_app(postgres: Postgres) -> QuartTrio:
         name, text = form.get("name", "").strip(), form.get("text", "").strip()
         if not 0 < len(name) <= NAME_CHARS_MAX or not 0 < len(text) <= TEXT_CHARS_MAX:
             abort(400, f"A name has up to {NAME_CHARS_MAX} characters, and a text up to {TEXT_CHARS_MAX}.")
+        if "\0" in name + text:
+            abort(400, "A name or a text cannot have the character NUL.")
         async with postgres.transaction() as connection:
             await connection.execute("INSERT INTO guestbook.entries (name, text) VALUES (%s, %s)", [name, text])
             await connection.execute(

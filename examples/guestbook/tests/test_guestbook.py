@@ -18,7 +18,8 @@ async def test_signing_shows_the_entry(postgres_url: str, tmp_path: Path) -> Non
         assert "&lt;b&gt;Hello" in page.text
 
 
-async def test_an_empty_entry_is_refused(postgres_url: str, tmp_path: Path) -> None:
+async def test_an_entry_that_is_empty_or_has_a_nul_is_refused(postgres_url: str, tmp_path: Path) -> None:
     async with running_host({"guestbook": {}}, postgres_url=postgres_url, data_dir=tmp_path) as host:
         assert (await host.http.post("/guestbook/", data={"name": "Ada", "text": " "})).status_code == 400
+        assert (await host.http.post("/guestbook/", data={"name": "Ada", "text": "a\0b"})).status_code == 400
         assert "Nobody has signed yet." in (await host.http.get("/guestbook/")).text

@@ -13,6 +13,8 @@ from quartet_scheduler.cron import parse_cron
 
 JOB_NAME = re.compile(r"[a-z0-9][a-z0-9_-]{0,62}")
 CHANNEL = r"^[a-z_][a-z0-9_]{0,62}$"
+# Postgres cannot store the character NUL.
+WITHOUT_NUL = r"^[^\x00]*$"
 
 
 class HttpCall(BaseModel):
@@ -21,9 +23,9 @@ class HttpCall(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     kind: Literal["http"]
-    url: Annotated[str, Field(max_length=2000)]
+    url: Annotated[str, Field(max_length=2000, pattern=WITHOUT_NUL)]
     method: Literal["GET", "POST", "PUT", "PATCH", "DELETE"] = "POST"
-    body: Annotated[str, Field(max_length=64 * 1024)] = ""
+    body: Annotated[str, Field(max_length=64 * 1024, pattern=WITHOUT_NUL)] = ""
     content_type: Annotated[str, Field(max_length=200, pattern=r"^[\x20-\x7e]+$")] = "application/json"
 
     def check_origin(self, allowed: tuple[str, ...]) -> None:

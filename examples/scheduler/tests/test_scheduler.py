@@ -160,6 +160,9 @@ async def test_http_call_is_made_with_its_idempotency_key_and_a_bad_answer_is_a_
         )
         assert refused.status_code == 422
         assert "http_targets" in refused.text
+        for field in ("url", "body"):
+            action = {"kind": "http", "url": target.url, field: target.url + "/\0"}
+            assert (await host.http.put(f"{API}/jobs/x", json=NOTIFY | {"action": action})).status_code == 422
 
 
 async def test_run_of_a_dead_host_turns_unknown_and_is_not_repeated(hosts: Any, sql: Any) -> None:
