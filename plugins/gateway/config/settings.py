@@ -313,7 +313,11 @@ class BatchSettings(Part):
 class StoredResponsesSettings(Part):
     """The responses that clients can fetch and continue."""
 
-    kept: Retention = Field(default=30 * 86_400.0, gt=0, description="How long the gateway stores a response.")
+    kept: Retention = Field(
+        default=30 * 86_400.0,
+        gt=0,
+        description="How long the gateway stores a response, from the last turn that continues it.",
+    )
     unknown_ids: Literal["refuse", "pass"] = Field(
         default="refuse",
         description="Whether a key may continue a response that was made outside the gateway, and whose owner is "

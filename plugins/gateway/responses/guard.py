@@ -66,6 +66,9 @@ async def admit(
 def not_found(wanted: str, member: str) -> ApiError:
     """The one answer for an id that does not exist and for an id of another key."""
     if member == "previous_response_id":
-        message = f"Previous response with id {wanted[:100]!r} not found."
+        message = (
+            f"Previous response with id {wanted[:100]!r} not found. "
+            "It or an earlier response of its conversation may have expired or been deleted."
+        )
         return ApiError(400, "previous_response_not_found", message, param=member)
     return ApiError(400, "not_found", f"The id {wanted[:100]!r} in '{member}' was not found.", param=member)

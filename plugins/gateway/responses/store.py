@@ -27,6 +27,23 @@ PRUNE_INTERVAL_S: Final = 600.0
 _ID: Final = re.compile(r"[\w.-]{1,256}", re.ASCII)
 _COLUMNS: Final = "id, tenant, previous, provider, items, input, document"
 _IS_KEPT: Final = "made_at > now() - make_interval(secs => %s)"
+_RENEWAL_SHARE: Final = 0.01
+"""An earlier turn is renewed once this share of its time has passed, so that most turns rewrite no earlier row."""
+# A locked row is being renewed or deleted by another request.
+_RENEW: Final = f"""
+WITH RECURSIVE chain AS (
+    SELECT id, tenant, previous, 1 AS depth FROM gateway.responses WHERE tenant = %s AND id = %s
+    UNION ALL
+    SELECT r.id, r.tenant, r.previous, chain.depth + 1
+    FROM gateway.responses r JOIN chain ON r.id = chain.previous AND r.tenant = chain.tenant
+    WHERE chain.depth < {CHAIN_MAX}
+), due AS (
+    SELECT id, tenant FROM gateway.responses
+    WHERE (id, tenant) IN (SELECT id, tenant FROM chain) AND {_IS_KEPT} AND made_at < now() - make_interval(secs => %s)
+    FOR UPDATE SKIP LOCKED
+)
+UPDATE gateway.responses SET made_at = now() WHERE (id, tenant) IN (SELECT id, tenant FROM due)
+"""
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
@@ -76,8 +93,13 @@ class ResponseStore:
         self.settings = settings
 
     async def keep(self, response: StoredResponse) -> None:
-        """Store a response, replacing the tenant's response with the same id."""
+        """Store a response, replacing the tenant's response with the same id.
+
+        Its earlier turns are kept anew, because the conversation cannot be continued without them.
+        """
         tenant = response.tenant
+        if response.previous is not None:
+            await self._renew(tenant, response.previous)
         if self._postgres is None:
             self._forget(tenant, response.id)
             self._kept[tenant, response.id] = response, time.time()
@@ -170,6 +192,16 @@ class ResponseStore:
     async def run(self) -> None:
         """Delete expired responses until cancelled."""
         await run_polling(self._prune, PRUNE_INTERVAL_S, SideJob(log, "old responses could not be deleted yet"))
+
+    async def _renew(self, tenant: str, response_id: str) -> None:
+        """Restart the time for which this response and all before it are kept. An expired response stays expired."""
+        if self._postgres is None:
+            for earlier in await self.conversation(tenant, response_id):
+                self._kept[tenant, earlier.id] = earlier, time.time()
+            return
+        kept_s = self.settings.kept
+        with unavailable():
+            await self._postgres.execute(_RENEW, (tenant, response_id, kept_s, kept_s * _RENEWAL_SHARE))
 
     async def _prune(self) -> None:
         oldest = time.time() - self.settings.kept

@@ -3,8 +3,10 @@
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import httpx
+import psycopg
 import pytest
 import trio
 from pydantic_core import to_json
@@ -53,6 +55,45 @@ async def test_a_conversation_goes_on_at_any_provider(house: House) -> None:
     third = (await create(house, "there", "simulated-c/echo", previous_response_id=again)).json()
     assert third["previous_response_id"] == again
     assert said(await create(house, "all", "simulated-d/echo", previous_response_id=third["id"])) == "all"
+
+
+async def test_a_conversation_is_kept_from_its_last_turn_on(
+    house: House, postgres_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    clock = Mock()
+    clock.time.return_value = 0.0
+    monkeypatch.setattr("plugins.gateway.responses.store.time", clock)
+
+    def pass_days(days: int) -> None:
+        clock.time.return_value += days * 86_400
+        if house.gateway.current.settings.use_postgres:
+            with psycopg.connect(postgres_url) as connection:
+                connection.execute("UPDATE gateway.responses SET made_at = made_at - make_interval(days => %s)", [days])
+
+    async def status_of(response: str) -> int:
+        found = await house.http.get(f"/v1/responses/{response}")
+        return found.status_code
+
+    first = (await create(house, "one")).json()["id"]
+    abandoned = (await create(house, "other", previous_response_id=first)).json()["id"]
+    last = first
+    for text in ("two", "three", "four"):
+        pass_days(20)
+        answer = await create(house, text, "simulated-c/echo", previous_response_id=last)
+        assert said(answer) == text
+        last = answer.json()["id"]
+    assert (await status_of(first), await status_of(abandoned)) == (200, 404)
+    pass_days(31)
+    assert (await status_of(first), await status_of(last)) == (404, 404)
+
+
+async def test_the_refusal_of_a_broken_conversation_points_to_its_earlier_turns(house: House) -> None:
+    first = (await create(house, "one")).json()["id"]
+    second = (await create(house, "two", previous_response_id=first)).json()["id"]
+    await house.http.delete(f"/v1/responses/{first}")
+    refused = await create(house, "three", "simulated-c/echo", previous_response_id=second)
+    assert refused.json()["error"]["code"] == "previous_response_not_found"
+    assert "an earlier response" in refused.json()["error"]["message"]
 
 
 async def test_a_provider_that_keeps_the_response_itself_is_asked_as_the_client_asks() -> None:
