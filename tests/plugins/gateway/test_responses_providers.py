@@ -133,6 +133,13 @@ async def test_ollama_gets_the_token_limit_under_the_name_that_it_reads(tmp_path
         assert provider.asked[-1][1]["max_tokens"] == 5
 
 
+@pytest.mark.parametrize("name", ["ollama", "llamacpp"])
+async def test_a_server_whose_responses_hide_a_cut_is_asked_by_chat(tmp_path: Path, name: str) -> None:
+    async with open_provider() as provider, open_house(tmp_path, **provider.section(name)) as house:
+        await Caller(house).respond(max_output_tokens=16)
+        assert [path for path, _ in provider.asked] == ["/chat/completions"]
+
+
 async def test_a_thread_is_not_continued_without_its_history(tmp_path: Path) -> None:
     asked = {"model": "simulated/echo", "max_tokens": 9, "messages": [{"role": "user", "content": "?"}]}
     async with open_house(tmp_path) as house:

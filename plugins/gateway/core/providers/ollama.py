@@ -12,7 +12,8 @@ DESCRIPTION: Final = Description(
     position=140,
     source="Ollama 0.24, which ignores `max_completion_tokens`",
     default_tag=":latest",
-    accepted=Accepted(renamed=OLD_MAX_TOKENS),
+    # Its own Responses call a cut answer completed.
+    accepted=Accepted(apis=("chat",), renamed=OLD_MAX_TOKENS),
     has_own_engine=True,
     further_members=("reasoning",),
     wordings=(
