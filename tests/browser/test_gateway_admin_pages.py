@@ -3,6 +3,7 @@
 import re
 import sys
 from collections.abc import Callable, Iterator
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import httpx
@@ -135,6 +136,14 @@ def test_spend_is_narrowed_to_a_model_and_exported(open_page: Open, host_url: st
     assert ("simulated/spent" in text, "simulated-b" in text) == (True, False)
     assert download.value.suggested_filename.startswith("gateway-spend-")
     assert any(".csv" in each.url and "authorization" in each.headers for each in visit.requests) == has_token
+    page.get_by_role("textbox", name="Model").fill("simulated-b/echo")
+    page.get_by_label("First day").fill(str(datetime.now(UTC).date() - timedelta(days=3)))
+    first_day = page.get_by_label("First day").input_value()
+    with page.expect_download() as download:
+        page.get_by_role("link", name="Export CSV").click()
+    text = download.value.path().read_text()
+    assert ("simulated/spent" in text, "simulated-b" in text) == (False, True)
+    assert first_day in download.value.suggested_filename
 
 
 def test_a_provider_is_tested_and_says_why_it_fails(open_page: Open, host_url: str) -> None:

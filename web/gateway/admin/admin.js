@@ -96,14 +96,28 @@ export function follow(url) {
 }
 
 /**
- * Saves a file that needs the token.
+ * The address of a link. A link in a form asks for what the form's fields say now.
+ * @param {HTMLAnchorElement} link
+ */
+function addressOf(link) {
+  const address = new URL(link.href);
+  for (const [name, value] of new FormData(link.closest("form") ?? undefined)) {
+    if (value === "") address.searchParams.delete(name);
+    else address.searchParams.set(name, String(value));
+  }
+  return address.href;
+}
+
+/**
+ * Saves a file, which may need the token.
  * @param {HTMLAnchorElement} link
  */
 async function download(link) {
-  const response = await reach(link.href, { headers: adminHeaders() });
+  const response = await reach(addressOf(link), { headers: adminHeaders() });
   if (!response.ok) throw problemFrom(response, await response.text().catch(connectionFailed));
   const href = URL.createObjectURL(await response.blob().catch(connectionFailed));
-  html("a", { href, download: link.download }).click();
+  const [, name = link.download] = /filename="(.+)"/.exec(response.headers.get("content-disposition") ?? "") ?? [];
+  html("a", { href, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_KEPT_MS);
 }
 
@@ -118,7 +132,7 @@ document.addEventListener("submit", (event) => {
 });
 document.addEventListener("click", (event) => {
   const link = event.target instanceof Element ? event.target.closest("a[download]") : null;
-  if (!(link instanceof HTMLAnchorElement) || !hasToken()) return;
+  if (!(link instanceof HTMLAnchorElement)) return;
   event.preventDefault();
   void attempt(() => download(link));
 });
