@@ -206,7 +206,8 @@ def _no_team(name: str) -> HttpProblem:
 
 def _check_empty(name: str, keys: list[str]) -> None:
     if keys:
-        raise HttpProblem(409, f"the team {name} has keys: revoke {', '.join(keys[:_KEYS_NAMED_MAX])} first")
+        named = ", ".join(keys[:_KEYS_NAMED_MAX])
+        raise HttpProblem(409, f"the team {name} has keys ({named}): move them to another team, or revoke them")
 
 
 def names_a_limit(given: LimitedSettings) -> bool:

@@ -57,7 +57,9 @@ async def test_a_team_with_keys_stays_and_one_that_is_not_there_has_none(tmp_pat
         assert (await house.http.put("/api/gateway/teams/a:b", json={})).status_code == 422
         await put_team(house, "late")
         await make(house, "bob", team="late")
-        assert (await house.http.delete("/api/gateway/teams/late")).status_code == 409
+        refused = await house.http.delete("/api/gateway/teams/late")
+        assert refused.status_code == 409
+        assert "(bob): move them to another team" in refused.json()["detail"]
         assert (await house.http.delete("/api/gateway/keys/bob")).status_code == 204
         assert (await house.http.delete("/api/gateway/teams/late")).status_code == 204
         assert (await house.http.delete("/api/gateway/teams/late")).status_code == 404
