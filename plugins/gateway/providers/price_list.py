@@ -182,7 +182,10 @@ def _checked(seller: "Provider") -> "Provider":
     if seller.api_pattern:
         return seller
     if seller.id not in KNOWN and all(seller.id != each.id for each in providers):
-        raise ValueError(f"providers have ids such as anthropic or openai, not {seller.id[:40]!r}")
+        raise ValueError(
+            f"providers have ids such as anthropic or openai, not {seller.id[:40]!r}. "
+            "Set the prices of any other provider in plugins.gateway.prices"
+        )
     for model in seller.models:
         periods = [each.prices for each in model.prices] if isinstance(model.prices, list) else [model.prices]
         for prices in (*periods, *(each.prices for each in model.price_variants or ())):

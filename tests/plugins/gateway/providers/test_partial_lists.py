@@ -86,3 +86,8 @@ async def test_mistakes_in_a_list_are_refused_or_reported_by_name(tmp_path):
             assert words in (await house.http.put(PRICES, json=content)).json()["warning"]
         for content in (listing(BOTH), listing({"input_mtok": 2}, KNOWN)):
             assert set((await house.http.put(PRICES, json=content)).json()) == {"lists", "models_without_price"}
+
+
+def test_the_refusal_of_an_unknown_provider_says_where_its_prices_belong() -> None:
+    with pytest.raises(ValueError, match=r"not 'mine'.* plugins\.gateway\.prices"):
+        read_price_list(b'[{"id": "mine", "models": []}]')
