@@ -249,7 +249,7 @@ class Credentials:
     bearer_token: str = ""
     """The gateway sends it as `Authorization: Bearer`."""
     aws_access_key_id: str = ""
-    """With the secret key, it signs requests to Bedrock for the provider's `aws.region`."""
+    """With the secret key, it signs requests to AWS for the provider's `aws.region`."""
     aws_secret_access_key: str = ""
     """The secret of that access key."""
     aws_session_token: str = ""
