@@ -14,6 +14,7 @@ from quartet_raft.core.sessions import Machine, session_command
 from quartet_raft.digests import Digest, Relation, hash_in_steps, relate
 from quartet_raft.machine import CheckedSessions, result_of
 
+_Factory = Callable[[], Machine]
 _Life = Literal["runs", "restarts", "catches up"]
 _LIVES: Final[dict[_Life, str]] = {
     "runs": "another process",
@@ -35,6 +36,8 @@ class ReplicasDiffer(AssertionError):
 class _Step(NamedTuple):
     answers: dict[str, bytes]
     digest: Digest
+    is_previous: bool
+    """Whether the previous code made this step."""
 
 
 def check_machine(
@@ -47,7 +50,8 @@ def check_machine(
     """Apply the commands in four processes, and compare results, states and the answers to `queries` after each.
 
     `factory` is a class, or a function at the top of a module. `previous` makes the code that is deployed now, which
-    then runs in the first process. Raises ReplicasDiffer, MachineError. Warns if the snapshots have other bytes
+    then runs in the first process. Before a command that needs a newer version, that process upgrades: the new code
+    restores the previous code's snapshot. Raises ReplicasDiffer, MachineError. Warns if the snapshots have other bytes
     and the machine lacks `canonical_state`, because only the answers were compared then.
     """
     commands, queries = list(commands), list(queries)
@@ -63,15 +67,18 @@ def check_machine(
         for seed, life in enumerate(lives):
             with patch.dict(os.environ, PYTHONHASHSEED=str(seed)):
                 pool = stack.enter_context(ProcessPoolExecutor(1, get_context("spawn")))
-                runs.append(pool.submit(_run, factory if seed else previous or factory, life, commands, queries))
+                runs.append(pool.submit(_run, factory, None if seed else previous, life, commands, queries))
     # A run ends early at its first error, which may only be the result of an earlier difference.
     traces, errors = zip(*[run.result() for run in runs], strict=True)
     doubt = ""
     for position, (command, first, *others) in enumerate(zip([b"", *commands], *traces, strict=False)):
+        where = ""
+        if previous is not None:
+            where = " in the previous code" if first.is_previous else " after an upgrade from the previous code"
         for who, step in zip(_LIVES.values(), others, strict=True):
             for name, answer in step.answers.items():
                 if answer != first.answers[name]:
-                    detail = f"{name} returns {first.answers[name]!r:.200}, but {answer!r:.200} in {who}"
+                    detail = f"{name} returns {first.answers[name]!r:.200}{where}, but {answer!r:.200} in {who}"
                     raise ReplicasDiffer(position, command, detail)
             if relate(first.digest, step.digest) is Relation.OTHER_STATE:
                 raise ReplicasDiffer(position, command, f"{who} has another state")
@@ -84,20 +91,28 @@ def check_machine(
 
 
 def _run(
-    factory: Callable[[], Machine], life: _Life, commands: list[bytes], queries: list[bytes]
+    factory: _Factory, previous: _Factory | None, life: _Life, commands: list[bytes], queries: list[bytes]
 ) -> tuple[list[_Step], Exception | None]:
     trace: list[_Step] = []
     try:
-        trace.extend(_steps(factory, life, commands, queries))
+        trace.extend(_steps(factory, previous, life, commands, queries))
     except Exception as error:
         return trace, error
     return trace, None
 
 
-def _steps(factory: Callable[[], Machine], life: _Life, commands: list[bytes], queries: list[bytes]) -> Iterator[_Step]:
-    machine = _start(factory)
-    yield _look(machine, b"", queries)
+def _steps(
+    factory: _Factory, previous: _Factory | None, life: _Life, commands: list[bytes], queries: list[bytes]
+) -> Iterator[_Step]:
+    machine = _start(previous or factory)
+    successor = None if previous is None else _start(factory)
+    yield _look(machine, b"", queries, is_previous=successor is not None)
     for index, command in enumerate(commands, start=1):
+        # A group never gives a command to code that is too old for it.
+        if successor is not None and successor.version_needed(command) > machine.version:
+            successor.restore(machine.snapshot())
+            machine = successor
+            successor = None
         entry = Entry(index, 1, COMMAND, session_command(-1, 0, command))
         if life == "catches up":
             parts = machine.freeze()
@@ -107,16 +122,17 @@ def _steps(factory: Callable[[], Machine], life: _Life, commands: list[bytes], q
         if life == "restarts":
             snapshot, machine = machine.snapshot(), _start(factory)
             machine.restore(snapshot)
-        yield _look(machine, result, queries)
+        yield _look(machine, result, queries, is_previous=successor is not None)
 
 
-def _start(factory: Callable[[], Machine]) -> CheckedSessions:
+def _start(factory: _Factory) -> CheckedSessions:
     machine = CheckedSessions(factory())
     machine.restore(b"")
     return machine
 
 
-def _look(machine: CheckedSessions, result: bytes, queries: list[bytes]) -> _Step:
+def _look(machine: CheckedSessions, result: bytes, queries: list[bytes], *, is_previous: bool) -> _Step:
     head = Digest(machine.applied_index, machine.version, machine.is_canonical, None)
     digest = next(filter(None, hash_in_steps(head, machine.freeze_state())))
-    return _Step({"apply": result} | {f"read({query!r})": machine.read(query) for query in queries}, digest)
+    answers = {"apply": result} | {f"read({query!r})": machine.read(query) for query in queries}
+    return _Step(answers, digest, is_previous)

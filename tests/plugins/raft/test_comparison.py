@@ -25,6 +25,16 @@ class FreezesLate(Rooms):
         yield self.snapshot()
 
 
+class Shouting(NewRegister):
+    def apply(self, command: bytes) -> bytes:
+        return super().apply(self.value.upper() if command == b"new" else command)
+
+
+class OtherFormat(Register):
+    def snapshot(self) -> bytes:
+        return b"old format"
+
+
 class Views:
     def __init__(self, *kinds: type[Register]) -> None:
         self.machines = {n: CheckedSessions(kind()) for n, kind in enumerate(kinds, start=1)}
@@ -148,10 +158,17 @@ def test_helper_finds_what_a_restore_or_a_deploy_changes(monkeypatch: pytest.Mon
         check_machine(Forgetful, COMMANDS)
     with pytest.raises(ReplicasDiffer, match=r"command 31.*restores each snapshot"):
         check_machine(FreezesLate, COMMANDS)
-    with pytest.raises(ReplicasDiffer, match=r"command 1.*apply returns b'\?'"):
+    with pytest.raises(ReplicasDiffer, match=r"command 1.*apply returns b'\?' in the previous code"):
         check_machine(Rooms, COMMANDS, previous=type("Old", (Rooms,), {"apply": lambda *_: b"?"}))
     with pytest.raises(MachineError, match=r"Rooms.apply raised .* at entry 1"):
         check_machine(Rooms, [b"take a"])
+
+
+def test_helper_upgrades_the_previous_code_before_a_new_command(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("quartet_raft.testing.ProcessPoolExecutor", lambda *_: ThreadPoolExecutor(1))
+    check_machine(Shouting, [b"a", b"new", b"b"], [b""], previous=Register)
+    with pytest.raises(ReplicasDiffer, match=r"command 2.*b'OLD FORMAT' after an upgrade from the previous code"):
+        check_machine(Shouting, [b"a", b"new"], [b""], previous=OtherFormat)
 
 
 def test_helper_says_when_it_cannot_compare_states(monkeypatch: pytest.MonkeyPatch) -> None:
