@@ -21,6 +21,11 @@ export function offerBranch(replay, ids, onChange) {
   one("#branch-node", HTMLSelectElement).append(...ids.map((id) => new Option(`n${id}`, String(id))));
   const form = one("#branch", HTMLFormElement);
   const back = one("#branch-back", HTMLAnchorElement);
+  let shown = recordingInAddress();
+  // Back and Forward move between a recording and its branch without loading a page.
+  addEventListener("popstate", () => {
+    if (recordingInAddress() !== shown) location.reload();
+  });
   form.addEventListener("submit", (event) => {
     event.preventDefault();
     const { id, step } = replay.place;
@@ -34,7 +39,9 @@ export function offerBranch(replay, ids, onChange) {
       write(one("h1[data-replay-only]", HTMLElement), "A branch");
       showRunLink(null);
       replay.show(data, data.id);
-      history.replaceState(null, "", data.url);
+      history.replaceState(null, "", origin);
+      history.pushState(null, "", data.url);
+      shown = recordingInAddress();
       back.href = origin;
       back.hidden = false;
       onChange();
@@ -42,4 +49,9 @@ export function offerBranch(replay, ids, onChange) {
       return `The branch starts at step ${step}. At the end: ${replay.outcome} Press Play, or share this page’s address`;
     });
   });
+}
+
+/** @returns {string | null} the id of the recording that the page's address names */
+function recordingInAddress() {
+  return new URLSearchParams(location.search).get("recording");
 }

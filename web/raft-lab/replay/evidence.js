@@ -23,6 +23,8 @@ export function offerExport() {
 async function openFile(input) {
   const [file] = input.files ?? [];
   if (file === undefined) return;
+  // A browser reports no change if the same file is chosen again, also after Back.
+  input.value = "";
   one("#exported", HTMLElement).textContent = "Replaying the file …";
   try {
     const headers = { "content-type": "application/octet-stream", ...adminHeaders() };
@@ -31,7 +33,6 @@ async function openFile(input) {
     if (!answer.ok) throw problemFrom(answer, text);
     location.assign(JSON.parse(text).url);
   } catch (error) {
-    input.value = "";
     tellFailure(one("#exported", HTMLElement), error);
   }
 }

@@ -92,7 +92,7 @@ export class Replay {
     const found = this.#events.findLast(({ kind }) => kind === "outcome");
     if (found === undefined) return "";
     const broken = this.#recording.checks.invariants.find((/** @type {any} */ check) => !check.holds && check.name !== "Specification");
-    return `Outcome: ${sentence(found.text)}${broken === undefined ? "" : ` ${broken.name} is broken: ${broken.found}.`}`;
+    return `${sentence(found.text)}${broken === undefined ? "" : ` ${broken.name} is broken: ${broken.found}.`}`;
   }
 
   /** @returns {import("../model.js").RaftEvent | undefined} what happened last, as the recording stands */
