@@ -313,11 +313,14 @@ def _strangers(node: Newcomer, reports: Mapping[int, Report]) -> str:
                 "or join its group with an empty folder"
             )
         elif report.has_begun and node.is_restored:
-            found.append(f"node {number} is in a group that did not begin with this backup: an empty folder joins it")
+            found.append(
+                f"node {number} is in a group that did not begin with this backup and this --bump-revision: "
+                "to join that group instead, start this node on an empty folder"
+            )
         elif report.has_begun:
             found.append(f"node {number} is in another group, of nodes {_list(report.members)}: check --peers")
         elif report.group.origin != node.origin and not node.joins:
-            found.append(f"node {number} has other --peers, or began with another backup")
+            found.append(f"node {number} has other --peers, or began with another backup or --bump-revision")
     return "; " + ("; ".join(found) or "if they are running, check --peers and --tls-*")
 
 

@@ -111,6 +111,7 @@ async def test_restored_nodes_found_no_group_beside_one_that_takes_writes(tmp_pa
         await nodes.start(2, 3, among=(1, 2, 3))
         await stays_waiting(nodes, 2, 3)
         await status_with(nodes, 2, "problem", "stop that node")
+        await status_with(nodes, 2, "problem", "--bump-revision")
         await nodes.stop(1)
         await nodes.put(2, "colour", "blue")
 
