@@ -11,7 +11,7 @@ import httpx
 import trio
 
 from host.api import Command, PluginContext, open_client, print_result
-from plugins.raft.process.command import url_of
+from plugins.raft.process.command import server_url_of
 
 API: Final = "/api/raft"
 ON_NODE: Final = {
@@ -68,7 +68,7 @@ def _order(text: str) -> dict[str, Any]:
 
 def _host_options(parser: ArgumentParser, url: str, token: str) -> None:
     parser.add_argument(
-        "--url", type=url_of, default=url, help="where the host is; by default as its configuration says"
+        "--url", type=server_url_of, default=url, help="where the host is; by default as its configuration says"
     )
     parser.add_argument(
         "--token",

@@ -124,7 +124,7 @@ def recover(folder: Path, node: int) -> Recovered:
             found.torn.append(path)
             break
         if head.node != node:
-            raise StorageDamaged(f"{folder} belongs to node {head.node}, not to node {node} — give each its own")
+            raise StorageDamaged(f"{folder} belongs to node {head.node}, not to node {node}: check --id and --data-dir")
         if not found.segments:
             found.sequence = head.first_sequence - 1
         elif head.first_sequence != found.sequence + 1:

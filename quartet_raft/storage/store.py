@@ -106,7 +106,9 @@ class Storage:
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
-            raise StorageInUse(f"{self.folder} is in use by another process — give each node its own") from None
+            raise StorageInUse(
+                f"{self.folder} is in use by another process: stop that process, or use another folder"
+            ) from None
         found = recover(self.folder, self.node)
         self._mark = os.open(self.folder / "synced", os.O_WRONLY | os.O_CREAT, 0o600)
         for path in found.torn:

@@ -25,6 +25,7 @@ from plugins.raft.process.member_commands import (
     location_of,
     number,
     open_node_client,
+    reason_of,
 )
 
 _HANG_UPS: Final = (httpx.WriteError, httpx.ReadError, httpx.RemoteProtocolError)
@@ -47,6 +48,9 @@ def _backup_file(text: str) -> Path:
         raise ArgumentTypeError(f"{text} is a folder: name a file")
     if os.path.exists(text) and not os.path.isfile(text):
         raise ArgumentTypeError(f"{text} is a pipe, a socket or a device: name a plain file")
+    folder = os.path.dirname(os.path.realpath(text))
+    if not os.path.isdir(folder):
+        raise ArgumentTypeError(f"there is no folder {folder}: create it, or name another file")
     return Path(text)
 
 
@@ -78,7 +82,8 @@ async def _backup(ctx: PluginContext, given: Namespace) -> int:
                         continue
                     if answer.status_code != 200:
                         await answer.aread()
-                        sys.stderr.write(f"the node refuses: {document_of(answer).get('detail', answer.status_code)}\n")
+                        reason = reason_of(given, answer.status_code, document_of(answer))
+                        sys.stderr.write(f"the node refuses: {reason}\n")
                         return 1
                     # Only its owner can read a file of `mkstemp`.
                     descriptor, name = tempfile.mkstemp(".part", f"{target.name[:50]}.", target.parent)

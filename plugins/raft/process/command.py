@@ -68,6 +68,13 @@ def url_of(text: str) -> str:
     return text
 
 
+def server_url_of(text: str) -> str:
+    """The URL to which a command sends a secret or a token. The user names the scheme, so that no guess drops TLS."""
+    if text and not text.lower().startswith(("http://", "https://")):
+        raise ArgumentTypeError(f"{text!r} must begin with http:// or https://")
+    return url_of(text)
+
+
 def peers_of(text: str) -> "dict[int, Address]":
     """The members on the command line."""
     found: dict[int, Address] = {}
@@ -139,7 +146,9 @@ def _arguments(parser: ArgumentParser) -> None:
         default="",
         help="the URL at which clients reach this node, if it differs from --http",
     )
-    parser.add_argument("--group", default="", help="a name for the group, the same on all nodes")
+    parser.add_argument(
+        "--group", default="", help="a name for the group, the same on all nodes from their first start"
+    )
     parser.add_argument("--secret-file", type=secret_of, default=b"", help="a secret that all nodes share")
     files = {"cert": "this node's certificate", "key": "its key", "ca": "the certificate authority"}
     for name, text in files.items():

@@ -14,7 +14,7 @@ import trio
 
 from host.api import Command, PluginContext, https_context, open_client, print_result, tls_context
 from plugins.raft.process.client_tls import explain_refusal, is_https, show_certificate
-from plugins.raft.process.command import address, secret_of, url_of, users_of
+from plugins.raft.process.command import address, secret_of, server_url_of, url_of, users_of
 from quartet_raft.core.store.history import BUMP
 
 URL: Final = "http://127.0.0.1:8101"
@@ -45,7 +45,7 @@ def authority_of(text: str) -> ssl.SSLContext:
 def add_node_options(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
     """Add the options that select a group. `is_repeated` re-adds them so they can follow the subcommand."""
     url, secret, nothing = (SUPPRESS, SUPPRESS, SUPPRESS) if is_repeated else (URL, b"", None)
-    parser.add_argument("--url", type=url_of, default=url, help=f"HTTP address of any node; default {URL}")
+    parser.add_argument("--url", type=server_url_of, default=url, help=f"HTTP address of any node; default {URL}")
     parser.add_argument("--secret-file", type=secret_of, default=secret, help="the group's secret, if it has one")
     parser.add_argument("--users-file", type=users_of, default=nothing, help="log in as its first name:password")
     parser.add_argument("--http-ca", type=authority_of, default=nothing, help="trust this authority for https (PEM)")
@@ -117,6 +117,15 @@ def document_of(answer: httpx.Response) -> dict[str, Any]:
     return answer.json() if "json" in answer.headers.get("content-type", "") else {"detail": answer.text[:200]}
 
 
+def reason_of(given: Namespace, status: int, document: dict[str, Any]) -> str:
+    """Why a node refused a request. A refused login is explained with the command's own options."""
+    if document.get("type") in ("secret", "invalid-token") and given.secret_file:
+        return "the secret in --secret-file is not this group's secret: give the file with which the nodes run"
+    if document.get("type") == "no-login":
+        return "this needs a login: give --secret-file, or --users-file if the group has no secret"
+    return str(document.get("detail", status))
+
+
 def _arguments(parser: ArgumentParser) -> None:
     add_node_options(parser)
     orders = parser.add_subparsers(dest="order", required=True, metavar="ACTION")
@@ -148,11 +157,12 @@ async def _member(ctx: PluginContext, given: Namespace) -> int:
         else:
             status, document = await _add(given)
     except (httpx.TransportError, httpx.InvalidURL) as error:
-        silence = f"nothing answers at {given.url}: {error}. Set --url to the HTTP address of a running node"
+        cause = str(error).rstrip(".")
+        silence = f"nothing answers at {given.url}: {cause}. Set --url to the HTTP address of a running node"
         sys.stderr.write(f"{explain_refusal(error) or silence}\n")
         return 1
     if status >= 400:
-        sys.stderr.write(f"{document.get('detail', status)}\n")
+        sys.stderr.write(f"{reason_of(given, status, document)}\n")
         return 1
     print_result(document)
     return 0

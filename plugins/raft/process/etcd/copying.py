@@ -121,4 +121,6 @@ def _call(client: httpx.Client, method: str, **fields: Any) -> Any:
             return CLASSES[answered].FromString(message)
     # httpx drops trailers, and over TLS etcd names its reason only there.
     reason = unquote(answer.headers.get("grpc-message", _LIKELY_REASONS))
+    if reason == "etcdserver: user name is empty":
+        reason += ". It needs a login: give --users-file"
     raise HostError(f"etcd refuses {method}: {reason}")

@@ -150,6 +150,6 @@ def test_commands_work_against_a_node_with_tls_and_a_login(tmp_path: Path) -> No
         group.leader()
         with httpx.Client(verify=trust, trust_env=False, auth=("ann", "p:w")) as client:
             assert client.post(f"{group.urls[1]}/v3/kv/put", json={"key": b64("a")}).status_code == 200
-        assert "needs a login" in run("member", "remove", "2").stderr
+        assert "needs a login: give --secret-file" in run("member", "remove", "2").stderr
         assert "login" not in run("member", "remove", "2", *login).stderr
         assert json.loads(run("backup", f"{tmp_path}/backup", *login).stdout)["bytes"]

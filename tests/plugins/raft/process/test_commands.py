@@ -9,11 +9,12 @@ import httpx
 import pytest
 
 from host.api import Command
+from plugins.raft.lab_commands import LAB
 from plugins.raft.process import backup_commands, member_commands
 from plugins.raft.process.backup_commands import BACKUP, IMPORT, RESTORE
 from plugins.raft.process.command import NODE, secret_of
 from plugins.raft.process.etcd import copying
-from plugins.raft.process.member_commands import MEMBER
+from plugins.raft.process.member_commands import MEMBER, RECOVER
 from quartet_raft.core.store import Limits
 from quartet_raft.storage.snapshot_files import encode_crc, encode_head
 from tests.closed_port import CLOSED
@@ -41,6 +42,32 @@ async def test_folder_that_cannot_be_written_is_named(tmp_path: Path, capsys: py
         assert await run(BACKUP, file, "--url", nodes.processes[1].http_url) == 0
     assert await run(RESTORE, file, "--id", 1, "--peers", f"1={nodes.peers[1]}", "--data-dir", file / "n1") == 1
     assert f"cannot write to {file}/n1: Not a directory" in capsys.readouterr().err
+
+
+async def test_commands_say_that_the_given_secret_is_wrong(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "other").write_text("the secret of another group")
+    async with nodes_in(tmp_path, 1) as nodes:
+        await nodes.start(1, secret=b"the secret of this group")
+        await nodes.put(1, "colour", "red")
+        options = (f"--url={nodes.processes[1].http_url}", f"--secret-file={tmp_path}/other")
+        assert await run(MEMBER, "remove", 2, *options) == 1
+        assert await run(BACKUP, tmp_path / "backup", *options) == 1
+    assert capsys.readouterr().err.count("--secret-file is not this group's secret") == 2
+
+
+async def test_recover_says_to_stop_a_running_node(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    async with nodes_in(tmp_path, 1) as nodes:
+        await nodes.start(1)
+        await nodes.put(1, "colour", "red")
+        assert await run(RECOVER, "--id=1", "--data-dir", nodes.data_dir(1), "--yes") == 1
+    assert "stop that process" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("command", "word"), [(MEMBER, "list"), (BACKUP, "file"), (LAB, "state")])
+async def test_url_without_a_scheme_is_refused(command: Command, word: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        await run(command, word, f"--url={CLOSED}")
+    assert "must begin with http:// or https://" in capsys.readouterr().err
 
 
 async def back_up(file: Path, answer: httpx.Response, monkeypatch: pytest.MonkeyPatch) -> int:

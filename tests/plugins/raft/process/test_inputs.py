@@ -92,7 +92,7 @@ async def test_backup_follows_a_link_and_touches_no_other_file(tmp_path: Path, m
         assert found == {"link": kept, "real": kept, "real.part": b"old", "link.part": b"old"}
 
 
-@pytest.mark.parametrize("name", ["pipe", "folder", "missing/", "-"])
+@pytest.mark.parametrize("name", ["pipe", "folder", "missing/", "missing/file", "-"])
 async def test_backup_refuses_what_is_no_file(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     os.mkfifo(tmp_path / "pipe")
