@@ -25,12 +25,18 @@ from tests.browser.liveboard import (
     picture,
     private_demo,
     settle,
+    wait_until,
 )
 
 pytestmark = pytest.mark.browser
 
 OPERATIONS_MAX = 30
 PHONE = {"width": 360, "height": 740, "has_touch": True}
+HAS_COPY = """async () => {
+  const { openCopy } = await import("/liveboard/client/offline_copy.js");
+  const [name] = JSON.parse(localStorage.getItem("liveboard-copies") ?? "[]");
+  return Boolean(name && (await (await openCopy(name)).read()));
+}"""
 
 
 @pytest.fixture(scope="module")
@@ -191,6 +197,28 @@ def test_open_page_keeps_a_board_that_the_host_has_deleted(
     assert questions == ["beforeunload"]
     assert marks(page, tmp_path) == before
     expect_file(page, host_url, before[1])
+
+
+def test_later_visit_keeps_the_offline_copy_of_a_board_that_the_backup_lacks(
+    open_page: Open, host_url: str, module_postgres_url: str, tmp_path: Path
+) -> None:
+    room = make_room(host_url, title="Fractions")
+    page = visit(open_page, room["edit_url"], allowed=("WebSocket",))
+    draw(page, (300, 300), (400, 350))
+    expect_revision(page, 1)
+    before = marks(page, tmp_path)
+    wait_until(page, HAS_COPY)
+    page.goto(f"{host_url}/liveboard/another-board")
+    with psycopg.connect(module_postgres_url) as database:
+        database.execute("DELETE FROM liveboard.rooms WHERE id = %s", [room["room"]])
+
+    choose(page, "rooms")
+    page.get_by_role("link", name="Fractions No longer exists").click()
+    expect(page.locator("#ended")).to_contain_text("This browser has the drawing")
+    keep(page)
+
+    expect(page).to_have_title("Fractions · Liveboard")
+    assert marks(page, tmp_path) == before
 
 
 def test_real_board_fills_a_phone_and_is_renamed_at_its_name(open_page: Open, host_url: str) -> None:

@@ -67,6 +67,16 @@ export async function removeCopies(room, key) {
   for (const name of names) await (await openCopy(name)).remove();
 }
 
+/**
+ * The link under which this browser has an offline copy of a board. A link without a key would make the board anew.
+ * @param {string} room
+ */
+export function linkToCopy(room) {
+  const name = copies().find((each) => each.startsWith(`${room} `));
+  const key = name?.slice(room.length + 1);
+  return key ? `/liveboard/${room}#key=${key}` : undefined;
+}
+
 /** @returns {string[]} */
 const copies = () => JSON.parse(recall(COPIES) || "[]");
 

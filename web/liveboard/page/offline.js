@@ -40,11 +40,17 @@ export async function cacheForOffline(board, place) {
 
 /** Shows the copy, if there is one. @param {Board} board @param {Place} place */
 export async function showCopy(board, place) {
+  const hasCopy = await loadCopy(board, place);
+  if (!hasCopy && !isKept && !isCopyMissed) say(board, "This browser has no copy of this board. Its contents show when the host is back.");
+  isCopyMissed = !hasCopy;
+  if (navigator.serviceWorker?.controller) await loadTools();
+}
+
+/** Puts the copy on the board. Returns whether there is one. @param {Board} board @param {Place} place */
+export async function loadCopy(board, place) {
   const copy = await (await openCopy(nameOf(place))).read();
   if (copy) board.show(copy.frames, copy.about, copy.isPartial);
-  else if (!isKept && !isCopyMissed) say(board, "This browser has no copy of this board. Its contents show when the host is back.");
-  isCopyMissed = !copy;
-  if (navigator.serviceWorker?.controller) await loadTools();
+  return copy !== null;
 }
 
 /** Where there are no service workers (over plain HTTP) the page works on without its host, but cannot be loaded. @param {Board} board */

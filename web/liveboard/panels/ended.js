@@ -7,7 +7,8 @@ import { forgetLink, LINKS, removeContent, removeCopies } from "../client/my_boa
 import { Picture } from "../core/picture.js";
 import { keyIn, recallBoard } from "../page/address.js";
 import { addressKey } from "../page/address_key.js";
-import { byId, panelStyles, showSheet } from "../page/elements.js";
+import { byId, panelStyles, showSheet, showTitle } from "../page/elements.js";
+import { loadCopy } from "../page/offline.js";
 
 /**
  * Takes the server's goodbye, and acts if it ends this page's access.
@@ -33,7 +34,8 @@ export async function showEnded(app, { reason, retryMs, text }) {
   editor.select([]);
   editor.isReadOnly = true;
   board.hasEnded = true;
-  // Of a board that has expired or that the server has lost, this page may hold the last copy.
+  let showsCopy = false;
+  // Of a board that has expired or that the server has lost, this browser may hold the last copy.
   if (isGone && (await isDeleted(room))) {
     board.outbox?.close();
     // Only the owner who is deleting it has been asked. Other open pages show the drawing until they close.
@@ -41,15 +43,18 @@ export async function showEnded(app, { reason, retryMs, text }) {
     look(false);
     await removeContent(room);
   } else if (!isGone) await removeCopies(room, key);
+  else if (board.replica.rev === 0) showsCopy = await loadCopy(board, place);
+  if (showsCopy) showTitle(board.title);
   const own = isGone ? undefined : await otherLink(room, key);
   await panelStyles();
-  if (stage.scene.size) frame.dataset.keepable = isGone ? "last-copy" : "";
+  if (stage.scene.size) frame.dataset.keepable = isGone && !showsCopy ? "last-copy" : "";
   for (const other of document.querySelectorAll("dialog")) if (other.id !== "keeping") other.close();
   const hasUnsaved = !isGone && board.replica.unsaved.length > 0 && board.outbox?.isKept;
   byId("ended-title").textContent = isGone ? "This board is not available" : "This link does not work";
-  byId("ended-words").textContent = hasUnsaved
-    ? `${text} This browser sends your unsaved changes when you open a new edit link.`
-    : text;
+  const words = [text];
+  if (hasUnsaved) words.push("This browser sends your unsaved changes when you open a new edit link.");
+  if (showsCopy && stage.scene.size) words.push("This browser has the drawing from your last visit.");
+  byId("ended-words").textContent = words.join(" ");
   byId("ended-link").replaceChildren(
     own ? html("a", { href: own }, "Open the board with the link that this browser remembers") : "",
   );

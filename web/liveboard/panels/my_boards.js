@@ -2,7 +2,7 @@
 
 import { button, html } from "/assets/dom.js";
 import { explain, requestJson, signIn } from "/assets/fetch.js";
-import { forgetBoard, LINKS, myBoards, rememberBoard, removeContent } from "../client/my_boards.js";
+import { forgetBoard, LINKS, linkToCopy, myBoards, rememberBoard, removeContent } from "../client/my_boards.js";
 import { keyIn, signedIn } from "../page/address.js";
 import { addressFor } from "../page/address_key.js";
 import { byId } from "../page/elements.js";
@@ -108,10 +108,13 @@ function itemOf(board, standings, here) {
   const edit = standings.length
     ? standings.find(({ link, state }) => link === board.edit && state === "ok")?.link
     : board.edit;
-  const href = addressFor(board.room, edit ?? working?.link ?? linksOf(board)[0] ?? "");
-  const entry = isLost
-    ? html("div", {}, ...words)
-    : html("a", { href, "aria-current": board.room === here && "page" }, ...words);
+  // The page of a board that the server no longer has offers to keep the offline copy.
+  const copy = isLost && ["expired", "missing"].includes(best.state) ? linkToCopy(board.room) : undefined;
+  const href = addressFor(board.room, copy ?? edit ?? working?.link ?? linksOf(board)[0] ?? "");
+  const entry =
+    isLost && !copy
+      ? html("div", {}, ...words)
+      : html("a", { href, "aria-current": board.room === here && "page" }, ...words);
   const forget = async () => {
     const warning = `This browser forgets the owner link of “${title}”. The board stays, but you cannot manage it without that link.`;
     if (role === "owner" && !isLost && !(await confirmed("Forget this board?", warning, "Forget board"))) return;
