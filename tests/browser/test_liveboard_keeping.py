@@ -221,6 +221,24 @@ def test_later_visit_keeps_the_offline_copy_of_a_board_that_the_backup_lacks(
     assert marks(page, tmp_path) == before
 
 
+def test_open_page_returns_the_picture_that_the_backup_lacks(
+    open_page: Open, host_url: str, module_postgres_url: str, tmp_path: Path
+) -> None:
+    room = make_room(host_url)
+    page = visit(open_page, room["edit_url"], allowed=("WebSocket",))
+    draw(page, (300, 300), (400, 350))
+    add_picture(page)
+    image = marks(page, tmp_path)[1]
+
+    upload = page.expect_response(lambda answer: answer.url.endswith("/images"))
+    with upload, psycopg.connect(module_postgres_url) as database:
+        database.execute("DELETE FROM liveboard.operations WHERE room = %s AND rev > 1", [room["room"]])
+        database.execute("DELETE FROM liveboard.images WHERE room = %s", [room["room"]])
+        database.execute("UPDATE liveboard.rooms SET rev = 1 WHERE id = %s", [room["room"]])
+
+    expect_file(page, host_url, image)
+
+
 def test_real_board_fills_a_phone_and_is_renamed_at_its_name(open_page: Open, host_url: str) -> None:
     room = make_room(host_url, title="Old")
     page, viewer = visit(open_page, room["edit_url"], **PHONE), visit(open_page, room["view_url"])

@@ -3,6 +3,7 @@
 import { explain } from "/assets/fetch.js";
 import { RefusedEdit } from "../client/edit_rules.js";
 import { Images } from "../client/images.js";
+import { decodeOperation } from "../core/codec.js";
 import { shiftOffStack } from "../editor/sight.js";
 import { whyUnreadable } from "../formats/unreadable.js";
 import { DARK_PAPER, hexOf, isPale } from "../render/colours.js";
@@ -10,6 +11,7 @@ import { ImageDetail } from "../render/image_detail.js";
 import { suitedTo } from "../render/shrinking.js";
 import { headersOf } from "./address.js";
 
+/** @typedef {import("../client/connection.js").Frame} Frame */
 /** @typedef {import("../editor/editor_state.js").EditorState} EditorState */
 /** @typedef {import("../core/types.d.ts").Image["type"]} ImageType */
 
@@ -27,6 +29,8 @@ const TYPES = ["image/png", "image/jpeg", "image/webp", "image/gif"];
 export class BoardImages {
   #editor;
   #room;
+  /** @type {Set<string>} */
+  #lost = new Set();
   /** Resolves when the files of late images have been sent. */
   resending = Promise.resolve();
 
@@ -36,7 +40,35 @@ export class BoardImages {
     this.#room = room;
     this.detail = new ImageDetail(editor, (hash) => this.images.file(hash));
     editor.board.addEventListener("change", () => this.#resend());
+    editor.board.link.addEventListener("frame", (event) => this.#watchRestore(/** @type {CustomEvent} */ (event).detail));
     this.#resend();
+  }
+
+  /**
+   * A server that was restored from a backup gets its newer marks back from the page, and needs their files too.
+   * A new board of the same name refuses those marks, and must not get their files.
+   * @param {Frame} frame
+   */
+  #watchRestore(frame) {
+    if (frame.type === "welcome") this.#lost = this.#lostAt(frame);
+    if (frame.type !== "committed" || !this.#lost.size) return;
+    for (const { bytes } of frame.operations) {
+      const operation = decodeOperation(bytes);
+      if (operation.kind !== "image" || !this.#lost.has(operation.sha256)) continue;
+      this.#lost.delete(operation.sha256);
+      this.#editor.board.lateImages.set(operation.sha256, operation.type);
+    }
+    this.#resend();
+  }
+
+  /** The hashes of the images whose marks the server lacks. @param {Frame} welcome @returns {Set<string>} */
+  #lostAt({ resync, role, versions }) {
+    if (!resync || role === 0) return new Set();
+    const { imageKeys, scene } = this.#editor.stage;
+    const seqs = new Map(versions);
+    const marks = [...imageKeys].flatMap((key) => scene.get(key)?.operation ?? []);
+    const lacking = marks.filter(({ site, seq }) => seq > (seqs.get(site) ?? 0));
+    return new Set(lacking.flatMap((mark) => (mark.kind === "image" ? mark.sha256 : [])));
   }
 
   /** Compaction may have dropped a file while its new mark waited. This browser has the file if it showed the image. */
