@@ -128,7 +128,7 @@ test("attachments are found in the board's order, and a new one costs no pass ov
 test("a place is announced as a move, without the server's repetition of it", () => {
   /** @type {any} */
   const place = { kind: "place", site: SITE, targets: [{}, {}] };
-  assert.equal(describe(place), "moved 2 marks");
-  assert.equal(together([place, { ...place, kind: "move", site: MOVER_SITE }]), "moved 2 marks");
+  assert.equal(describe(place), "moved 2 objects");
+  assert.equal(together([place, { ...place, kind: "move", site: MOVER_SITE }]), "moved 2 objects");
   assert.equal(together([place, { ...place, kind: "move" }]), "2 moves");
 });

@@ -138,10 +138,10 @@ test("operations are said in words", () => {
   assert.equal(says({ kind: "stroke", tool: "pen", color: 0x2468cf }), "blue pen stroke");
   assert.equal(says({ kind: "text", form: "note", text: " two\nlines " }), "note “two lines”");
   assert.equal(says({ kind: "erase", targets: [{ ranges: [[0, 2]] }] }), "erased one stroke in part");
-  assert.equal(says({ kind: "move", targets: [{}, {}] }), "moved 2 marks");
+  assert.equal(says({ kind: "move", targets: [{}, {}] }), "moved 2 objects");
   assert.equal(together(/** @type {any} */ ([{ kind: "stroke" }, { kind: "stroke" }, { kind: "clear" }])), "2 strokes, one clearing");
   const targets = [{ site: SITE, seq: 1 }];
-  assert.deepEqual([says({ kind: "write", targets, cuts: [], inserts: [] }), says({ kind: "resize", targets }), says({ kind: "bind", targets, anchor: null })], ["changed the words of a mark", "resized one mark", "untied one line"]);
+  assert.deepEqual([says({ kind: "write", targets, cuts: [], inserts: [] }), says({ kind: "resize", targets }), says({ kind: "bind", targets, anchor: null })], ["changed the words of an object", "resized one object", "untied one line"]);
   assert.equal(counted(3, "step undone or done again"), "3 steps undone or done again");
   assert.deepEqual([0x1d1b17, 0xd4453b, 0xd27c00, 0x2f8f4e, 0x0c8577, 0x7247d6, 0xc2417c, 0xffffff].map(colourWord), [
     "black", "red", "orange", "green", "teal", "violet", "pink", "white",

@@ -12,7 +12,7 @@ const HUES = [
   [15, "red"], [42, "orange"], [68, "yellow"], [160, "green"], [195, "teal"], [245, "blue"], [290, "violet"], [340, "pink"], [361, "red"],
 ];
 const ATTACHED = new Map(Object.entries({
-  author: "signed a note", style: "styled a mark", comment: "commented", resolved: "resolved or reopened comments",
+  author: "signed a note", style: "styled an object", comment: "commented", resolved: "resolved or reopened comments",
   vote: "voted", timer: "set the timer", renamed: "renamed the board", link: "changed a link", route: "rerouted a line",
   restored: "restored an earlier version",
 }));
@@ -32,21 +32,21 @@ export function describe(operation) {
     case "visibility":
       return operation.visible ? "redid a step" : "undid a step";
     case "erase":
-      return `erased ${counted(operation.targets.length, operation.targets.every(({ ranges }) => ranges.length) ? "stroke in part" : "mark")}`;
+      return `erased ${counted(operation.targets.length, operation.targets.every(({ ranges }) => ranges.length) ? "stroke in part" : "object")}`;
     case "move":
     case "place":
-      return `moved ${counted(operation.targets.length, "mark")}`;
+      return `moved ${counted(operation.targets.length, "object")}`;
     case "restyle":
-      return `restyled ${counted(operation.targets.length, "mark")}`;
+      return `restyled ${counted(operation.targets.length, "object")}`;
     case "clear":
       return "cleared the board";
     case "write":
-      return "changed the words of a mark";
+      return "changed the words of an object";
     case "resize":
     case "reshape":
-      return `resized ${counted(operation.targets.length, "mark")}`;
+      return `resized ${counted(operation.targets.length, "object")}`;
     case "arrange":
-      return `arranged ${counted(operation.targets.length, "mark")}`;
+      return `arranged ${counted(operation.targets.length, "object")}`;
     case "bind":
       return `${operation.anchor ? "tied" : "untied"} ${counted(operation.targets.length, "line")}`;
     case "attach":
