@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
 import { importAny } from "../../web/liveboard/formats/import.js";
@@ -42,4 +43,29 @@ test("a numbered list keeps its numbers", () => {
   const lists = [{ type: "orderedList", attrs: { start: 3 }, content: items }, { type: "bulletList", content: items }];
   const [box] = open(shape("a", "geo", { ...BOX, richText: { type: "doc", content: lists } })).bodies;
   assert.equal(box.set.words, "3. c\n4. d\n• c\n• d");
+});
+
+/** tldraw 5.1.1 wrote this file with `serializeTldrawJson`. Each of its twelve shapes has its own name as its label. */
+const recorded = () => read(JSON.parse(readFileSync(new URL("saved_by_tldraw_5.tldr", import.meta.url), "utf8")));
+const labelled = (bodies, words) => bodies.find(({ set }) => set?.words === words);
+
+test("a file that tldraw wrote keeps its objects, connections, groups and locks", () => {
+  const { bodies, skipped } = recorded();
+  assert.equal(bodies.length, 23);
+  assert.deepEqual(skipped.map(({ what }) => what), ["outlines of the shape check-box", "outlines of the shape oval"]);
+  assert.deepEqual(bodies.flatMap(({ text }) => text ?? []), ["A note\nsecond line", "Plain text", "Turned"]);
+  const { start, end } = labelled(bodies, "label").set;
+  assert.deepEqual([start.of, end.of], ["shape:n", "shape:hexagon"]);
+  assert.equal(bodies.filter(({ set }) => set?.groupName).length, 2);
+  assert.ok(labelled(bodies, "inside").set.locked);
+  // The pointer drew this stroke 280 pixels wide.
+  const across = bodies.find(({ tool }) => tool === "pen").points.filter((_, at) => at % 2 === 0);
+  assert.equal(Math.round((Math.max(...across) - Math.min(...across)) / 8), 280);
+});
+
+test("a label shows on a shape that is filled with the label's colour", () => {
+  const colourOf = ({ color, set }) => JSON.parse(set.attachments?.find(({ key }) => key === "style").value ?? "{}").labelColor ?? color;
+  const { bodies } = recorded();
+  assert.equal(colourOf(labelled(bodies, "star")), 0xffffff);
+  assert.equal(colourOf(labelled(bodies, "check-box")), 0x1d1b17);
 });

@@ -100,6 +100,13 @@ function plainText({ type, text, attrs, content = [] }, bullet = "•") {
   return text ?? (type === "listItem" ? `${bullet} ` : "") + parts.join(["paragraph", "heading"].includes(type) ? "" : "\n");
 }
 
+/** tldraw outlines its letters, so they show on a fill of their own colour. The board's letters need another colour. @param {any} props */
+function labelColourOf({ labelColor = "black", color, fill }) {
+  const isHidden = labelColor === color && ["fill", "lined-fill"].includes(fill);
+  const opposite = color === "white" ? "black" : "white";
+  return COLOURS[isHidden ? opposite : labelColor] ?? 0;
+}
+
 /** @param {any} shape @param {Context} context @returns {any[]} */
 function elementsOf(shape, context) {
   const { id, type, props, rotation, groupIds } = shape;
@@ -118,7 +125,7 @@ function elementsOf(shape, context) {
   if (JSON.stringify(props.richText)?.includes('"marks":[{')) context.lose("text formatting");
   const textAlign = { start: "left", end: "right" }[String(props.textAlign ?? props.align).replace("-legacy", "")] ?? "center";
   const verticalAlign = { start: "top", end: "bottom" }[String(props.verticalAlign)];
-  const words = { type: "text", text, textAlign, verticalAlign, fontSize: labelSize, strokeColor: hexOf(COLOURS[props.labelColor ?? "black"] ?? 0) };
+  const words = { type: "text", text, textAlign, verticalAlign, fontSize: labelSize, strokeColor: hexOf(labelColourOf(props)) };
   const label = text ? [{ ...words, containerId: id }] : [];
   switch (type) {
     case "group":
