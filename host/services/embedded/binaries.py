@@ -69,8 +69,11 @@ def find_postgres(owner: Owner, data_version: int | None, last: Path | None = No
     """
     passed_over: list[str] = []
     for folder in _postgres_folders(data_version, last, passed_over):
-        version = _version_of(folder / "postgres") if (folder / "initdb").is_file() else None
+        if not (folder / "initdb").is_file():
+            continue
+        version = _version_of(folder / "postgres")
         if version is None:
+            passed_over.append(_failure_of(folder / "postgres"))
             continue
         binaries = PostgresBinaries(folder, version)
         if binaries.major != data_version and (data_version is not None or binaries.major < POSTGRES_MAJOR_MIN):
@@ -85,7 +88,7 @@ def find_postgres(owner: Owner, data_version: int | None, last: Path | None = No
             f'postgres.url = "embedded" finds no PostgreSQL: {_INSTALL_POSTGRES}, or set postgres.url ({reasons})'
         )
     raise HostError(
-        f"PostgreSQL {data_version} made the embedded database, and it is not on this machine any more: "
+        f"PostgreSQL {data_version} made the embedded database, and this machine has none that works: "
         f"{how_to_install(data_version)}, then start again. Nothing was changed ({reasons})"
     )
 
@@ -98,8 +101,11 @@ def find_redis(owner: Owner) -> RedisBinary:
     """
     failures: list[str] = []
     for program in _redis_programs(failures):
-        if owner.can_run(program) and (version := _version_of(program)):
+        if not owner.can_run(program):
+            continue
+        if version := _version_of(program):
             return RedisBinary(program, f"Valkey {version}" if program.name == "valkey-server" else version)
+        failures.append(_failure_of(program))
     raise HostError(
         f'redis.url = "embedded" finds no server: {_INSTALL_REDIS}, or set redis.url ({"; ".join(failures)})'
     )
@@ -166,6 +172,10 @@ def _trailing_number(path: Path) -> int:
 def _version_of(program: Path) -> str | None:
     match = re.search(r"\d+(?:\.\d+)+|\b\d+\b", _run(program, "--version"))
     return match[0] if match else None
+
+
+def _failure_of(program: Path) -> str:
+    return f"`{program} --version` fails, or takes over {_VERSION_TIMEOUT_S:g} s"
 
 
 def _run(program: Path, argument: str) -> str:

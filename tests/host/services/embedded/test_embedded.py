@@ -311,6 +311,18 @@ async def test_server_that_outlived_its_host_is_ended_before_the_next_one_starts
         assert is_running(new.pid)
 
 
+def test_installed_server_that_does_not_run_is_named(data_dir, monkeypatch):
+    for name in ("initdb", "postgres", "redis-server"):
+        (data_dir / name).write_text("#!/bin/sh\nexit 127\n")
+        (data_dir / name).chmod(0o755)
+    monkeypatch.setattr(binaries, "_postgres_folders", lambda *_: [data_dir])
+    monkeypatch.setattr(binaries, "_redis_programs", lambda _: [data_dir / "redis-server"])
+    with pytest.raises(HostError, match=f"{data_dir}/postgres --version` fails"):
+        binaries.find_postgres(directories.server_user(), 18)
+    with pytest.raises(HostError, match=f"{data_dir}/redis-server --version` fails"):
+        binaries.find_redis(directories.server_user())
+
+
 @pytest.mark.skipif(not Path("/bin/ps").exists(), reason="needs ps")
 async def test_leftovers_are_found_by_ps_where_there_is_no_proc(data_dir, monkeypatch):
     async with running("postgres", data_dir) as pg:
