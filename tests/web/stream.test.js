@@ -59,7 +59,7 @@ test("a problem's faults are read, and told with what to do next", () => {
   assert.deepEqual(problem.errors, [{ field: "buyers", message: "too many" }]);
   assert.equal(explain(problem).headline, "The host refused this");
   assert.match(explain(problem).next, /marked fields/);
-  for (const status of [413, 423]) assert.equal(explain(new Problem({ kind: "http", status })).next, "");
+  for (const status of [409, 413, 423]) assert.equal(explain(new Problem({ kind: "http", status })).next, "");
 });
 
 test("an answer that is no problem document is explained by its status", () => {

@@ -235,7 +235,7 @@ export function explain(error) {
   }
   if (error.status === 404) return { headline: "Not found", detail: said, next: "It may have been deleted." };
   if (error.status >= 400 && error.status < 500) {
-    return { headline: "The host refused this", detail: said, next: [413, 423].includes(error.status) ? "" : "Correct the marked fields and try again." };
+    return { headline: "The host refused this", detail: said, next: error.errors.length === 0 ? "" : "Correct the marked fields and try again." };
   }
   const id = error.request_id === "" ? "" : ` Its log has the details under request ${error.request_id}.`;
   return { headline: "The host had an error", detail: said, next: `Try again.${id}` };
