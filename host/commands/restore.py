@@ -81,6 +81,8 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         before = _tables(database)
         _restore(database, file, schemas)
         terminal.note(f"{file} is restored")
+        if is_of_site:
+            terminal.note("Keys, links and accounts that you revoked after the backup work again. Revoke them again.")
         if kept := sorted(name for oid, name in _tables(database).items() if oid in before):
             terminal.note(f"These tables stay, because neither the dump nor a plugin has them: {', '.join(kept)}")
         return Exit.OK
