@@ -134,11 +134,17 @@ export class Tab extends EventTarget {
 
 function editorOf(board) {
   const [scene, bindings] = [new Scene(measure), new Bindings(measure)];
+  const imageKeys = new Set();
   board.addEventListener("picture", ({ detail }) => {
-    for (const [key, shown] of bindings.looks(detail, board.replica.picture)) scene.put(key, shown);
+    for (const [key, shown] of bindings.looks(detail, board.replica.picture)) {
+      scene.put(key, shown);
+      if (shown?.operation.kind === "image") imageKeys.add(key);
+      else imageKeys.delete(key);
+    }
   });
   return new EditorState(board, Object.assign(new View(), { width: 1280, height: 800 }), {
     scene,
+    imageKeys,
     bindings,
     measure,
     renderer: { picture: () => new Promise(() => {}) },
