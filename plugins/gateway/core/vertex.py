@@ -13,7 +13,7 @@ _MULTI_REGIONS: Final = ("us", "eu")
 _SERVED: Final = ("gemini-", "claude-", "text-embedding-", "text-multilingual-embedding-")
 UNSERVED: Final = (
     "at Vertex AI, the gateway serves only Gemini, Claude and Google's text embeddings, "
-    "under ids such as gemini-2.5-flash or claude-sonnet-4-5@20250929"
+    "under ids such as gemini-3.5-flash or claude-sonnet-5-5"
 )
 _REGIONAL_FACTOR: Final = Decimal("1.1")
 _ONE_PRICE: Final = re.compile(r"claude-(3|[a-z]+-4(-[01])?(@|-20|$))|gemini-[12]\.|-preview|embedding")

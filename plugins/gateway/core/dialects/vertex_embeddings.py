@@ -31,7 +31,7 @@ class EmbeddingsOverVertexCodec(WholeCodec):
 
     def request(self, body: dict[str, Any], raw: bytes, model: str, *, stream: bool) -> Outgoing:
         if "embedding" not in model:
-            message = f"{model[:200]} makes no embeddings. Use a model such as gemini-embedding-001."
+            message = f"{model[:200]} makes no embeddings. Use one of Google's models for text embeddings."
             raise ApiError(400, "unsupported_endpoint", message, param="model")
         texts = texts_to_embed(body, "Vertex AI")
         request: dict[str, Any]
