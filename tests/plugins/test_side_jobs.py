@@ -14,7 +14,11 @@ JOBS = {
         "plugins.gateway.responses.store.ResponseStore._prune",
         "plugins.gateway.batch.postgres_store.PostgresBatchStore.sweep",
     ],
-    "liveboard": ["plugins.liveboard.service.Liveboard._count", "plugins.liveboard.service.Liveboard._expire"],
+    "liveboard": [
+        "plugins.liveboard.service.Liveboard._count",
+        "plugins.liveboard.rooms.expiry.Expiry.expire",
+        "plugins.liveboard.rooms.expiry.Expiry._note_uptime",
+    ],
     "raft": [
         "plugins.raft.service.RaftLab._heal_if_idle",
         "plugins.raft.lab.live.clients.LabStore.run_probe",
@@ -26,6 +30,7 @@ JOBS = {
 @pytest.mark.parametrize("plugin", JOBS)
 async def test_plugin_serves_while_its_jobs_raise(plugin, postgres_url, redis_url, tmp_path, monkeypatch):
     calls, sections = Counter(), {plugin: {"use_postgres": True} if plugin == "gateway" else {}}
+    monkeypatch.setattr("plugins.liveboard.rooms.expiry.EXPIRE_INTERVAL_S", 0.1)
     for name in JOBS[plugin]:
 
         async def fail(*arguments, name=name):

@@ -3,6 +3,7 @@
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import psycopg
 
@@ -42,8 +43,10 @@ def key_in(link: str) -> str:
 async def restored_copy(postgres_url: str, postgres_server_url: str, folder: Path) -> AsyncIterator[str]:
     """The URL of a new database, into which `quartet restore` has put a dump of the given one."""
     config, dump = folder / "backup.toml", str(folder / "backup.dump")
+    # The given URL may lead through a pooler, and a dump needs a session.
+    direct_url = urlsplit(postgres_server_url)._replace(path=urlsplit(postgres_url).path).geturl()
     with fresh_database(postgres_server_url) as url:
-        for command, used_url in (("dump", postgres_url), ("restore", url)):
+        for command, used_url in (("dump", direct_url), ("restore", url)):
             config.write_text(f'data.dir = "{folder / command}"\npostgres.url = "{used_url}"\n')
             await run_command(config, command, dump)
         yield url
