@@ -274,6 +274,7 @@ async def test_data_of_another_major_version_are_not_touched(directory):
     with directories.claim_directories(directory, "postgres", "s", marker="pgdata") as made:
         data = made.home / "pgdata"
         data.mkdir()
+        os.chown(data, made.owner.uid, made.owner.gid)
         (data / "PG_VERSION").write_text("99\n")
     with pytest.RaisesGroup(
         pytest.RaisesExc(

@@ -312,14 +312,16 @@ async def test_server_that_outlived_its_host_is_ended_before_the_next_one_starts
 
 
 def test_installed_server_that_does_not_run_is_named(data_dir, monkeypatch):
+    programs = data_dir / "broken-programs"
+    programs.mkdir()
     for name in ("initdb", "postgres", "redis-server"):
-        (data_dir / name).write_text("#!/bin/sh\nexit 127\n")
-        (data_dir / name).chmod(0o755)
-    monkeypatch.setattr(binaries, "_postgres_folders", lambda *_: [data_dir])
-    monkeypatch.setattr(binaries, "_redis_programs", lambda _: [data_dir / "redis-server"])
-    with pytest.raises(HostError, match=f"{data_dir}/postgres --version` fails"):
+        (programs / name).write_text("#!/bin/sh\nexit 127\n")
+        (programs / name).chmod(0o755)
+    monkeypatch.setattr(binaries, "_postgres_folders", lambda *_: [programs])
+    monkeypatch.setattr(binaries, "_redis_programs", lambda _: [programs / "redis-server"])
+    with pytest.raises(HostError, match=f"{programs}/postgres --version` fails"):
         binaries.find_postgres(directories.server_user(), 18)
-    with pytest.raises(HostError, match=f"{data_dir}/redis-server --version` fails"):
+    with pytest.raises(HostError, match=f"{programs}/redis-server --version` fails"):
         binaries.find_redis(directories.server_user())
 
 
