@@ -1,5 +1,5 @@
 PYTHON ?= python3
-# `make test PYTHON=python3.13`: another Python has an environment of its own, beside .venv.
+# `make test PYTHON=python3.15`: another Python has an environment of its own, beside .venv.
 VENV := $(if $(filter command,$(origin PYTHON)),.venv-$(notdir $(PYTHON)),.venv)
 BIN := $(VENV)/bin
 # tests/conftest.py sets the number of workers. The tests of a file stay together, and the files of a folder follow each
@@ -14,7 +14,7 @@ unexport PYTHONDONTWRITEBYTECODE
 KUBERNETES_TESTS := tests/plugins/raft/clients/kubernetes
 
 # The supported versions.
-PYTHONS := 3.11 3.12 3.13 3.14 3.15
+PYTHONS := 3.14 3.15
 # Each step of `make release-check` is one call of make. Shared steps mostly wait, or use one core, so several run at
 # once, the longest first. They come before test-all, which uses the clients' etcd.
 SHARED_STEPS := test-clients-gateway test-clients-raft soak-short test-upgrades test-clients-sign-in test-clients-frontrow \
@@ -26,8 +26,8 @@ TESTS_OF_plugins := tests/plugins
 TESTS_OF_rest := tests --ignore=$(TESTS_OF_browser) --ignore=$(TESTS_OF_plugins)
 # Kubernetes' steps run alone, because its tests and leases have short time limits.
 # The longest steps come last, so that the short ones show their failures early.
-RELEASE_STEPS := "test-lowest ON=3.12" "test-pythons PYTHONS=3.13 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
-  "test-pythons PYTHONS=3.14 TIER=test" "test-newest ON=3.15" test-cluster soak-cluster \
+RELEASE_STEPS := test-lowest "test-pythons PYTHONS=3.15 TIER=test QUARTET_TEST_ENGINE=hypercorn" \
+  "test-newest ON=3.15" test-cluster soak-cluster \
   test-kubernetes-storage test-kubernetes-cluster \
   "test-all PART=plugins" "test-all PART=rest" "test-all PART=browser" --shared $(SHARED_STEPS)
 
@@ -81,7 +81,7 @@ release-check: setup
 list-release-only:
 	@echo "NOT RUN: other Pythons, hypercorn, poolers, dependency ranges, soaks, real clients, WebKit, Firefox, and Kubernetes' storage tests and control plane: make release-check"
 
-## test-pythons: all tests on every supported Python, from conda-forge; PYTHONS=3.13 chooses one, TIER=test the first tier
+## test-pythons: all tests on every supported Python, from conda-forge; PYTHONS=3.15 chooses one, TIER=test the first tier
 TIER ?= test test-slow test-long
 test-pythons: setup
 	@for version in $(PYTHONS); do \
@@ -230,7 +230,7 @@ lock: $(VENV)/.ready
 	@$(BIN)/python -m tests.example_models
 	@$(MAKE) --no-print-directory test-all
 
-## test-newest: the first tier on the newest dependencies that pyproject.toml allows; ON=3.13 chooses another Python
+## test-newest: the first tier on the newest dependencies that pyproject.toml allows; ON=3.15 chooses another Python
 ## test-lowest: the same on the oldest dependencies that pyproject.toml allows
 test-newest test-lowest: setup
 	@$(BIN)/python -m tests.dependencies.ranges $(subst test-,,$@) $(if $(ON),--python $(ON))
@@ -246,11 +246,8 @@ node_modules/.package-lock.json: package-lock.json
 PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
 
 $(VENV)/.run: run.lock pyproject.toml
-	@$(PYTHON) -c 'import sys; sys.exit("Quartet does not run on Windows: use WSL" if sys.platform == "win32" else None)'
-	@$(PYTHON) -c 'import sys; sys.exit("Quartet needs Python 3.11 or later, found " + sys.version.split()[0]) if sys.version_info < (3, 11) else None'
 	@echo "Setting up $(VENV) (once) ..."
-	@# An environment keeps its Python. Another one would pair its own standard library with the old interpreter.
-	@$(PIP) --version >/dev/null 2>&1 || $(PYTHON) -m venv $(VENV)
+	@$(PYTHON) make_venv.py $(VENV)
 	@$(PIP) install --require-hashes --requirement run.lock
 	@$(PIP) install --no-deps --no-build-isolation --editable .
 	@touch $@

@@ -12,8 +12,6 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Final
 
-import playwright
-
 from benchmarks.fanout import listening
 from benchmarks.gateway_rivals import FOLDER
 
@@ -27,14 +25,12 @@ PACKAGES: Final = {
     "y-protocols": "1.0.7",
     "yjs": "13.6.33",
 }
-# Hocuspocus needs Node 22, and Debian's is older.
-_NODE: Final = Path(playwright.__file__).with_name("driver") / "node"
 
 
 def running(postgres_url: str, flush_ms: int) -> AbstractContextManager[tuple[int, int]]:
     """The port and process of a server that merges its broadcasts for `flush_ms`. Its default is 0."""
     script = Path(__file__).with_suffix(".mjs")
-    return listening(["env", "NODE_ENV=production", str(_NODE), str(script), str(HOME), postgres_url, str(flush_ms)])
+    return listening(["env", "NODE_ENV=production", "node", str(script), str(HOME), postgres_url, str(flush_ms)])
 
 
 def main() -> None:

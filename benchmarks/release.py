@@ -51,7 +51,6 @@ def checkout(commit: str = COMMIT) -> Path:
     unfinished = Path(tempfile.mkdtemp(dir=folder.parent))
     try:
         with tarfile.open(fileobj=io.BytesIO(archived.stdout)) as archive:
-            archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python has it since 3.11.4.
             archive.extractall(unfinished)
         _compile(unfinished)
         unfinished.chmod(0o755)

@@ -48,7 +48,7 @@ def relate(one: Digest, other: Digest) -> Relation:
 
 def hash_in_steps(
     head: Digest, parts: Iterable[bytes], *, with_content: bool = False
-) -> Generator[Digest | None, None, None]:
+) -> Generator[Digest | None]:
     """Yield None after each short step, and at last `head` with the hash of `parts`. `with_content` has no effect."""
     state = sha256()
     for part in parts:

@@ -20,7 +20,7 @@ jobs:
     timeout-minutes: 90
     # .ci/run needs root and Debian 12's packages. This image is Debian 12 with git, and with a newer Node than Debian's.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       # Tests kill processes, which an init process must reap. Browsers need shared memory, and some tests listen on ::1.
       options: --init --shm-size 2g --sysctl net.ipv6.conf.all.disable_ipv6=0
     env:

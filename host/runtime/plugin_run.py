@@ -5,7 +5,7 @@ nothing of the plugin is left. The supervisor decides when there is another run.
 """
 
 import inspect
-import sys
+from annotationlib import Format
 from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass, field, replace
@@ -435,11 +435,6 @@ class PluginRun:
 
 
 def _takes_task_status(run: Callable[..., Any]) -> bool:
-    if sys.version_info >= (3, 14):
-        from annotationlib import Format
-
-        # Annotations are evaluated on demand (PEP 649), and may name what only a type checker imports.
-        signature = inspect.signature(run, annotation_format=Format.FORWARDREF)
-    else:
-        signature = inspect.signature(run)
+    # Annotations are evaluated on demand (PEP 649), and may name what only a type checker imports.
+    signature = inspect.signature(run, annotation_format=Format.FORWARDREF)
     return "task_status" in signature.parameters

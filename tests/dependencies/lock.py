@@ -10,6 +10,7 @@ import asyncio
 import json
 import re
 import subprocess
+import tomllib
 from datetime import UTC, datetime, timedelta
 
 import rattler
@@ -20,8 +21,8 @@ from host.services.embedded.download import solve
 from tests.dependencies import uv
 
 AGE_MIN_DAYS = 7
-LOWEST_PYTHON = "3.11"
 PYPROJECT = uv.ROOT / "pyproject.toml"
+LOWEST_PYTHON = tomllib.loads(PYPROJECT.read_text())["project"]["requires-python"].removeprefix(">=")
 TESTED = re.compile(r"(\ntested = \[\n).*?(\]\n)", re.DOTALL)
 
 
@@ -41,7 +42,7 @@ def main() -> None:
 
 
 def resolve(output: str, *options: str) -> None:
-    """Write the versions for every platform and every Python from 3.11 on, without an address of any index."""
+    """Write the versions for every platform and every supported Python, without an address of any index."""
     everywhere = ("--universal", "--python-version", LOWEST_PYTHON, "--exclude-newer", f"{AGE_MIN_DAYS} days")
     plain = ("--quiet", "--no-header", "--no-annotate", "--output-file", output)
     uv.run("pip", "compile", *everywhere, *plain, *options)

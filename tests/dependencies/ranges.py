@@ -1,6 +1,6 @@
 """Both ends of the dependencies' ranges: `make test-newest`, `make test-lowest`.
 
-    python -m tests.dependencies.ranges lowest [--python 3.12] [psycopg==3.3.9 …]
+    python -m tests.dependencies.ranges lowest [--python 3.15] [psycopg==3.3.9 …]
 
 Installs them into a new environment under `.cache/ranges`, and runs the first tier there. Further arguments hold
 single packages at a version.

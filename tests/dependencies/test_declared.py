@@ -15,8 +15,6 @@ ROOT = Path(__file__).parents[2]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 OWN = ("host", "plugins", "quartet", "quartet_raft")
 # The test kit for plugin authors, which pytest itself loads.
-# annotationlib came with Python 3.14.
-STANDARD_LIBRARY = sys.stdlib_module_names | {"annotationlib"}
 TEST_KIT = {"host/testing.py", "host/testing_servers.py"}
 LOCK_FILES = ("run.lock", "requirements.lock", "benchmarks.lock", "package-lock.json")
 
@@ -56,7 +54,7 @@ def test_every_import_is_declared() -> None:
     undeclared = set()
     files = {str(path.relative_to(ROOT)): path for top in OWN for path in (ROOT / top).rglob("*.py")}
     for name in files.keys() - TEST_KIT:
-        for module in imported(ast.parse(files[name].read_text())) - set(OWN) - STANDARD_LIBRARY:
+        for module in imported(ast.parse(files[name].read_text())) - set(OWN) - sys.stdlib_module_names:
             if declared.isdisjoint(canonicalize_name(owner) for owner in owners.get(module, [module])):
                 undeclared.add(f"{name} imports {module}")
     assert not undeclared

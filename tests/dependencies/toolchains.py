@@ -1,6 +1,6 @@
 """Pythons and compilers from conda-forge, so that a check does not depend on which ones the machine has.
 
-    python -m tests.dependencies.toolchains python 3.13
+    python -m tests.dependencies.toolchains python 3.15
 
 installs that version under `.cache/toolchains`, once, and prints the folder of its programs.
 """

@@ -11,7 +11,7 @@ from typing import Final
 from host.commands.doctor import packages
 from host.commands.doctor.findings import Finding
 
-PYTHON_MIN: Final = (3, 11)
+PYTHON_MIN: Final = (3, 14)
 
 
 def check_python(running: tuple[int, ...]) -> Finding:

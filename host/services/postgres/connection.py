@@ -239,7 +239,7 @@ class TrioConnection(Session, Generic[Row]):
 
     async def notifies(
         self, *, timeout: float | None = None, stop_after: int | None = None
-    ) -> AsyncGenerator[Notify, None]:
+    ) -> AsyncGenerator[Notify]:
         """Yield notifications for `timeout` seconds (0: only pending ones) or until `stop_after` arrive."""
         self.admit(LISTEN)
         deadline = inf if timeout is None else trio.current_time() + timeout

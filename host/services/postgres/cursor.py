@@ -168,7 +168,7 @@ class Cursor(Generic[Row]):
 
     async def stream(
         self, query: Query, params: Params | None = None, *, binary: bool | None = None, size: int = 1
-    ) -> AsyncGenerator[Row, None]:
+    ) -> AsyncGenerator[Row]:
         """Run a statement and yield its rows while the server still finds others, `size` in one message.
 
         Use `async with aclosing(cursor.stream(…))`: it keeps the connection until it is closed.

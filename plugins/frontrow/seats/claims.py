@@ -169,16 +169,12 @@ class BatchedClaims:
         Raises:
             ServiceUnavailable: the database is away.
         """
-        away = None
         try:
             async with trio.open_nursery() as nursery:
                 for _ in range(min(claims, STATEMENTS_MAX)):
                     nursery.start_soon(self._plan, rehearsal)
         except* ServiceError as errors:
-            away = errors
-        # Before 3.11.4, Python puts what an `except*` clause raises into a new group. Debian 12 has 3.11.2.
-        if away is not None:
-            raise ServiceUnavailable(str(away.exceptions[0])) from away
+            raise ServiceUnavailable(str(errors.exceptions[0])) from errors
 
     async def _plan(self, rehearsal: Sequence[Claim]) -> None:
         with suppress(*RETRYABLE):

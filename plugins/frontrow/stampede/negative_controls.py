@@ -194,7 +194,7 @@ async def open_bench(postgres: Postgres, redis: Redis, settings: Settings) -> As
             await postgres.execute(f"DROP SCHEMA IF EXISTS {schema} CASCADE")
 
 
-async def run_all(bench: Bench) -> AsyncGenerator[Outcome, None]:
+async def run_all(bench: Bench) -> AsyncGenerator[Outcome]:
     """Every control, twice."""
     for control in CONTROLS:
         whole, without = await control.run(bench, False), await control.run(bench, True)

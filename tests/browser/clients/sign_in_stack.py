@@ -1,6 +1,6 @@
 """Real Keycloak and oauth2-proxy on loopback.
 
-Running this module installs them, Dex and Gitea. That needs Maven, Java 17, Go and a C compiler.
+Running this module installs them, Dex and Gitea. That needs Maven, Java 25, Go and a C compiler.
 """
 
 import asyncio

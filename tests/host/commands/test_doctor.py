@@ -50,9 +50,9 @@ def settings_with(*sets: str) -> Settings:
 
 
 def test_python_that_is_too_old_is_a_failure() -> None:
-    assert check_python((3, 10, 14)).state == "failure"
-    assert check_python((3, 11, 0)).state == "ok"
-    assert check_python((3, 13, 1)).state == "ok"
+    assert check_python((3, 13, 9)).state == "failure"
+    assert check_python((3, 14, 0)).state == "ok"
+    assert check_python((3, 15, 1)).state == "ok"
 
 
 def test_quart_pair_of_this_environment_fits_and_a_missing_one_is_a_failure(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -225,7 +225,6 @@ async def test_metrics_go_with_the_run_and_a_crash_sets_draining(bench: Bench, c
     assert contexts[0].draining.is_set()
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason="older Pythons evaluate an annotation at once")
 async def test_a_task_may_be_annotated_with_names_that_only_the_type_checker_imports(
     bench: Bench, clock: MockClock
 ) -> None:

@@ -42,8 +42,6 @@ _COMPUTED: Final = {
     "host/sign_in/guard.py:_refusal_of_stranger": PASSED_ON,
     "host/sign_in/openid/routes.py:callback": PASSED_ON,
 }
-_PHRASES: Final = {413: "Content Too Large", 414: "URI Too Long", 422: "Unprocessable Content"}
-"""The names in RFC 9110, which Python has only from 3.13 on."""
 
 
 def pages() -> list[Page]:
@@ -59,6 +57,6 @@ def _by_status(errors: Sequence[Error]) -> str:
     statuses = {status for error in errors for status in error.statuses if isinstance(status, int) and status >= 400}
     rows = []
     for status in sorted(statuses):
-        phrase = _PHRASES.get(status, HTTPStatus(status).phrase)
+        phrase = HTTPStatus(status).phrase
         rows.append((f"`{status}` {phrase}", messages(error for error in errors if status in error.statuses)))
     return table(("status", "message"), rows)

@@ -4,7 +4,7 @@ argparse has no public list of a parser's arguments, but it passes them to the p
 itself is of no use here, because it depends on the version of Python and on the width of the terminal.
 """
 
-from argparse import ONE_OR_MORE, OPTIONAL, PARSER, SUPPRESS, ZERO_OR_MORE, Action, ArgumentParser, HelpFormatter
+from argparse import ONE_OR_MORE, PARSER, SUPPRESS, ZERO_OR_MORE, Action, ArgumentParser, HelpFormatter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
@@ -100,14 +100,12 @@ def _subparsers(actions: list[Action]) -> Mapping[str, ArgumentParser]:
 
 
 def _argument(action: Action) -> Argument:
-    # Python 3.11 calls a positional argument required even if it takes any number of values.
-    may_be_left_out = not action.option_strings and action.nargs in (OPTIONAL, ZERO_OR_MORE)
     return Argument(
         flags=tuple(action.option_strings),
         value=_placeholder(action),
         help=(action.help or "") % vars(action),
         choices=tuple(map(str, action.choices or ())),
-        is_required=action.required and not may_be_left_out,
+        is_required=action.required,
     )
 
 

@@ -1,4 +1,4 @@
-"""A real Apache Kafka on loopback, with ACLs. Running this module installs it, which needs Maven and Java 17."""
+"""A real Apache Kafka on loopback, with ACLs. Running this module installs it, which needs Maven and Java 25."""
 
 import json
 import subprocess

@@ -78,7 +78,7 @@ async function fetch(path, { method = "GET", headers, body, cache } = {}) {
   return response;
 }
 
-/** Node 20 has none. This one takes frames below 64 KiB. */
+/** Unlike Node's own WebSocket, this one resets its connection when it closes. It takes frames below 64 KiB. */
 class WebSocket {
   static OPEN = 1;
   readyState = 0;
