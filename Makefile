@@ -157,6 +157,7 @@ lint: setup
 	@$(BIN)/ruff format --check .
 	@$(BIN)/ruff check .
 	@$(BIN)/mypy --platform darwin --cache-dir .mypy_cache/darwin & $(BIN)/mypy; status=$$?; wait $$! && exit $$status
+	@$(BIN)/mypy make_venv.py
 	@$(BIN)/lint-imports
 	@if command -v npm >/dev/null; then \
 	  node_modules/.bin/tsc -p tsconfig.json && npm run --silent lint && npm run --silent browsers; \

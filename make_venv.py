@@ -60,7 +60,7 @@ def download_python(folder: Path) -> Path:
         requirements = scratch / "requirements.txt"
         requirements.write_text(pinned)
         installer = scratch / "bin" / "python"
-        pip = [installer, "-m", "pip", "--disable-pip-version-check", "--quiet"]
+        pip: list[str | Path] = [installer, "-m", "pip", "--disable-pip-version-check", "--quiet"]
         subprocess.run([*pip, "install", "--no-deps", "--require-hashes", "--requirement", requirements], check=True)
         subprocess.run([installer, __file__, INSTALL_OPTION, folder, scratch / "cache"], check=True)
     return folder / "bin" / "python3"
@@ -86,4 +86,6 @@ if __name__ == "__main__":
         try:
             main(Path(sys.argv[1]))
         except (OSError, subprocess.CalledProcessError):
-            sys.exit(f"Could not create {sys.argv[1]}. Install Python {DOWNLOADED} with its venv module, and try again.")
+            sys.exit(
+                f"Could not create {sys.argv[1]}. Install Python {DOWNLOADED} with its venv module, and try again."
+            )

@@ -127,7 +127,7 @@ def last_run(path: Path) -> Measurements | None:
     """What was measured before, None when there is nothing that can be read."""
     try:
         return parse_measurements(path.read_text(encoding="utf-8"), path)
-    except (OSError, HostError):
+    except OSError, HostError:
         return None
 
 

@@ -72,7 +72,7 @@ def commit() -> str:
     try:
         head = _git("rev-parse", "--short=12", "HEAD").strip()
         changed = _git("status", "--porcelain", "--untracked-files=no").splitlines()
-    except (OSError, subprocess.CalledProcessError):
+    except OSError, subprocess.CalledProcessError:
         return ""
     return head + ("+" if [line for line in changed if line[3:] not in (*REPORTS, README)] else "")
 
@@ -122,7 +122,7 @@ def _said_by(program: str) -> str:
 def _npm(folder: Path) -> str:
     try:
         return str(json.loads((folder / "package.json").read_text())["version"])
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return ""
 
 

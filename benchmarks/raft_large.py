@@ -108,7 +108,7 @@ class Load:
         while True:
             try:
                 return await Lane.open(self.group.peers[self.leader], self.leader)
-            except (OSError, HostError):
+            except OSError, HostError:
                 self.leader = await trio.to_thread.run_sync(self.group.leader)
 
     async def write(self, per_s: float) -> None:

@@ -67,7 +67,7 @@ class _Server:
         sock, request = self._connections[number]
         try:
             data = sock.recv(65536)
-        except (ssl.SSLWantReadError, BlockingIOError):
+        except ssl.SSLWantReadError, BlockingIOError:
             return
         except OSError:
             data = b""

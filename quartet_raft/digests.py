@@ -46,9 +46,7 @@ def relate(one: Digest, other: Digest) -> Relation:
     return Relation.INCOMPARABLE
 
 
-def hash_in_steps(
-    head: Digest, parts: Iterable[bytes], *, with_content: bool = False
-) -> Generator[Digest | None]:
+def hash_in_steps(head: Digest, parts: Iterable[bytes], *, with_content: bool = False) -> Generator[Digest | None]:
     """Yield None after each short step, and at last `head` with the hash of `parts`. `with_content` has no effect."""
     state = sha256()
     for part in parts:

@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial, wraps
 from pathlib import Path
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, cast
 
 import trio
 
@@ -61,10 +61,8 @@ HAND_OVER_S: Final = 1.0
 
 _log = logging.getLogger("quartet_raft")
 
-_Method = TypeVar("_Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 
-
-def _on_its_loop(method: _Method) -> _Method:
+def _on_its_loop[Method: Callable[..., Coroutine[Any, Any, Any]]](method: Method) -> Method:
     """Send a call from asyncio to the node's thread."""
 
     @wraps(method)
@@ -73,7 +71,7 @@ def _on_its_loop(method: _Method) -> _Method:
             return await method(self, *arguments, **named)
         return await asyncio.wrap_future(self.thread.submit(partial(method, self, *arguments, **named)))
 
-    return cast("_Method", call)
+    return cast("Method", call)
 
 
 def _about_omitted_members(options: NodeOptions, members: tuple[int, ...]) -> str:
@@ -142,7 +140,7 @@ class Replica(Peering):
                 runner, _, _ = await self._wait_running(timeout_s)
                 try:
                     return (await runner.read(query, timeout_s, repeat_s=FIRST_ATTEMPT_S)).result
-                except (NotTaken, OutcomeUnknown, NodeStopped):
+                except NotTaken, OutcomeUnknown, NodeStopped:
                     await trio.sleep(RETRY_S)
         raise NotTaken("no-leader", 0)
 
@@ -401,7 +399,7 @@ class Replica(Peering):
             with trio.move_on_after(HAND_OVER_S):
                 try:
                     await runner.transfer(target, HAND_OVER_S)
-                except (NotTaken, OutcomeUnknown):
+                except NotTaken, OutcomeUnknown:
                     return
 
 

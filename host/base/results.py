@@ -21,7 +21,7 @@ def print_result(document: Any, *, indent: int | None = 2, summary: str = "") ->
 def aligned(rows: Sequence[Sequence[str]]) -> list[str]:
     """Each row as a line, with its cells in columns."""
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return ["  ".join(map(str.ljust, row, widths, strict=False)).rstrip() for row in rows]
 
 
 def _lines(value: Any, summary: Collection[str]) -> Iterator[str]:

@@ -147,7 +147,7 @@ def _is_taken_by_plugin(words: list[str]) -> bool:
     try:
         candidates, _ = find_candidates(files=_plugin_files(words[1:]))
         return words[0] in candidates and bool(commands_of(load(candidates[words[0]], candidates)))
-    except (ConfigError, PluginError):
+    except ConfigError, PluginError:
         return False
 
 

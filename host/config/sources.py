@@ -219,7 +219,7 @@ def parse_value(text: str) -> Any:
         return text
     try:
         value = tomllib.loads(f"v = {text}")["v"]
-    except (tomllib.TOMLDecodeError, RecursionError):
+    except tomllib.TOMLDecodeError, RecursionError:
         return text
     return text if isinstance(value, (datetime.date, datetime.time)) else value
 

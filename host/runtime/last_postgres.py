@@ -45,7 +45,7 @@ def database_at(url: str) -> str:
 
     try:
         given = conninfo_to_dict(url)
-    except (ProgrammingError, UnicodeError):
+    except ProgrammingError, UnicodeError:
         return _UNREADABLE_URL
     # libpq takes what the URL leaves out from variables such as PGHOST.
     defaults = {each.keyword.decode(): os.fsdecode(each.val or b"") for each in pq.Conninfo.get_defaults()}
@@ -93,7 +93,7 @@ def change_of_postgres(settings: Settings) -> Remark | None:
         return None
     try:
         last = _read(file)
-    except (OSError, ValueError, TypeError):
+    except OSError, ValueError, TypeError:
         return Remark(_URL_KEY, f"{file} cannot be read, so the folder's last database is unknown — check this URL")
     now = _configured_use(settings)
     if last.database in (_EMBEDDED, now.database):

@@ -17,7 +17,7 @@ import traceback
 from collections.abc import Callable
 from pkgutil import resolve_name
 from types import FunctionType
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import trio
 
@@ -30,8 +30,6 @@ IDLE_S: Final = 300.0
 HOST_CHECK_INTERVAL_S: Final = 0.5
 _LENGTH: Final = struct.Struct("<Q")
 _OUT_OF_MEMORY: Final = pickle.dumps(("memory", None))
-
-Result = TypeVar("Result")
 
 
 class JobLimits(NamedTuple):
@@ -85,7 +83,7 @@ class ChildProcess:
             self._has_ended = True
             await self._stop()
 
-    async def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
+    async def call[Result](self, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call a module's function in the process, one call at a time. Arguments and results are pickled.
 
         A cancellation ends the process.
@@ -127,7 +125,7 @@ class ChildProcess:
             await process.stdio.send_all(_LENGTH.pack(len(job)) + job)
             (size,) = _LENGTH.unpack(await _receive(process.stdio, _LENGTH.size))
             return await _receive(process.stdio, size)
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             if await process.wait() == -signal.SIGPROF:
                 raise OverLimit(f"{self._limits.processor_s:g} s of processor time") from None
             raise _unavailable("has ended") from None

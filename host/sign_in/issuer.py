@@ -128,7 +128,7 @@ async def _read_keys(http: httpx.AsyncClient, settings: SignInSettings) -> _Keys
     document = await read_document(http, url)
     try:
         published = jwt.PyJWKSet(_with_algorithms(document["keys"])).keys
-    except (jwt.PyJWTError, AttributeError, KeyError, TypeError, ValueError):
+    except jwt.PyJWTError, AttributeError, KeyError, TypeError, ValueError:
         published = []
     # With a published symmetric key, anybody could sign.
     usable = [key for key in published if key.key_type != "oct" and key.public_key_use != "enc"]

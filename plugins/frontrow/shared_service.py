@@ -2,7 +2,7 @@
 
 import uuid
 from collections.abc import Awaitable, Callable
-from typing import Final
+from typing import Any, Final
 
 from host.api import HostError, Postgres, ServiceUnavailable, first_line
 from plugins.frontrow.core.checkout import MAY_GET_MONEY
@@ -71,7 +71,8 @@ class SharedFrontRow(FrontRow):
         lines = (await lines_of(self._postgres(), [booking_id])).get(booking_id, [])
         *details, is_rehearsal = row
         places = tuple(line.description for line in lines)
-        return Booking(*(*details, places, is_rehearsal))
+        values: list[Any] = [*details, places, is_rehearsal]
+        return Booking(*values)
 
     async def _read(self, reader: str, limit: int, condition: str) -> list[Event]:
         rows = await self._postgres().fetch_all(_UNREAD.format(condition), [reader, limit])
@@ -86,7 +87,7 @@ class SharedFrontRow(FrontRow):
         checkout = self._checkout()
         try:
             order = await checkout.store.find(str(uuid.UUID(order_id)))
-        except (ValueError, NoOrder):
+        except ValueError, NoOrder:
             return False
         try:
             payment = await checkout.provider.find(order.id)

@@ -76,7 +76,7 @@ def read_summary(folder: Path) -> Summary:
     """The summary, which is empty if the file is missing or damaged."""
     try:
         return Summary.model_validate_json((folder / _FILE_NAME).read_bytes())
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return Summary()
 
 

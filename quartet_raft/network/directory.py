@@ -226,7 +226,7 @@ def open_founder(folder: Path, origin: str) -> Founder:
             token, promised, accepted = document["founder"]
             proposal = accepted and Proposal(tuple(accepted[0]), accepted[1], _founders(accepted[2]))
             return Founder(token, tuple(promised), proposal)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         pass
     except (OSError, ValueError, LookupError, TypeError) as error:
         raise StorageDamaged(f"{path} cannot be read: {error} — delete this file") from None

@@ -159,7 +159,7 @@ class Members:
     async def _make(self, change: Configuration) -> None:
         try:
             await self._runner.change_members(change.voters, change.learners, CHANGE_TIMEOUT_S)
-        except (NotTaken, OutcomeUnknown):
+        except NotTaken, OutcomeUnknown:
             return  # another leader, or this one a little later, sees that it is still to be done
 
     # --- What an operator asks for

@@ -124,7 +124,7 @@ class Server:
                 await _ClientConnection(runner, stream, self._host.transport).serve(frames, payloads)
         except* (WireError, Malformed) as errors:
             self._complain(str(errors.exceptions[0]))
-        except* (trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError):
+        except* trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError:
             pass
 
     async def _greeted(

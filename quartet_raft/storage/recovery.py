@@ -84,7 +84,7 @@ def read_mark(path: Path) -> int:
     """The last frame that is known to have been fsynced; 0 when that is not known (any more)."""
     try:
         sequence, crc = _MARK.unpack(path.read_bytes())
-    except (OSError, struct.error):
+    except OSError, struct.error:
         return 0
     return int(sequence) if crc == crc32(sequence.to_bytes(8, "little")) else 0
 
@@ -100,7 +100,7 @@ def read_applied(path: Path) -> tuple[int, int]:
     try:
         data = path.read_bytes()
         index, term = _PLACE.unpack_from(data)
-    except (OSError, struct.error):
+    except OSError, struct.error:
         return 0, 0
     return (index, term) if data == encode_applied(index, term) else (0, 0)
 

@@ -80,7 +80,7 @@ def read_report(report: str, errors: str) -> tuple[list[str], str]:
     """What pip-audit's JSON says; without one it broke off, and nothing is known."""
     try:
         dependencies: list[dict[str, Any]] = json.loads(report)["dependencies"]
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         last = errors.strip().splitlines()[-1:] or ["it said nothing"]
         return [], f"pip-audit broke off: {last[0][:300]}"
     return [

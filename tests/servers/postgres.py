@@ -182,7 +182,7 @@ def _status(pid: int) -> tuple[str, int]:
     """The letter of a process's state, and its parent. A process that is gone counts as a zombie ("Z")."""
     try:
         state, parent, *_ = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return "Z", 0
     return state, int(parent)
 

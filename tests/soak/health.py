@@ -95,5 +95,5 @@ def slope_mib_per_min(samples: list[Sample]) -> float:
 def _resident_mib(pid: int) -> float | None:
     try:
         return int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * resource.getpagesize() / 2**20
-    except (OSError, IndexError):
+    except OSError, IndexError:
         return None

@@ -117,7 +117,7 @@ class House(Site):
         try:
             text = (self.folder / "data/postgres/pgdata/postmaster.pid").read_text()
             return int(text.split()[0])
-        except (OSError, IndexError, ValueError):
+        except OSError, IndexError, ValueError:
             return None
 
     def conninfo(self) -> str:

@@ -76,7 +76,7 @@ class Job(BaseModel):
         """Refuse a zone that this machine does not know."""
         try:
             ZoneInfo(name)
-        except (OSError, ValueError, KeyError):
+        except OSError, ValueError, KeyError:
             raise ValueError(f"there is no time zone {name!r} on this machine") from None
         return name
 

@@ -122,7 +122,7 @@ class Scheduler:
                     action.method, action.url, headers=headers, content=action.body.encode(), follow_redirects=False
                 ) as answer:
                     return ("done" if answer.is_success else "failed"), f"status {answer.status_code}"
-        except (trio.TooSlowError, httpx.TimeoutException):
+        except trio.TooSlowError, httpx.TimeoutException:
             return "failed", f"no answer within {self.config.action_timeout:g} s"
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             return "failed", str(error) or type(error).__name__

@@ -34,7 +34,7 @@ def redact_body(body: bytes, content_type: str, names: Collection[str]) -> bytes
         try:
             document = json.loads(body)
             redacted = _redact_json(document, names)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             # Not JSON after all, or nested beyond reason: what cannot be read cannot be redacted, so it is not kept.
             return REDACTED.encode()
         return body if redacted == document else json.dumps(redacted, ensure_ascii=False).encode()

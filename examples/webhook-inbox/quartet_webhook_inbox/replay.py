@@ -65,7 +65,7 @@ async def replay(http: httpx.AsyncClient, call: Call, target: str, timeout_s: fl
                     if len(answer) >= ANSWER_BYTES_MAX:
                         break
                 status = response.status_code
-    except (trio.TooSlowError, httpx.TimeoutException):
+    except trio.TooSlowError, httpx.TimeoutException:
         raise HttpProblem(504, f"the target did not answer within {timeout_s:g} s") from None
     except (httpx.HTTPError, httpx.InvalidURL) as error:
         raise HttpProblem(502, f"the target did not answer: {error or type(error).__name__}") from None

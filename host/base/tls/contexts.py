@@ -90,7 +90,7 @@ def _client(logs_failures: bool) -> ssl.SSLContext:
 def _noting_failure(server: str | None) -> Iterator[None]:
     try:
         yield
-    except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
+    except ssl.SSLWantReadError, ssl.SSLWantWriteError:
         raise
     except ssl.SSLError as error:
         _FAILED_CALLS.note(server or "unknown", error)

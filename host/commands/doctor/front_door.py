@@ -35,7 +35,7 @@ def is_url(url: str) -> bool:
     try:
         parsed = httpx.URL(url)
         parsed.host.encode("idna")
-    except (httpx.InvalidURL, ValueError):
+    except httpx.InvalidURL, ValueError:
         return False
     # httpx escapes what cannot be in a name.
     return (
@@ -70,7 +70,7 @@ async def _ask(settings: Settings, url: str) -> Answers | None:
         # Without headers of its own, which would show the token each time.
         async with open_client(base_url=url) if url else open_host_client(settings, headers={}) as client:
             return Answers(*[await _status(client, own) for own in headers])
-    except (httpx.HTTPError, httpx.InvalidURL, OSError, trio.TooSlowError):
+    except httpx.HTTPError, httpx.InvalidURL, OSError, trio.TooSlowError:
         return None
 
 

@@ -7,7 +7,7 @@ import os
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, TypeVar
+from typing import TYPE_CHECKING, Final
 
 import trio
 
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from host.services.postgres.examination import Examination as PostgresExamination
     from host.services.redis.examination import Examination as RedisExamination
 
-T = TypeVar("T")
 
 # For all checks of one server.
 ANSWER_TIMEOUT_S: Final = 20.0
@@ -165,7 +164,7 @@ def _examined_redis(url: ServiceUrl) -> "RedisExamination | Finding":
     return _examined("Redis", partial(examine, url.reveal()))
 
 
-def _examined(subject: str, examine: Callable[[], Awaitable[T]]) -> T | Finding:
+def _examined[T](subject: str, examine: Callable[[], Awaitable[T]]) -> T | Finding:
     """The result of the examination, or the failure that says why there is none."""
 
     async def in_time() -> T:

@@ -10,7 +10,7 @@ The connection used last is lent first (LIFO), so that those not needed grow old
 
 from collections import OrderedDict
 from dataclasses import dataclass
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 import httpx
 import outcome
@@ -56,17 +56,13 @@ class Pooled(Protocol):
         """Close at once, without telling the pool."""
 
 
-C = TypeVar("C", bound=Pooled)
-C_co = TypeVar("C_co", bound=Pooled, covariant=True)
-
-
-class ConnectionFactory(Protocol[C_co]):
+class ConnectionFactory[C: Pooled](Protocol):
     """Makes a connection that is not yet open; must not block."""
 
-    def __call__(self, origin: Origin) -> C_co: ...
+    def __call__(self, origin: Origin) -> C: ...
 
 
-class _OriginState(Generic[C]):
+class _OriginState[C: Pooled]:
     __slots__ = ("idle", "slots", "waiters")
 
     def __init__(self) -> None:
@@ -75,7 +71,7 @@ class _OriginState(Generic[C]):
         self.waiters: OrderedDict[trio.lowlevel.Task, int] = OrderedDict()  # with the numbers of their arrivals
 
 
-class Pool(Generic[C]):
+class Pool[C: Pooled]:
     """Lends connections. Every method but `acquire` runs without a checkpoint."""
 
     def __init__(self, limits: PoolLimits, make: ConnectionFactory[C]) -> None:

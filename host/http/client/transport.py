@@ -209,7 +209,7 @@ class TrioTransport(httpx.AsyncBaseTransport):
             await self._open(connection, timer)
         try:
             await connection.exchange(encoded, timer)
-        except (httpx.NetworkError, httpx.RemoteProtocolError):
+        except httpx.NetworkError, httpx.RemoteProtocolError:
             if not connection.died_idle(encoded):
                 raise
             self._retried_total += 1

@@ -216,5 +216,5 @@ def _is_current(request: Request, file: _File) -> bool:
         return False
     try:
         return file.mtime_ns // 10**9 <= parsedate_to_datetime(since).timestamp()
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return False

@@ -189,6 +189,6 @@ def _run(program: Path, argument: str) -> str:
             stdin=subprocess.DEVNULL,
             check=False,
         )
-    except (OSError, subprocess.TimeoutExpired):
+    except OSError, subprocess.TimeoutExpired:
         return ""
     return done.stdout if done.returncode == 0 else ""

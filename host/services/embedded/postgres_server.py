@@ -165,7 +165,7 @@ class PostgresServer:
                     await self._make_database()
                 elif error.code != _STARTING_UP:
                     raise HostError(f"postgres refuses the login of {USER}: {error}") from error
-            except (OSError, trio.BrokenResourceError, trio.TooSlowError):
+            except OSError, trio.BrokenResourceError, trio.TooSlowError:
                 if child.exit_status is not None:
                     raise HostError(f"postgres ended at its start: {self.directories.log_tail()}") from None
             await trio.sleep(_POLL_S)

@@ -123,5 +123,5 @@ class RedisServer:
                 with trio.fail_after(_PING_TIMEOUT_S):
                     await wire.redis_ping(self.socket)
                 return
-            except (OSError, trio.BrokenResourceError, trio.TooSlowError, wire.Refused):
+            except OSError, trio.BrokenResourceError, trio.TooSlowError, wire.Refused:
                 await trio.sleep(_POLL_S)

@@ -34,7 +34,7 @@ from host.services.postgres.transactions import Transaction
 _IDLE = pq.TransactionStatus.IDLE
 
 
-class TrioConnection(Session, Generic[Row]):
+class TrioConnection(Session, Generic[Row]):  # noqa: UP046 - Row is psycopg's own variable, with its default
     """A connection. Tasks that share it take turns.
 
     Use `async with aclosing(connection.notifies())`: an abandoned generator keeps the connection locked.
@@ -237,9 +237,7 @@ class TrioConnection(Session, Generic[Row]):
         """A transaction block, or a savepoint inside one. See `Transaction` for cancellation behaviour."""
         return Transaction(self, savepoint_name, force_rollback)
 
-    async def notifies(
-        self, *, timeout: float | None = None, stop_after: int | None = None
-    ) -> AsyncGenerator[Notify]:
+    async def notifies(self, *, timeout: float | None = None, stop_after: int | None = None) -> AsyncGenerator[Notify]:
         """Yield notifications for `timeout` seconds (0: only pending ones) or until `stop_after` arrive."""
         self.admit(LISTEN)
         deadline = inf if timeout is None else trio.current_time() + timeout

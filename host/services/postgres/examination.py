@@ -212,12 +212,12 @@ async def _examine_session_url(url: str, main: Examination) -> Obstacle | None:
 
 @asynccontextmanager
 async def _connected(url: str) -> AsyncIterator[TrioConnection[Any]]:
-    parameters = parse_url(url, "Quartet") | {"application_name": "quartet examination"}
+    parameters: dict[str, Any] = parse_url(url, "Quartet") | {"application_name": "quartet examination"}
     try:
         connection: TrioConnection[Any] = await TrioConnection.connect(
             autocommit=True, prepare_threshold=None, **parameters
         )
-    except (psycopg.ProgrammingError, UnicodeError):
+    except psycopg.ProgrammingError, UnicodeError:
         raise HostError("the Postgres URL is malformed") from None
     # A cancelled examination closes its connection at once.
     connection.settle_timeout_s = 0.0
@@ -231,5 +231,5 @@ async def _ask(connection: TrioConnection[Any], query: str, params: Sequence[Any
     """The first row; None if the role may not see it, or the server does not know it."""
     try:
         return await (await connection.execute(query, params)).fetchone()
-    except (psycopg.ProgrammingError, psycopg.NotSupportedError):
+    except psycopg.ProgrammingError, psycopg.NotSupportedError:
         return None

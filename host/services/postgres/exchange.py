@@ -16,7 +16,7 @@ import contextlib
 from collections.abc import Awaitable, Callable
 from functools import partial
 from time import perf_counter
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import psycopg
 import trio
@@ -28,8 +28,6 @@ from host.services.postgres.cancelling import send_cancel_request
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.replication import ReplicationNotices, UnconfirmedCommit
 from host.services.postgres.sockets import SocketWaiter
-
-T = TypeVar("T")
 
 PGresult = pq.abc.PGresult
 
@@ -151,7 +149,7 @@ class Exchange:
         except trio.TooSlowError:
             raise psycopg.errors.CancellationTimeout(f"the cancel request was not taken in {timeout} s") from None
 
-    async def receive(self, step: Callable[[list[T]], Awaitable[None]]) -> list[T]:
+    async def receive[T](self, step: Callable[[list[T]], Awaitable[None]]) -> list[T]:
         """Run `step`, which waits for an answer and appends it to the list; see the module for cancellations.
 
         `step` must go on where it was when it is called again.
@@ -282,7 +280,7 @@ class Exchange:
             return
         self.abandon()
 
-    async def finish(self, action: Callable[[], Awaitable[T]]) -> T:
+    async def finish[T](self, action: Callable[[], Awaitable[T]]) -> T:
         """Do what cleans up within `settle_timeout_s`, under a shield; when time is up the connection is closed.
 
         Raises:
@@ -315,7 +313,7 @@ class Exchange:
             pgconn.consume_input()
         self._was_quick = perf_counter() < quick_until_s
 
-    async def _settle(
+    async def _settle[T](
         self, step: Callable[[list[T]], Awaitable[None]], found: list[T], interruption: BaseException | None
     ) -> None:
         """End a statement that was interrupted, or is overdue (None). Returns if it was completed all the same.
@@ -343,7 +341,7 @@ class Exchange:
             raise self._no_answer(self.settle_timeout_s, "settle_timeout_s")
         raise interruption or no_answer()
 
-    async def _cancel_and_run(self, step: Callable[[list[T]], Awaitable[None]], found: list[T]) -> None:
+    async def _cancel_and_run[T](self, step: Callable[[list[T]], Awaitable[None]], found: list[T]) -> None:
         patience_s = CANCEL_PATIENCE_S
         while True:
             # Undeliverable, it is tried again: the statement may also end by itself.

@@ -161,7 +161,7 @@ def block_s(verb: Verb, args: Sequence[Any]) -> float | None:
             seconds = float(_upper(args[-1]))
         else:
             return None
-    except (ValueError, IndexError):
+    except ValueError, IndexError:
         return 0.0
     return seconds if seconds > 0 else float("inf")
 

@@ -44,7 +44,7 @@ class Attempt:
         try:
             return_to = urlsafe_b64decode(address + "==").decode()
             attempt = cls(verifier, _own_address(return_to))
-        except (HttpProblem, ValueError):
+        except HttpProblem, ValueError:
             return None
         return attempt if attempt.state == state else None
 

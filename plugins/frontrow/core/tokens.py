@@ -83,7 +83,7 @@ def decode(token: str, secret: bytes) -> Hold:
     token = token.removeprefix(_AREA_MARK)
     try:
         raw = base64.b64decode(token + "=" * (-len(token) % 4), altchars=b"-_", validate=True)
-    except (ValueError, binascii.Error):
+    except ValueError, binascii.Error:
         raise BadToken("the token is not base64url") from None
     payload, signature = raw[:-_SIGNATURE_BYTES], raw[-_SIGNATURE_BYTES:]
     if not hmac.compare_digest(signature, _sign(payload, secret, _AREA_DOMAIN if is_area else _DOMAIN)):

@@ -108,7 +108,7 @@ class Desk:
             kept_back = (await self._hold_service.status(sale.selection)).blocked
             if kept_back:
                 await self._operators.lend(kept_back)
-        except (HttpProblem, ServiceError, ValueError):
+        except HttpProblem, ServiceError, ValueError:
             with suppress(ServiceError):
                 await self._hold_service.release(hold)
             raise

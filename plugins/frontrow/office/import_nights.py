@@ -107,7 +107,7 @@ class Nights:
         try:
             written = datetime.fromisoformat(date)
             return written.astimezone(self._starts_at.tzinfo).replace(tzinfo=None) if written.tzinfo else written
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             return None
 
     def _fits(self, date: str) -> bool:

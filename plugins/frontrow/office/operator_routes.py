@@ -140,7 +140,7 @@ class OperatorRoutes:
         try:
             order_id = str(uuid.UUID(request.params["order_id"]))
             order, _ = await self._operators.refund(order_id, wanted.reason, wanted.by(request))
-        except (ValueError, NoOrder):
+        except ValueError, NoOrder:
             raise HttpProblem(404, "there is no such order") from None
         if order.state not in ("refunding", "refunded"):
             text = f"the order is {order.state}, and only a confirmed order can be refunded; cancel an unpaid one"

@@ -59,7 +59,7 @@ def from_pretix(text: str, name: str) -> tuple[dict[str, Any], list[Remark]] | N
     try:
         # The hook lets other threads run.
         document = json.loads(text, object_hook=lambda members: members) if is_json(text) else {}
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     if "zones" not in document:
         return None

@@ -120,7 +120,7 @@ def _unpacked(data: bytes) -> Sheet:
         whole = unpacker.decompress(base64.urlsafe_b64decode(data[len(_PACKED) :]), _TEXT_BYTES_MAX + 1)
         first_line, _, rest = whole.partition(b"\n")
         hidden_rows = [int(number) for number in first_line.split(maxsplit=ROWS_MAX)]
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         raise UnreadableTable(Remark(_DAMAGED)) from None
     if not unpacker.eof:
         raise UnreadableTable(Remark(_DAMAGED))

@@ -228,7 +228,8 @@ def _purchase(rows: Sequence[Any]) -> Purchase:
 def refund_of(row: Sequence[Any]) -> Refund:
     """A refund from `COLUMNS`."""
     values = dict(zip(_NAMES, row, strict=True))
-    return Refund(**values | {"items": items_from_json(values["items"])})
+    values["items"] = items_from_json(values["items"])
+    return Refund(**values)
 
 
 def new_id() -> str:

@@ -274,7 +274,7 @@ class BookingRoutes:
     async def _sold_of(self, hold: Hold) -> list[int]:
         try:
             return await self._hold_service.sold_among(hold)
-        except (HttpProblem, ServiceError):
+        except HttpProblem, ServiceError:
             return []
 
 

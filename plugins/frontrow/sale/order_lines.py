@@ -147,7 +147,8 @@ async def _by_order(rows: Iterable[Any]) -> dict[str, list[Line]]:
 def _adding_up(rows: list[Any]) -> list[Line]:
     """An order's own price counts: it may be free, or from the second in which a price was corrected."""
     total = rows[0][1]
-    lines = [Line(*(*row[3:-1], (row[2],) if row[2] else (), row[-1])) for row in rows]
+    values: list[list[Any]] = [[*row[3:-1], (row[2],) if row[2] else (), row[-1]] for row in rows]
+    lines = [Line(*each) for each in values]
     lines.sort(key=lambda line: (line.seat_id, line.nth))
     prices = shares(total, [line.price for line in lines])
     return [

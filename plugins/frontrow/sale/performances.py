@@ -146,7 +146,7 @@ def zone_of(name: str) -> ZoneInfo:
     """A time zone by its IANA name; UTC when this machine knows none of that name."""
     try:
         return ZoneInfo(name)
-    except (OSError, ValueError, KeyError):
+    except OSError, ValueError, KeyError:
         return ZoneInfo("UTC")
 
 

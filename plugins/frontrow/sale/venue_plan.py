@@ -144,7 +144,7 @@ class VenuePlan(_Strict):
             text = json_data if isinstance(json_data, str) else json_data.decode()
             # Threads can switch at each call of a Python function.
             document = json.loads(text, object_hook=lambda members: members)
-        except (ValueError, RecursionError):
+        except ValueError, RecursionError:
             # Pydantic reports the fault as a `ValidationError`.
             return super().model_validate_json(json_data, **options)
         return cls.model_validate(document, **options)

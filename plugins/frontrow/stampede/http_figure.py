@@ -14,7 +14,7 @@ def read_http_figure(path: Path = RESULTS) -> dict[str, Any] | None:
     """The time in `ms`, with its `day` and `machine`. None if the file is missing, is damaged or lacks the figure."""
     try:
         return _figure_in(json.loads(path.read_bytes()))
-    except (OSError, ValueError, KeyError, TypeError):
+    except OSError, ValueError, KeyError, TypeError:
         return None
 
 

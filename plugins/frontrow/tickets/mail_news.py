@@ -127,10 +127,10 @@ def _when_and_where(told: Mapping[str, Any], changed: set[str], language: Langua
         for name in ("starts_at", "doors_at", "ends_at")
     )
     parts = (
-        "name" in changed and told["name"],
+        told["name"] if "name" in changed else "",
         date_and_time(start, language) if start else texts["mail_no_date"],
-        doors and texts["mail_doors"].format(time=time_of_day(doors, language)),
-        end and texts["mail_end"].format(time=time_of_day(end, language)),
+        texts["mail_doors"].format(time=time_of_day(doors, language)) if doors else "",
+        texts["mail_end"].format(time=time_of_day(end, language)) if end else "",
         told["place"],
         *told["address"].splitlines(),
     )

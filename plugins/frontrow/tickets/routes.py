@@ -113,7 +113,7 @@ async def find_order(orders: Orders, text: str) -> Order:
     try:
         order_id = str(uuid.UUID(text))
         return await orders.free_bookings.find(order_id) or await orders.checkout.store.find(order_id)
-    except (ValueError, NoOrder):
+    except ValueError, NoOrder:
         raise HttpProblem(404, "there is no such order") from None
 
 

@@ -83,7 +83,7 @@ def installed_font(letter: str) -> str | None:
     command = ["fc-list", "--format=%{file}\n", f":charset={ord(letter):x}:outline=true:color=false:index=0"]
     try:
         listed = subprocess.run(command, capture_output=True, text=True, timeout=LOOKUP_TIMEOUT_S, check=True).stdout
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return None
     files = [file for file in listed.splitlines() if file.lower().endswith((".ttf", ".otf", ".ttc"))]
     return min(files, key=lambda file: ("Regular" not in file, "Sans" not in file, len(file), file), default=None)

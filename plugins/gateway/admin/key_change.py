@@ -1,7 +1,7 @@
 """A change of a key or a team, as a JSON merge patch (RFC 7396) that can also say what its sender has seen."""
 
 from collections.abc import Mapping
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field, create_model, field_validator
 
@@ -12,7 +12,6 @@ from plugins.gateway.core.truth_values import refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.manager import KeyLimits
 
-_Limits = TypeVar("_Limits", bound=LimitedSettings)
 _SHOWN: Final = "The values that the sender has seen. If a changed member has another value by now, the answer is 409."
 
 
@@ -22,7 +21,7 @@ def _change_model(kind: str, limits: type[LimitedSettings], listed: tuple[str, .
     }
     config = ConfigDict(extra="forbid", frozen=True)
     validators: dict[str, Any] = {"numbers": field_validator(*NUMBER_LIMITS, mode="before")(refuse_truth_value)}
-    values = create_model(f"{kind}Values", __config__=config, __validators__=validators, **members)
+    values: Any = create_model(f"{kind}Values", __config__=config, __validators__=validators, **members)
     change = create_model(
         f"{kind}Change",
         __base__=values,
@@ -37,7 +36,7 @@ TeamChange: Final = _change_model("Team", TeamSettings, OF_A_TEAM)
 WholeTeam: Final = with_listed_members(TeamSettings, OF_A_TEAM)
 
 
-def changed(limits: _Limits, change: BaseModel) -> _Limits:
+def changed[Limits: LimitedSettings](limits: Limits, change: BaseModel) -> Limits:
     """The limits after a `KeyChange` or a `TeamChange`. Raises `EditConflict`."""
     model = type(limits)
     mine = change.model_dump(exclude_unset=True)

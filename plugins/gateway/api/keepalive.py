@@ -80,7 +80,7 @@ async def _send_comment(exchange: Exchange, scope: trio.CancelScope, sent: trio.
                 exchange.has_begun = exchange.has_early_head = call.has_head = True
                 await begin_stream(exchange.send, early_headers(call.route, exchange.cache, exchange.bypass_reason))
             await exchange.send({"type": "http.response.body", "body": exchange.fitted(COMMENT), "more_body": True})
-    except (ClientDisconnected, OSError):
+    except ClientDisconnected, OSError:
         # The request's own task notices that too.
         pass
     except Exception:

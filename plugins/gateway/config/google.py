@@ -81,7 +81,7 @@ def _is_private_key(text: str) -> bool:
     try:
         # The full check would stall a reload. Google's library makes it before it signs.
         load_pem_private_key(text.encode(), None, unsafe_skip_rsa_key_validation=True)
-    except (ValueError, TypeError, UnsupportedAlgorithm):
+    except ValueError, TypeError, UnsupportedAlgorithm:
         return False
     return True
 

@@ -56,7 +56,8 @@ class ToolCalls:
             if not name:
                 return None, arguments
             call.index, call.name, self.count = self.count, name, self.count + 1
-            delta = self.nameless.pop(call) | {"id": call.id or call_id_of(self._answer_id, call.index), "type": kind}
+            delta = self.nameless.pop(call)
+            delta |= {"id": call.id or call_id_of(self._answer_id, call.index), "type": kind}
             delta[kind]["name"] = name
         return delta | {"index": call.index}, arguments
 

@@ -47,7 +47,7 @@ def may_change_chat(messages: list[Any], accepted: Accepted) -> bool:
         return False
     try:
         return not all(names.isdisjoint(holder.keys()) for message in messages for holder in _holders(message))
-    except (AttributeError, TypeError):
+    except AttributeError, TypeError:
         return True
 
 

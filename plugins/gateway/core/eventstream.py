@@ -130,7 +130,7 @@ def _headers_of(block: bytes) -> dict[str, str]:
                 at += size
             else:
                 at += _FIXED_BYTES[kind]
-    except (IndexError, KeyError, UnicodeDecodeError, struct.error):
+    except IndexError, KeyError, UnicodeDecodeError, struct.error:
         raise Malformed("the headers of a message are invalid") from None
     if at != len(block):
         raise Malformed("the headers of a message are invalid")

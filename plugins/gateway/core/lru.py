@@ -2,20 +2,17 @@
 
 from collections import OrderedDict
 from dataclasses import dataclass
-from typing import Generic, TypeVar
-
-V = TypeVar("V")
 
 
 @dataclass(slots=True)
-class _Slot(Generic[V]):
+class _Slot[V]:
     value: V
     size_bytes: int
     stored_ms: int
     expires_ms: int
 
 
-class LruCache(Generic[V]):
+class LruCache[V]:
     """Keys are bytes, times integers of one clock in milliseconds. What is larger than an eighth of the whole is not
     taken: one answer must not drive out all others.
     """

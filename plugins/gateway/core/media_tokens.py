@@ -74,7 +74,7 @@ def sound_tokens(head: bytes, size: int) -> int:
 def _decoded(encoded: str) -> bytes:
     try:
         return base64.b64decode(encoded + "==")
-    except (binascii.Error, ValueError):
+    except binascii.Error, ValueError:
         return b""
 
 
@@ -87,7 +87,7 @@ def _pixels(data: bytes) -> int | None:
     try:
         with Image.open(BytesIO(data), formats=("PNG", "JPEG", "GIF", "WEBP")) as picture:
             return picture.width * picture.height
-    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError, Image.DecompressionBombWarning):
+    except OSError, ValueError, SyntaxError, Image.DecompressionBombError, Image.DecompressionBombWarning:
         return None
 
 

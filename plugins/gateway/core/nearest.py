@@ -3,7 +3,6 @@
 import math
 from collections import OrderedDict
 from collections.abc import Sequence
-from operator import mul
 from typing import Final
 
 GROUP_ENTRIES_MAX: Final = 256
@@ -43,7 +42,7 @@ class NearestIndex:
         if unit is None or not members:
             return None
         self._groups.move_to_end(group)
-        scores = ((sum(map(mul, unit, other)), key) for key, other in members.items() if len(other) == len(unit))
+        scores = ((math.sumprod(unit, other), key) for key, other in members.items() if len(other) == len(unit))
         cosine, key = max(scores, default=(-1.0, b""))
         return (key, cosine) if key else None
 
@@ -60,7 +59,7 @@ class NearestIndex:
 
 
 def _unit(vector: Sequence[float]) -> tuple[float, ...] | None:
-    norm = math.sqrt(sum(map(mul, vector, vector)))
+    norm = math.sqrt(math.sumprod(vector, vector))
     if not norm or not math.isfinite(norm):
         return None
     return tuple(number / norm for number in vector)

@@ -260,6 +260,6 @@ def parse_retry_after(headers: Sequence[tuple[bytes, bytes]], now_unix_s: float)
                 seconds = float(text)
             else:
                 seconds = parsedate_to_datetime(text).timestamp() - now_unix_s
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return seconds if seconds is not None and 0 <= seconds <= RETRY_AFTER_S_MAX else None

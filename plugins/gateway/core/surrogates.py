@@ -13,7 +13,7 @@ def with_whole_characters(data: bytes, halves: dict[str, str]) -> bytes:
     """An event's JSON. A first half waits in `halves` for the next piece of the same text."""
     try:
         return json.dumps(_joined(json.loads(data), "", halves)).encode() if _HALF.search(data) else data
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         # The reader says what is wrong with it.
         return data
 

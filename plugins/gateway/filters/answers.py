@@ -170,7 +170,7 @@ def _flow_of(place: Place) -> tuple[str, str]:
 def _parsed(content: bytes) -> dict[str, Any]:
     try:
         return {**from_json(content)}
-    except (ValueError, TypeError):
+    except ValueError, TypeError:
         raise ApiError(502, "upstream_malformed", "The provider sent an answer that no filter can read.") from None
 
 

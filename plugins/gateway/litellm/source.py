@@ -182,7 +182,7 @@ class Source:
             fault = _without_quotation(error)
             line = text.count("\n", 0, fault.offset) + 1
             raise HostError(f"{path}:{line}: {fault}") from None
-        except (ValueError, KeyError, TypeError, RecursionError):
+        except ValueError, KeyError, TypeError, RecursionError:
             raise HostError(f"{path}: a value does not fit its tag, or is nested too deeply") from None
 
     def _parse(self, text: str, file_name: str) -> Table:

@@ -151,7 +151,7 @@ def _read_file(folder: Path, kind: str) -> Loaded:
         return _FILE.validate_json(path.read_bytes())
     except FileNotFoundError:
         return Loaded()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         command = "quartet gateway prices update" + (" --file" if kind == "own" else "")
         raise PriceListError(f"{path.name} in the data folder is damaged. Run `{command}`.") from None
 

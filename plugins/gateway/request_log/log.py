@@ -224,7 +224,7 @@ class RequestLog:
         self._of_strangers.clear()
         try:
             await insert_rows(self._postgres, map(Noted.row, taken))
-        except (ServiceUnavailable, trio.Cancelled):
+        except ServiceUnavailable, trio.Cancelled:
             # Nothing was written: these come first again.
             self._noted.extendleft(reversed(taken))
             self._bodies_bytes += sum(noted.size_bytes for noted in taken)

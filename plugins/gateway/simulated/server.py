@@ -150,11 +150,11 @@ class SimulatedProvider:
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 try:
                     await self._serve(connection)
-                except (Cut, trio.Cancelled):
+                except Cut, trio.Cancelled:
                     # A reset, as from a process that was killed.
                     connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
                     raise
-        except (OSError, Cut, httptools.HttpParserError):
+        except OSError, Cut, httptools.HttpParserError:
             pass
         finally:
             self.tally.open_connections -= 1
@@ -233,7 +233,7 @@ class SimulatedProvider:
             headers = [(b"x-amzn-errortype", b"ValidationException")] if self.dialect == "bedrock" else None
             await answer.whole(to_json(refused.document), refused.status, headers)
             return
-        except (TypeError, ValueError, LookupError, AttributeError):
+        except TypeError, ValueError, LookupError, AttributeError:
             # What a schema refuses elsewhere.
             await self._refuse(answer, 400, ("invalid_request_error", None, "the request is not one of this API"))
             return

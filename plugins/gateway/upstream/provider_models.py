@@ -75,7 +75,7 @@ class ProviderModels:
                 if not (query := _next_page(document)):
                     break
                 url = url.copy_merge_params(query)
-        except (Malformed, httpx.HTTPError):
+        except Malformed, httpx.HTTPError:
             # Its models can be asked for all the same.
             return
         self.found[provider.name] = tuple(dict.fromkeys(names))

@@ -32,7 +32,7 @@ async def read_failure(provider: Provider, reply: Reply) -> Failure:
     reply.timer.total_at = min(reply.timer.total_at, trio.current_time() + ERROR_READ_S)
     try:
         content = await read_body(reply, ERROR_BYTES_MAX)
-    except (Malformed, httpx.HTTPError):
+    except Malformed, httpx.HTTPError:
         content = b""
     content = without_list(content)
     status = reply.status

@@ -89,7 +89,7 @@ class WebSocketHandler:
                         await socket.close(CLOSE_BASE + goodbye.reason)
                     # Not every engine closes by itself what takes nothing.
                     scope.deadline = trio.current_time() + BYE_S
-            except (OSError, ClientDisconnected, WebSocketClosed):
+            except OSError, ClientDisconnected, WebSocketClosed:
                 # The client left while something was being sent to it, or before it said who it is.
                 pass
 

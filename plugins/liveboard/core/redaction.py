@@ -192,7 +192,7 @@ def _subject_of(attach: p.Attach) -> Hashable | None:
     try:
         fields = json.loads(attach.value)
         return attach.key, str(fields["person"]), str(fields["id"])
-    except (ValueError, KeyError, TypeError, RecursionError):
+    except ValueError, KeyError, TypeError, RecursionError:
         return None
 
 

@@ -302,7 +302,7 @@ class Subscriber:
                     self._note_sent(frame)
                     # A socket that takes everything would have the whole board made into frames at once.
                     await self.fanout.slices.take(self.visitor)
-            except (OSError, ClientDisconnected):
+            except OSError, ClientDisconnected:
                 # The client left; its session reads that, too.
                 self.end()
         self._writer = None

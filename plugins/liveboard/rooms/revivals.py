@@ -107,7 +107,7 @@ async def _try(
         try:
             if isinstance(await room.committer.save_whole(stamp), Refused):
                 raise HttpProblem(413, "the board is full (operations_max, board_bytes_max or sites_max)")
-        except (_Outdated, HttpProblem):
+        except _Outdated, HttpProblem:
             rooms.storage.refund(room.row, visitor, size)
             raise
     return Revival(log.rev, purged, dropped, unshared, withheld)

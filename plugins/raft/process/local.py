@@ -139,7 +139,7 @@ class LocalGroup:
             with urllib.request.urlopen(f"{self.urls[number]}/status", timeout=2, context=self._trust) as answer:
                 document: dict[str, Any] = json.load(answer)
                 return document
-        except (urllib.error.URLError, OSError, KeyError, ValueError):
+        except urllib.error.URLError, OSError, KeyError, ValueError:
             return None
 
     def leader(self, within_s: float = ELECTION_TIMEOUT_S) -> int:

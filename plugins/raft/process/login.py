@@ -81,7 +81,7 @@ class Login:
             key = self._keys[bytes.fromhex(name.decode())]
             if int(expiry_s) <= now_s and self._extended_until_s.get(token, 0) <= now_s:
                 return False
-        except (KeyError, ValueError):
+        except KeyError, ValueError:
             return False
         # Without a secret, a stranger can sign a token with a guessed password. Such tokens count as guesses.
         if not self._secret:

@@ -115,7 +115,7 @@ async def _try_read(runner: NodeRunner) -> str:
     """Why a linearizable read fails, or "". It shows that a majority answers and that the node has caught up."""
     try:
         await runner.read(b"", READY_TIMEOUT_S)
-    except (NotTaken, OutcomeUnknown, NodeStopped):
+    except NotTaken, OutcomeUnknown, NodeStopped:
         return "this node is behind, or no majority answers" if runner.node.leader else "no leader is known"
     return ""
 

@@ -86,5 +86,5 @@ async def run_expiry(runner: NodeRunner, machine: Store) -> None:
             command = encode_changes(Changes(now_ms=wall_clock_ms()))
             try:
                 await kv_client.write_command(runner, command, None, COMMAND_TIMEOUT_S)
-            except (NotTaken, OutcomeUnknown):
+            except NotTaken, OutcomeUnknown:
                 break

@@ -95,7 +95,7 @@ def _drawn(letter: str, seed: int, rule: str, node_version: int) -> Plan:
 def _bytes_of(text: str) -> bytes:
     try:
         data = base64.b64decode(text.encode("ascii") + b"=" * (-len(text) % 4), altchars=b"-_", validate=True)
-    except (binascii.Error, UnicodeEncodeError):
+    except binascii.Error, UnicodeEncodeError:
         raise LinkError("the link holds characters that no link has, or is cut short") from None
     if len(data) < 4 or zlib.crc32(data[:-4]).to_bytes(4, "little") != data[-4:]:
         raise LinkError("the link is damaged: its checksum does not match")

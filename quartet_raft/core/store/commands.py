@@ -100,7 +100,7 @@ def decode_command(data: bytes) -> tuple[Command, int] | None:
     try:
         _, ticket = _TICKET.unpack_from(data)
         command, end = _decode(data, _TICKET.size, 0)
-    except (struct.error, LookupError, ValueError):
+    except struct.error, LookupError, ValueError:
         return None
     return (command, ticket) if end == len(data) and type(command) is not Compare else None
 

@@ -56,7 +56,7 @@ class Records(Sequence[Record]):
         return (Records if isinstance(place, slice) else record_of)(self.keys[place], self.stamped[place])
 
     def __iter__(self) -> Iterator[Record]:
-        return map(record_of, self.keys, self.stamped)
+        return map(record_of, self.keys, self.stamped, strict=False)
 
     def __eq__(self, other: object) -> bool:
         return tuple(self) == other

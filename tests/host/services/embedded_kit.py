@@ -82,7 +82,7 @@ def is_running(pid: int) -> bool:
     """Whether that process runs; a zombie does not, once its other threads have ended."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         if Path("/proc/self/stat").exists():
             return False
     else:

@@ -140,7 +140,7 @@ async def _receive(stream: trio.SocketStream) -> bytes:
     """The next bytes, empty at the end however it came."""
     try:
         return bytes(await stream.receive_some(CHUNK_BYTES))
-    except (trio.BrokenResourceError, trio.ClosedResourceError):
+    except trio.BrokenResourceError, trio.ClosedResourceError:
         return b""
 
 
@@ -148,6 +148,6 @@ async def _send(stream: trio.SocketStream, data: bytes) -> bool:
     """Send; False when the other side is gone."""
     try:
         await stream.send_all(data)
-    except (trio.BrokenResourceError, trio.ClosedResourceError):
+    except trio.BrokenResourceError, trio.ClosedResourceError:
         return False
     return True

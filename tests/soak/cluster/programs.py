@@ -117,6 +117,6 @@ def _parent_of(pid: int) -> int | None:
     """None for a process that has ended."""
     try:
         state, parent, *_ = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return None
     return None if state == "Z" else int(parent)

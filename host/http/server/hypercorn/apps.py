@@ -94,7 +94,7 @@ class Apps:
         guarded_send = self._guarded(send, inbox, is_http2=scope["http_version"] == "2")
         try:
             await app(scope, inbox.receive, guarded_send)
-        except* (AnswerAborted, ClientDisconnected):
+        except* AnswerAborted, ClientDisconnected:
             await connection.reset(send)
         except* Exception:
             log.exception("an error left the app", path=redact_path(scope["path"]))

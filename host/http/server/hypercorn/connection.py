@@ -116,7 +116,7 @@ class Connection:
         self.server_state.connections.add(self)
         try:
             await self._serve()
-        except* (OSError, trio.BrokenResourceError, trio.ClosedResourceError):
+        except* OSError, trio.BrokenResourceError, trio.ClosedResourceError:
             pass  # The peer left in the middle of something.
         except* Exception:
             self.server_state.counts.crashed += 1
@@ -209,7 +209,7 @@ class Connection:
         while True:
             try:
                 data = await self._stream.receive_some(RECEIVE_BYTES_MAX)
-            except (trio.BrokenResourceError, trio.ClosedResourceError):
+            except trio.BrokenResourceError, trio.ClosedResourceError:
                 self.is_broken = True
                 return
             if not data:
@@ -247,7 +247,7 @@ class Connection:
                 await self._stream.send_eof()
                 while await self._stream.receive_some(RECEIVE_BYTES_MAX):
                     pass
-            except (trio.BrokenResourceError, trio.ClosedResourceError, trio.BusyResourceError):
+            except trio.BrokenResourceError, trio.ClosedResourceError, trio.BusyResourceError:
                 pass
 
     async def _watch_idle(self) -> None:
@@ -281,7 +281,7 @@ class Connection:
                     for start in range(0, len(view), SEND_PART_BYTES):
                         await self._stream.send_all(view[start : start + SEND_PART_BYTES])
                         self._sent_bytes += len(view[start : start + SEND_PART_BYTES])
-                except (trio.BrokenResourceError, trio.ClosedResourceError):
+                except trio.BrokenResourceError, trio.ClosedResourceError:
                     self._break()
             self._sending = None
 

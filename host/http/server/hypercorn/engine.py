@@ -165,6 +165,6 @@ async def _refuse(stream: AnyStream) -> None:
             if isinstance(stream, trio.SocketStream):
                 await stream.send_all(FULL_ANSWER)
                 await stream.send_eof()
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             pass
     await trio.aclose_forcefully(stream)

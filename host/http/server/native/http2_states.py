@@ -2,7 +2,6 @@
 
 from collections import OrderedDict
 from enum import Enum, auto
-from typing import Generic, TypeVar
 
 from host.http.server.limits import KIB
 
@@ -14,8 +13,6 @@ CLOSED_STREAMS_MAX = 256
 # One WINDOW_UPDATE gives back at least so much. The connection has the same step, so that one stream can go on while
 # all others have used their windows up.
 _WINDOW_STEP_BYTES = STREAM_WINDOW_BYTES // 4
-
-Stream = TypeVar("Stream")
 
 
 class State(Enum):
@@ -30,7 +27,7 @@ class State(Enum):
     RESET_BY_US = auto()
 
 
-class StreamTable(Generic[Stream]):
+class StreamTable[Stream]:
     """The streams of one connection. `open` has the open and half-closed ones, which count for the limit (§5.1.2)."""
 
     def __init__(self) -> None:

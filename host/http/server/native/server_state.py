@@ -95,7 +95,7 @@ async def run_guarded(app: ASGIApp, scope: Scope, receive: Receive, send: Send) 
     try:
         await app(scope, receive, send)
         return True
-    except* (AnswerAborted, ClientDisconnected):
+    except* AnswerAborted, ClientDisconnected:
         pass
     except* Exception:
         log.exception("an error left the app", path=redact_path(scope["path"]))

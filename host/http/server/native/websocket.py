@@ -201,7 +201,7 @@ class WebSocket:
             if extension == "permessage-deflate" and self._deflate is None:
                 try:
                     agreed, self._deflate = _DEFLATE.process_request_params(params, [])
-                except (InvalidHeader, NegotiationError):
+                except InvalidHeader, NegotiationError:
                     continue
                 answer = build_extension([(ExtensionName(extension), agreed)])
                 yield b"sec-websocket-extensions", answer.encode("ascii")

@@ -77,7 +77,7 @@ class KeyFinder:
         """The keys of a command, in its order. A malformed command may get none: every node refuses it."""
         try:
             return [as_bytes(key) for key in self._find(name, words)]
-        except (ValueError, IndexError):
+        except ValueError, IndexError:
             return []
 
     def _find(self, name: str, words: Sequence[Any]) -> Sequence[Any]:

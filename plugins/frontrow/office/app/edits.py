@@ -46,7 +46,7 @@ class Stored:
         plain = text.replace("\r\n", "\n").strip()
         try:
             return self.read(plain)
-        except (ValueError, ArithmeticError):
+        except ValueError, ArithmeticError:
             return plain
 
 

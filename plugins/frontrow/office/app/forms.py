@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
 from decimal import Decimal
-from typing import Final, TypeVar
+from typing import Final
 from zoneinfo import ZoneInfo
 
 from babel.numbers import list_currencies
@@ -25,8 +25,6 @@ YEARS: Final = range(1971, 3000)
 _DIGITS_MAX: Final = 12
 _CURRENCY: Final = re.compile(r"[A-Z]{3}")
 _PER_CENT: Final = re.compile(r"[0-9]{1,2}(\.[0-9]{1,3})?")
-
-Choice = TypeVar("Choice", bound=str)
 
 
 class Form:
@@ -73,7 +71,7 @@ class Form:
             self.refuse(name, message)
         return found
 
-    def choice(self, name: str, choices: Sequence[Choice]) -> Choice:
+    def choice[Choice: str](self, name: str, choices: Sequence[Choice]) -> Choice:
         """One of the choices; the first when it is none of them."""
         found = self.values.get(name, "")
         if found not in choices:
@@ -127,7 +125,7 @@ class Form:
         found = self.text(name, is_required=True)
         try:
             return ZoneInfo(found)
-        except (OSError, ValueError, KeyError):
+        except OSError, ValueError, KeyError:
             self.refuse(name, say("Choose a time zone, such as Europe/Paris."))
             return ZoneInfo("UTC")
 
@@ -173,7 +171,7 @@ class Form:
             local = datetime.fromisoformat(found)
             if local.tzinfo is not None or local.year not in YEARS:
                 raise ValueError(found)
-        except (ValueError, OverflowError):
+        except ValueError, OverflowError:
             self.refuse(name, say("A date and a time, such as 2027-01-15 20:00."))
             return None
         return local

@@ -173,7 +173,7 @@ class StripeProvider:
         form = await self._form(order_id, amount, currency, method)
         try:
             session = await self._api.post(SESSIONS, f"session-{order_id}-{attempt + 1}", form)
-        except (Refused, ProviderError):
+        except Refused, ProviderError:
             await self._postgres.execute(_KEEP_SESSION, [order_id, "", attempt + 1, None])
             raise
         if await self._postgres.execute(_KEEP_SESSION, [order_id, session["id"], attempt + 1, session.get("livemode")]):

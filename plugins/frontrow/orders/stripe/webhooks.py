@@ -86,7 +86,7 @@ class StripeWebhooks:
             dispute = dispute_of(about) if kind.startswith("charge.dispute.") else None
             is_test = event.get("livemode") is False or about.get("livemode") is False
             is_refund = kind.startswith(("refund.", "charge.refund"))
-        except (ValueError, KeyError, TypeError, AttributeError):
+        except ValueError, KeyError, TypeError, AttributeError:
             raise HttpProblem(400, "this is no event of Stripe") from None
         if is_test and self._is_live:
             # Stripe repeats an event for days. The live key cannot reach its payment.
@@ -123,7 +123,7 @@ class StripeWebhooks:
             if await self._is_past_rehearsal(order_id):
                 return False
             payment = await self._checkout.provider.find(order_id)
-        except (ValueError, KeyError, TypeError, AttributeError, Refused, OutcomeUnknown):
+        except ValueError, KeyError, TypeError, AttributeError, Refused, OutcomeUnknown:
             return False
         if payment is None or payment.id != payment_id or not payment.has_money or is_demo(order_id):
             return False

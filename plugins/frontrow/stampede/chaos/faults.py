@@ -140,7 +140,7 @@ def _parent_by_ps(pid: int) -> int:
     command = ["/bin/ps", "-o", "ppid=", "-p", str(pid)]
     try:
         return int(subprocess.run(command, capture_output=True, timeout=PS_TIMEOUT_S, check=True).stdout)
-    except (OSError, subprocess.SubprocessError, ValueError):
+    except OSError, subprocess.SubprocessError, ValueError:
         return 0
 
 

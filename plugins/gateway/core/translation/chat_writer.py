@@ -54,7 +54,7 @@ def input_of(arguments: str) -> str:
     """The free text in the arguments of a call, which its tool had to take as JSON."""
     try:
         return str(from_json(arguments)[CUSTOM_INPUT])
-    except (ValueError, LookupError, TypeError):
+    except ValueError, LookupError, TypeError:
         return arguments
 
 

@@ -40,7 +40,7 @@ def unpack(signature: str) -> OwnPart:
         written = b64decode(signature.removeprefix(MARK), validate=True)
         [(maker, document)] = from_json(written).items()
         is_known = bool(document) and _is_of(maker, document) and not _names_file(document)
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         is_known = False
     if not is_known:
         raise _damaged()

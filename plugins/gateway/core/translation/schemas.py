@@ -83,7 +83,7 @@ def _resolved(node: Schema, root: Schema) -> Schema:
     """The target of a reference. Any other node, and a reference that leads nowhere, stands for itself."""
     try:
         return reduce(getitem, node["$ref"][:1000].split("/")[1:], root)
-    except (LookupError, TypeError):
+    except LookupError, TypeError:
         return node
 
 

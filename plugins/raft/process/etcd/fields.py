@@ -101,7 +101,7 @@ def binary(value: Any) -> bytes:
         # Python's strict mode lets padding follow a whole group.
         if len(text) % 4 == 0 and not text.endswith("==="):
             return a2b_base64(text, strict_mode=True)
-    except (ValueError, AttributeError):
+    except ValueError, AttributeError:
         pass
     raise ValueError("base64 with the standard alphabet and padding")
 

@@ -64,7 +64,8 @@ class Locks:
     async def campaign(self, asked: Asked) -> Fields:
         """Wait to be elected."""
         fields = _CAMPAIGN.read(asked.document)
-        own = await self._contend(**{"value": b""} | fields)
+        fields.setdefault("value", b"")
+        own = await self._contend(**fields)
         leader = {"name": fields.get("name"), "key": own.key, "rev": own.create_revision, "lease": own.lease}
         return self._member.answer(leader=leader)
 

@@ -2,17 +2,15 @@
 
 from collections import OrderedDict
 from collections.abc import Callable, Generator
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 import trio
 
 TURN_S: Final = 0.001
 """All searches together work for so long between two looks at the node's sockets, and finish the step that began."""
 
-Found = TypeVar("Found")
 
-
-class Search(Generic[Found]):
+class Search[Found]:
     """A generator that yields after each short step. `found` is its result, and None until `on_end` is called."""
 
     def __init__(self, steps: Generator[None, None, Found], on_end: Callable[[], None]) -> None:

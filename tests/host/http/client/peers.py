@@ -60,7 +60,7 @@ async def serving(handler: Handler, tls: ssl.SSLContext | None = None) -> AsyncI
         plain = getattr(stream, "transport_stream", stream)
         try:
             await handler(listening, number)
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
+        except trio.BrokenResourceError, trio.ClosedResourceError:
             pass  # the client may hang up whenever it likes
         finally:
             with trio.CancelScope(shield=True, deadline=trio.current_time() + 1):

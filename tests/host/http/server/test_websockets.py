@@ -182,9 +182,12 @@ async def test_all_tasks_that_wait_for_a_full_socket_go_on_when_it_ends(engine_n
                 await trio.lowlevel.checkpoint()
 
     with trio.fail_after(20):
-        async with trio.open_nursery() as nursery, serving(app, SOON_CLOSED, engine_name=engine_name) as server:
-            async with connected(server):
-                await is_full.wait()
+        async with (
+            trio.open_nursery() as nursery,
+            serving(app, SOON_CLOSED, engine_name=engine_name) as server,
+            connected(server),
+        ):
+            await is_full.wait()
 
 
 class Flood:

@@ -151,7 +151,7 @@ def _compare(tally, law, expected, found):
     for question in itertools.chain(expected, found):
         one = str(expected.get(question))
         other = str(found.get(question))
-        same_chars = len(commonprefix([one, other]))
+        same_chars = len(commonprefix([one, other]))  # noqa: RUF071
         around = slice(max(same_chars - _CONTEXT_CHARS, 0), same_chars + _CONTEXT_CHARS)
         short_expected[question] = one[around]
         short_found[question] = other[around]

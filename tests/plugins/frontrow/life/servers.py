@@ -140,7 +140,7 @@ class Servers:
             raise RuntimeError(f"The host has ended:\n{self.log.read_text()[-3000:]}")
         try:
             host = httpx.get(f"{self.url}/-/plugins.json", trust_env=False, verify=False).json()["host"]
-        except (httpx.HTTPError, ValueError, KeyError):
+        except httpx.HTTPError, ValueError, KeyError:
             return []
         up = {plugin["name"] for plugin in host["plugins"] if plugin["state"] in ("ready", "degraded")}
         # A refund that keeps failing marks FrontRow as degraded, and it still serves.

@@ -284,7 +284,7 @@ def test_fuzzed_upstreams_end_as_answers_or_as_their_own_fault(
         stream = b"".join(frame(json.dumps(body).encode()) for body in bodies)
     try:
         frames, _ = read(dialect, endpoint, [stream])
-    except (Malformed, UpstreamError):
+    except Malformed, UpstreamError:
         return
     assert all(data.endswith(b"\n\n") for data in frames)
 
@@ -296,7 +296,7 @@ def test_fuzzed_whole_answers_likewise(dialect: str, endpoint: str, body: Any) -
     assert codec is not None
     try:
         json.loads(read_whole(codec, json.dumps(body).encode(), SEED).body)
-    except (Malformed, UpstreamError):
+    except Malformed, UpstreamError:
         return
 
 

@@ -90,7 +90,7 @@ def _body_of(request: Json) -> Json | None:
         return request["parsed_body"]
     try:
         return json.loads(request["body"])
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return None
 
 

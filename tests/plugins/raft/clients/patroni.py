@@ -137,7 +137,7 @@ class Patroni:
             with psycopg.connect(address, autocommit=True) as connection:
                 cursor = connection.execute(statement.encode())
                 return cursor.fetchall() if cursor.description else []
-        except (psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction):
+        except psycopg.OperationalError, psycopg.errors.ReadOnlySqlTransaction:
             return None
 
     def is_writable(self, name: str) -> bool:
