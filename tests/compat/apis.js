@@ -1,12 +1,12 @@
 // Finds the globals, members, options and events of a script that a browser lacks.
 // TypeScript says what each name refers to, so `list.at` is Array's method and `point.at` is the script's own.
 
-import { SyntaxKind } from "typescript/unstable/ast";
-import { TypeFlags } from "typescript/unstable/sync";
+import { SyntaxKind } from "typescript/ast";
+import { TypeFlags } from "typescript/sync";
 import { selectorFeatures } from "./styles.js";
 import { entryOf, gapsOf, lacking, lineAt, partsOf } from "./support.js";
 
-/** @typedef {import("typescript/unstable/sync").Checker} Checker */
+/** @typedef {import("typescript/sync").Checker} Checker */
 
 const LIBRARY = /\/lib\.[\w.]+\.d\.ts$/;
 const SCOPES = ["javascript.builtins", "api", "javascript.builtins.Intl"];

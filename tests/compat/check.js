@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { extname, join, relative, resolve } from "node:path";
-import { API } from "typescript/unstable/sync";
+import { API } from "typescript/sync";
 import { apiGaps } from "./apis.js";
 import { GUARDED, OPTIONAL } from "./exceptions.js";
 import { markupGaps } from "./markup.js";
@@ -22,7 +22,7 @@ function findings(root) {
   const typescript = new API({ cwd: root });
   try {
     const settings = join(root, "tests/compat/tsconfig.json");
-    const project = typescript.updateSnapshot({ openProjects: [settings] }).getProject(settings);
+    const project = typescript.createSnapshot({ openProjects: [settings] }).getConfiguredProject(settings);
     return pageFiles(root).flatMap((file) => {
       const path = relative(root, file);
       return gapsIn(file, project).map((gap) => ({ ...gap, path }));
@@ -40,7 +40,7 @@ function pageFiles(root) {
   });
 }
 
-/** @param {string} file @param {import("typescript/unstable/sync").Project} project */
+/** @param {string} file @param {import("typescript/sync").Project} project */
 function gapsIn(file, project) {
   const source = readFileSync(file, "utf8");
   if (extname(file) === ".css") return styleGaps(source);

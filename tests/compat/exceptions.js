@@ -46,6 +46,7 @@ export const OPTIONAL = {
   "css.properties.text-decoration.dotted": LOOKS,
   "css.properties.text-size-adjust": OTHER_DEVICE,
   "css.properties.text-wrap": LOOKS,
+  "css.selectors.-moz-meter-bar": "The other browsers have rules of their own.",
   "css.selectors.-webkit-meter-bar": "Firefox has a rule of its own.",
   "css.selectors.-webkit-meter-optimum-value": "Firefox has a rule of its own.",
   "css.selectors.selection": LOOKS,

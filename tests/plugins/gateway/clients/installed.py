@@ -9,8 +9,8 @@ import asyncio
 import json
 import shutil
 import subprocess
+import sys
 import tempfile
-import venv
 from pathlib import Path
 from typing import Final
 
@@ -19,6 +19,8 @@ from tests.not_run import COULD_NOT_RUN
 FOLDER: Final = Path(__file__).parents[4] / ".cache" / "clients"
 NODE: Final = FOLDER / "node"
 PYTHON: Final = {"llm": "llm==0.36", "aider": "aider-chat==0.86.2", "crewai": "crewai==1.15.44"}
+OLDER_PYTHONS: Final = {"aider": "3.12", "crewai": "3.13"}
+"""The newest Python of each program that does not support ours."""
 NPM: Final = {
     "@openai/codex": "0.177.4",
     "@anthropic-ai/claude-code": "2.1.358",
@@ -90,7 +92,11 @@ def _build_on_sdks() -> None:
 
 def _environment(name: str, *requirements: str) -> Path:
     """Install packages into an environment of their own, and return its Python."""
-    venv.create(FOLDER / name, with_pip=True)
+    # The tests import this module for its paths, and need no installer.
+    from tests.dependencies import toolchains
+
+    base = toolchains.installed("python", OLDER_PYTHONS[name]) / "python" if name in OLDER_PYTHONS else sys.executable
+    subprocess.run([base, "-m", "venv", "--clear", FOLDER / name], check=True)
     python = FOLDER / name / "bin" / "python"
     subprocess.run([python, "-m", "pip", "install", "-q", "--disable-pip-version-check", *requirements], check=True)
     return python

@@ -1,4 +1,4 @@
-"""`make run` works in a download on the newest supported Python. The test uses the package indexes."""
+"""`make run` works in a download with the newest Python and with an old one. The test uses the package indexes."""
 
 import os
 import platform
@@ -16,6 +16,7 @@ from tests.install.kit import assert_four_proofs_pass
 from tests.install.machine import PATIENCE_S, ready_address
 
 NEWEST = re.search(r"^PYTHONS := .* (\S+)$", (CHECKOUT / "Makefile").read_text(), re.MULTILINE)[1]
+DOWNLOADED = (CHECKOUT / ".python-version").read_text().strip()
 # With an older C library, pip compiles orjson for Python 3.15.
 ORJSON_GLIBC_MIN = Version("2.39")
 
@@ -27,11 +28,13 @@ def toolchain(package, version):
 
 @pytest.mark.long
 @pytest.mark.timeout(1200)
-def test_make_run_serves_the_four_proofs_on_the_newest_python(built, tmp_path):
+@pytest.mark.parametrize(("found", "used"), [(NEWEST, NEWEST), ("3.11", DOWNLOADED)])
+def test_make_run_serves_the_four_proofs(built, tmp_path, found, used):
     download, log = shutil.copytree(built.source, tmp_path / "quartet"), tmp_path / "log"
-    path = [toolchain("python", NEWEST), os.environ["PATH"]]
+    path = [toolchain("python", found), os.environ["PATH"]]
     libc, version = platform.libc_ver()
-    if libc == "glibc" and Version(version) < ORJSON_GLIBC_MIN and not shutil.which("cargo"):
+    compiles_orjson = used == NEWEST and libc == "glibc" and Version(version) < ORJSON_GLIBC_MIN
+    if compiles_orjson and not shutil.which("cargo"):
         path.append(toolchain("rust", "1"))
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("MAKE", "PYTHON"))}
     environment |= {"PATH": os.pathsep.join(path), "QUARTET__SERVER__PORT": "0"}
@@ -45,6 +48,6 @@ def test_make_run_serves_the_four_proofs_on_the_newest_python(built, tmp_path):
         finally:
             make.terminate()
             print(log.read_text())
-    assert f"version = {NEWEST}." in (download / ".venv" / "pyvenv.cfg").read_text()
+    assert f"version = {used}." in (download / ".venv" / "pyvenv.cfg").read_text()
     assert not re.search("Traceback|DeprecationWarning", log.read_text())
     shutil.rmtree(download)
