@@ -24,7 +24,11 @@ _MEDIA: Final = {
 }
 _COUNT_IN_FORM: Final = re.compile(rb'; name="?n"?\r\n(?:[^\r]{1,200}\r\n){0,4}\r\n(\d{1,9})')
 _STATE_AT_PROVIDER: Final = frozenset(
-    {"conversation", "thread", "container", "mcp_servers", "web_search_options", "plugins"}
+    {
+        *("conversation", "thread", "container", "mcp_servers", "web_search_options", "plugins"),
+        # The pictures of an edit in JSON: addresses, files, or those of an earlier edit.
+        *("images", "previous_request_id"),
+    }
 )
 _CLIENT_TOOLS: Final = ("function", "custom", "namespace", "local_shell", "apply_patch", "bash", "text_editor")
 """Types of tools that the client runs. With any other, the provider adds to the prompt by itself."""
@@ -65,7 +69,7 @@ def has_unseen_input(body: Mapping[str, Any], media: Media | None = None) -> boo
     """Whether the provider reads more than the request shows: its state, a file elsewhere, or its tools' finds."""
     if not _STATE_AT_PROVIDER.isdisjoint(body) and any(body.get(name) is not None for name in _STATE_AT_PROVIDER):
         return True
-    if isinstance(body.get("prompt"), dict):
+    if isinstance(body.get("prompt"), dict) or ("resumption" in body and nested(body, "resumption", "token")):
         return True
     for tool in all_tools(body):
         kind = str(tool.get("type") or "function")

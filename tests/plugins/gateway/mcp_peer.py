@@ -11,6 +11,7 @@ import anyio
 from mcp import MCPError
 from mcp.server import MCPServer
 from mcp.server.mcpserver import Context
+from mcp.server.mcpserver.exceptions import ToolError
 
 server = MCPServer("peer")
 
@@ -32,6 +33,8 @@ async def count(to: int, context: Context) -> str:  # type: ignore[type-arg]
 @server.tool()
 def variable(name: str) -> str:
     """A variable of the environment."""
+    if not name.isidentifier():
+        raise ToolError(f"{name} is not the name of a variable")
     return os.environ.get(name, "")
 
 

@@ -143,8 +143,8 @@ async def test_errors_quote_no_secret_and_an_unreachable_server_delays_nobody(tm
     near["env"]["TOKEN"] = "the-operators-token"
     servers = {"near": near, "broken": {"command": ["false"], "timeout": "1h"}}
     async with open_house(tmp_path, tool_servers=servers) as house, connected(house) as client:
-        # The server's validation error quotes the value.
-        failed = await client.call_tool("near_add", {"a": "the-operators-token", "b": 1})
+        # The server's error quotes the value.
+        failed = await client.call_tool("near_variable", {"name": "the-operators-token"})
         assert failed.is_error
         assert "<redacted>" in text_of(failed)
         assert len(await names_of(client)) == 4

@@ -48,10 +48,10 @@ MEANINGS = {
     "unfinished": """content_filter refusal pause_turn guardrail_intervened content_filtered incomplete
         incomplete:content_filter incomplete:max_messages incomplete:steered SAFETY RECITATION LANGUAGE BLOCKLIST
         PROHIBITED_CONTENT SPII IMAGE_SAFETY IMAGE_PROHIBITED_CONTENT IMAGE_RECITATION ESCALATION MODEL_ARMOR
-        CONTINUATION""",
+        CONTINUATION incomplete:reasoning_deadline_exceeded""",
     "broken": """error failed cancelled malformed_model_output malformed_tool_use OTHER IMAGE_OTHER NO_IMAGE
         MALFORMED_FUNCTION_CALL UNEXPECTED_TOOL_CALL TOO_MANY_TOOL_CALLS MISSING_THOUGHT_SIGNATURE MALFORMED_RESPONSE
-        PUP_LIMITED_DISABLED abort insufficient_system_resource a_reason_of_tomorrow""",
+        PUP_LIMITED_DISABLED abort insufficient_system_resource schema_enforcement_failed a_reason_of_tomorrow""",
     "none yet": "queued in_progress FINISH_REASON_UNSPECIFIED",
 }
 """Only "whole" may look whole, and only "whole" and "limit" may be cached."""

@@ -16,6 +16,7 @@ from openai import types as openai
 from openai.types import audio, chat, images_response, realtime, responses
 
 from plugins.gateway.batch.routes import NewBatch
+from plugins.gateway.core.estimate import has_unseen_input
 from plugins.gateway.core.usage import usage_of_anthropic, usage_of_converse, usage_of_gemini, usage_of_openai
 from tests.plugins.gateway.sdk_types.shapes import choices, inside, is_object, members, values
 
@@ -58,9 +59,10 @@ FIELDS = {
     "chooses the price": "model service_tier speed inference_geo serviceTier",
     "is reserved as input": """messages input prompt instructions system suffix tools functions prediction file image
         mask markup response_format text output_config keywords known_speaker_names known_speaker_references
-        systemInstruction responseJsonSchema responseSchema previous_response_id""",
+        systemInstruction responseJsonSchema responseSchema previous_response_id encrypted_edit_state""",
     "bounds the reserved output": "max_tokens max_completion_tokens max_output_tokens n best_of maxOutputTokens",
-    "reserves the whole window": "conversation thread container mcp_servers web_search_options",
+    "reserves the whole window": """conversation thread container mcp_servers web_search_options images
+        previous_request_id resumption""",
     "reserves a second pass": "context_management",
     "makes the bill an estimate": "svg",
     "is refused to a key with a budget": "fallbacks",
@@ -74,7 +76,7 @@ FIELDS = {
         timestamp_granularities frequencyPenalty presencePenalty responseLogprobs responseMimeType stopSequences
         toolConfig topK topP safetySettings""",
     "concerns delivery or records": """stream stream_options stream_format background background_options store
-        storage_routing metadata user safety_identifier access_programs betas diagnostics""",
+        storage_routing metadata user safety_identifier access_programs betas diagnostics server_timeout_minutes""",
     "chooses who pays the provider; the key is billed in any case": "billing_policy user_profile_id workspace_id",
     "is not part of a translated request to Gemini": """audioTimestamp audioTranscriptionConfig automaticContinuation
         automaticFunctionCalling cacheControl cachedContent continuationToken enableEnhancedCivicAnswers
@@ -84,7 +86,8 @@ FIELDS = {
 TOOLS = {
     "costs only tokens that the usage reports": """function custom namespace local_shell apply_patch bash text_editor
         computer computer_use_preview computer_toolset browser_toolset memory wait mcp mcp_toolset web_fetch tool_search
-        tool_search_tool_bm25 tool_search_tool_regex programmatic_tool_calling clear_tool_uses clear_thinking""",
+        tool_search_tool_bm25 tool_search_tool_regex programmatic_tool_calling clear_tool_uses clear_thinking
+        clock video_read""",
     "has a fee that is billed": "web_search web_search_preview file_search",
     "is billed from `iterations`": "advisor compact",
     "makes the bill an estimate": "code_interpreter image_generation shell",
@@ -142,6 +145,16 @@ def test_an_unknown_count_is_found_at_any_depth(api: str) -> None:
     name = next(iter(least))
     new = {"a": 1, "b": 0.5, "c": {name: 1}, "d": [{"e": 1}]}
     assert read(least | new).unknown == ("a", "b", f"c.{name}", "d.e")
+
+
+@pytest.mark.parametrize("name", FIELDS["reserves the whole window"].split())
+def test_a_field_that_names_input_elsewhere_reserves_the_whole_window(name: str) -> None:
+    assert has_unseen_input({name: {"token": "x"}})
+    assert not has_unseen_input({name: None})
+
+
+def test_a_turn_that_only_may_be_resumed_reserves_its_own_length() -> None:
+    assert not has_unseen_input({"resumption": {"type": "enabled"}})
 
 
 def test_each_field_and_tool_of_a_request_is_listed() -> None:

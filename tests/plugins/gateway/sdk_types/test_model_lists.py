@@ -11,7 +11,6 @@ from google.genai import types as google
 from groq.types import ModelListResponse as GroqList
 from mistralai.client import models as mistral
 from openai.types import Model
-from together.types import ModelListResponse as TogetherList
 
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.sdk_types.shapes import members, sample
@@ -20,7 +19,8 @@ PAGES: dict[str, Any] = {
     "/openai/models": {"object": "list", "data": [sample(Model, "one")]},
     "/groq/models": sample(GroqList, "one"),
     "/mistral/models": {"data": [sample(mistral.BaseModelCard, "one")]},
-    "/together/models": sample(TogetherList, "one"),
+    # A bare list, as version 2 of its SDK described it. Version 3 no longer has this route.
+    "/together/models": [{"id": "one", "object": "model", "created": 1, "type": "chat"}],
     "/anthropic/models?limit=1000": {"data": [sample(ModelInfo, "one")], "has_more": True, "last_id": "one"},
     "/anthropic/models?limit=1000&after_id=one": {
         "data": [sample(ModelInfo, "two")],
