@@ -7,11 +7,13 @@ ratio holds still while the figures move. The median drops the rounds in which t
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from copy import deepcopy
 from statistics import median
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 ROUNDS_KEY: Final = "rounds_of"
 """The key of a benchmark's output that has the figure of every round, by path."""
 _DIGITS: Final = 5
+
+Contestant = TypeVar("Contestant")
 
 
 class Rounds:
@@ -21,7 +23,7 @@ class Rounds:
         self._figures: dict[str, list[float]] = {}
 
     @staticmethod
-    def turns[Contestant](contestants: Iterable[Contestant], count: int) -> Iterator[Contestant]:
+    def turns(contestants: Iterable[Contestant], count: int) -> Iterator[Contestant]:
         """Each contestant once per round. The order rotates, so that nobody is always first."""
         order = list(contestants)
         for _ in range(count):

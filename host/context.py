@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal, NoReturn, cast
+from typing import TYPE_CHECKING, Any, Literal, NoReturn, TypeVar, cast
 
 import trio
 
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from host.services.postgres import Postgres
     from host.services.redis import Redis
 
+T = TypeVar("T")
 Service = Literal["postgres", "redis", "http"]
 """The name of a service that the host opens for a plugin."""
 
@@ -162,7 +163,7 @@ class PluginContext:
         return is_authorized(self.authorize, scope)
 
     @contextmanager
-    def borrow[T](self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
+    def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
         """Use [another plugin's service](docs/plugins/extending.md#services) for a block.
 
         `kind` is the class of the service, as in `with ctx.borrow("rates", Rates) as rates:`. Keep nothing beyond the
@@ -185,7 +186,7 @@ class PluginContext:
                 raise PluginError(self.name, "run", f"it borrows a {kind.__name__}, and {plugin!r} offers {found}")
             yield service
 
-    def extensions[T](self, hook: Callable[..., T]) -> Extensions[T]:
+    def extensions(self, hook: Callable[..., T]) -> Extensions[T]:
         """The `Extensions` of a hook that this plugin declares. Since plugin API 1.5.
 
         `hook` is the function that is marked with `@hookspec`.

@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 from pydantic import BaseModel
 
@@ -143,6 +143,7 @@ class PluginInfo:
             raise TypeError("redis_rights is a tuple of RedisRights; a single one needs a comma after it")
 
 
+AnyFunction = TypeVar("AnyFunction", bound=Callable[..., Any])
 Answer = str | type[BaseModel] | tuple[str, type[BaseModel]]
 
 
@@ -221,7 +222,7 @@ class Operation:
     plugin API 1.7.
     """
 
-    def __call__[AnyFunction: Callable[..., Any]](self, handler: AnyFunction) -> AnyFunction:
+    def __call__(self, handler: AnyFunction) -> AnyFunction:
         """Declare that the function or method handles this operation, and return it."""
         handler.__dict__["quartet_operations"] = (self, *self.declared_on(handler))
         return handler

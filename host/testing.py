@@ -26,7 +26,7 @@ from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import pytest
 
@@ -52,6 +52,7 @@ STOP_TIMEOUT_S = 40.0
 # Names the engine that serves the hosts of tests; without it they run on the default.
 ENGINE_VARIABLE = "QUARTET_TEST_ENGINE"
 
+T = TypeVar("T")
 Sections = Mapping[str, Mapping[str, Any]]
 
 
@@ -85,7 +86,7 @@ class RunningHost:
         return {"x-test-person": secret}
 
     @contextmanager
-    def borrow[T](self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
+    def borrow(self, plugin: str, kind: type[T] | Callable[..., T]) -> Iterator[T]:
         """Use a plugin's service for the block, as `PluginContext.borrow` does."""
         with self.application.supervisor.service_of(plugin) as service:
             assert isinstance(service, cast("type[T]", kind)), f"plugin {plugin!r} offers no {kind.__name__}"

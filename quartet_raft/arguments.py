@@ -7,13 +7,13 @@ import ssl
 from collections.abc import Mapping
 from dataclasses import fields
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeAlias
 
 from quartet_raft.core.settings import Settings
 from quartet_raft.network.directory import Address, parse_address
 from quartet_raft.network.options import SECRET_BYTES_MIN, NodeOptions
 
-type AddressLike = str | tuple[str, int]
+AddressLike: TypeAlias = str | tuple[str, int]
 BYTES: Final = (bytes, bytearray, memoryview)
 
 _log = logging.getLogger("quartet_raft")

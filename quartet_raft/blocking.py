@@ -5,13 +5,15 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from quartet_raft.arguments import AddressLike, options_of
 from quartet_raft.core.sessions import Machine
 from quartet_raft.health import Health
 from quartet_raft.replica import Replica
 from quartet_raft.thread import NodeThread
+
+T = TypeVar("T")
 
 
 class BlockingReplica:
@@ -54,7 +56,7 @@ class BlockingReplica:
         """None until the node has a group."""
         return self._replica.health
 
-    def _wait[T](self, method: Callable[..., Awaitable[T]], *arguments: object) -> T:
+    def _wait(self, method: Callable[..., Awaitable[T]], *arguments: object) -> T:
         if threading.current_thread() is self._thread:
             raise RuntimeError("a state machine cannot call its replica: the node would wait for itself")
         return self._thread.submit(partial(method, *arguments)).result()

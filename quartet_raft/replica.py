@@ -10,7 +10,7 @@ from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial, wraps
 from pathlib import Path
-from typing import Any, Final, cast
+from typing import Any, Final, TypeVar, cast
 
 import trio
 
@@ -61,8 +61,10 @@ HAND_OVER_S: Final = 1.0
 
 _log = logging.getLogger("quartet_raft")
 
+_Method = TypeVar("_Method", bound=Callable[..., Coroutine[Any, Any, Any]])
 
-def _on_its_loop[Method: Callable[..., Coroutine[Any, Any, Any]]](method: Method) -> Method:
+
+def _on_its_loop(method: _Method) -> _Method:
     """Send a call from asyncio to the node's thread."""
 
     @wraps(method)
@@ -71,7 +73,7 @@ def _on_its_loop[Method: Callable[..., Coroutine[Any, Any, Any]]](method: Method
             return await method(self, *arguments, **named)
         return await asyncio.wrap_future(self.thread.submit(partial(method, self, *arguments, **named)))
 
-    return cast("Method", call)
+    return cast("_Method", call)
 
 
 def _about_omitted_members(options: NodeOptions, members: tuple[int, ...]) -> str:

@@ -11,13 +11,15 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import Future, InvalidStateError
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, suppress
-from typing import Any
+from typing import Any, TypeVar
 
 import trio
 
 from host.api import OutcomeUnknown
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeStopped
+
+T = TypeVar("T")
 
 
 class ReplicaStopped(NotTaken, NodeStopped):
@@ -90,7 +92,7 @@ class NodeThread(threading.Thread):
         if self._failure is not None:
             raise self._failure
 
-    def submit[T](self, call: Callable[[], Awaitable[T]]) -> Future[T]:
+    def submit(self, call: Callable[[], Awaitable[T]]) -> Future[T]:
         """Start a call from another thread. Cancelling the future cancels the call."""
         if os.getpid() != self._pid:
             raise ReplicaStopped("the replica belongs to the parent process: open it after the fork")
@@ -145,13 +147,13 @@ class NodeThread(threading.Thread):
         future.add_done_callback(cancel)
         return scope
 
-    def _start_call[T](self, call: Callable[[], Awaitable[T]], future: Future[T]) -> None:
+    def _start_call(self, call: Callable[[], Awaitable[T]], future: Future[T]) -> None:
         if self._calls is not None:
             self._calls.start_soon(self._answer, call, future)
         elif future.set_running_or_notify_cancel():
             future.set_exception(self._refusal())
 
-    async def _answer[T](self, call: Callable[[], Awaitable[T]], future: Future[T]) -> None:
+    async def _answer(self, call: Callable[[], Awaitable[T]], future: Future[T]) -> None:
         # The caller can cancel its future at any moment, and the future then takes no answer.
         with self._until_done(future), suppress(InvalidStateError):
             try:

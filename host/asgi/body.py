@@ -1,7 +1,7 @@
 """Request bodies: size-limited reading and validation, with errors reported as HTTP problems."""
 
 import json
-from typing import Any, Final, overload
+from typing import Any, Final, TypeVar, overload
 
 import trio
 from pydantic import BaseModel, ValidationError
@@ -18,6 +18,8 @@ LOOP_BYTES_MAX = 100_000
 
 FAULTS_MAX = 100
 """Faults that an answer lists; it says how many there are."""
+
+Model = TypeVar("Model", bound=BaseModel)
 
 
 class ClientDisconnected(HostError):
@@ -52,9 +54,7 @@ async def read_body(receive: Receive, bytes_max: int) -> bytes:
 
 
 @overload
-async def read_json[Model: BaseModel](
-    scope: Scope, receive: Receive, model: type[Model], bytes_max: int = ...
-) -> Model: ...
+async def read_json(scope: Scope, receive: Receive, model: type[Model], bytes_max: int = ...) -> Model: ...
 @overload
 async def read_json(scope: Scope, receive: Receive, model: None = None, bytes_max: int = ...) -> Any: ...
 async def read_json(
@@ -78,7 +78,7 @@ async def parse_json_aside(body: bytes, model: type[BaseModel] | None) -> Any:
 
 
 @overload
-def parse_json[Model: BaseModel](body: bytes, model: type[Model]) -> Model: ...
+def parse_json(body: bytes, model: type[Model]) -> Model: ...
 @overload
 def parse_json(body: bytes, model: None = None) -> Any: ...
 def parse_json(body: bytes, model: type[BaseModel] | None = None) -> Any:

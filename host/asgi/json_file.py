@@ -2,6 +2,7 @@
 
 import re
 from pathlib import Path
+from typing import TypeVar
 
 import trio
 from pydantic import BaseModel
@@ -10,8 +11,10 @@ from host.asgi.body import parse_json
 from host.base.errors import HostError, HttpProblem
 from host.base.text_files import decode_text, editor_flaw, with_plain_line_ends
 
+Model = TypeVar("Model", bound=BaseModel)
 
-async def read_json_file[Model: BaseModel](path: Path, model: type[Model]) -> Model:
+
+async def read_json_file(path: Path, model: type[Model]) -> Model:
     """Read a JSON document that a person has saved, as an object of the pydantic model.
 
     Raises:

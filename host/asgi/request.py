@@ -1,7 +1,7 @@
 """A request as handlers see it: a thin, lazy view of the ASGI scope."""
 
 from collections.abc import Mapping
-from typing import Any, overload
+from typing import Any, TypeVar, overload
 
 import trio
 from pydantic import BaseModel, ValidationError
@@ -12,6 +12,8 @@ from host.asgi.parameters import QUERY_FIELDS_MAX as QUERY_FIELDS_MAX
 from host.asgi.parameters import is_cache_buster, is_incidental, query_pairs, query_values
 from host.base.asgi_types import Receive, Scope, Send
 from host.base.person import Person, person_of
+
+Model = TypeVar("Model", bound=BaseModel)
 
 
 def header(scope: Scope, name: bytes) -> bytes | None:
@@ -95,7 +97,7 @@ class Request:
             self._query = query_values(self.scope)
         return self._query
 
-    def query_as[Model: BaseModel](self, model: type[Model]) -> Model:
+    def query_as(self, model: type[Model]) -> Model:
         """The query as an object of the pydantic model. Raises `HttpProblem` 422 with all errors."""
         try:
             return model.model_validate(self._query_for(model))
@@ -122,7 +124,7 @@ class Request:
         return self._body
 
     @overload
-    async def json[Model: BaseModel](self, model: type[Model], bytes_max: int = ...) -> Model: ...
+    async def json(self, model: type[Model], bytes_max: int = ...) -> Model: ...
     @overload
     async def json(self, model: None = None, bytes_max: int = ...) -> Any: ...
     async def json(self, model: type[BaseModel] | None = None, bytes_max: int = JSON_BYTES_MAX) -> Any:

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import wraps
 from inspect import isroutine
-from typing import Any
+from typing import Any, TypeVar
 from urllib.parse import unquote
 
 from host.asgi.admin_routes import ADMIN_ROUTES
@@ -20,6 +20,7 @@ from host.base.errors import HttpProblem
 from host.descriptors import Operation
 
 Handler = Callable[[Request], Awaitable[Response | None]]
+AnyHandler = TypeVar("AnyHandler", bound=Handler)
 
 
 @dataclass(frozen=True, slots=True)
@@ -122,7 +123,7 @@ class Router:
             node = node.child(segment, template, is_last=index == len(segments) - 1)
         return node
 
-    def route[AnyHandler: Handler](self, method: str, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def route(self, method: str, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """A decorator that adds a handler of any method."""
 
         def decorate(handler: AnyHandler) -> AnyHandler:
@@ -131,27 +132,27 @@ class Router:
 
         return decorate
 
-    def get[AnyHandler: Handler](self, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def get(self, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """Add a handler of GET and HEAD."""
         return self.route("GET", template)
 
-    def post[AnyHandler: Handler](self, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def post(self, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """Add a handler of POST."""
         return self.route("POST", template)
 
-    def put[AnyHandler: Handler](self, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def put(self, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """Add a handler of PUT."""
         return self.route("PUT", template)
 
-    def patch[AnyHandler: Handler](self, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def patch(self, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """Add a handler of PATCH."""
         return self.route("PATCH", template)
 
-    def delete[AnyHandler: Handler](self, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def delete(self, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """Add a handler of DELETE."""
         return self.route("DELETE", template)
 
-    def websocket[AnyHandler: Handler](self, template: str) -> Callable[[AnyHandler], AnyHandler]:
+    def websocket(self, template: str) -> Callable[[AnyHandler], AnyHandler]:
         """Add a handler of WebSockets, which speaks ASGI's websocket messages by `receive` and `send`."""
         return self.route("WEBSOCKET", template)
 

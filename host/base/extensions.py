@@ -2,12 +2,13 @@
 
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
-from typing import Any, Final, NoReturn, Protocol
+from typing import Any, Final, Generic, NoReturn, Protocol, TypeVar
 
 import trio
 
 from host.base.errors import ServiceUnavailable
 
+T = TypeVar("T")
 _WAIT_S: Final = 60.0
 
 
@@ -21,7 +22,7 @@ def _nobody(plugin: str, hook: str) -> NoReturn:
     raise ServiceUnavailable(f"plugin {plugin!r} does not run in this process")
 
 
-class Extensions[T]:
+class Extensions(Generic[T]):
     """The implementations of one hook that a plugin [declares](docs/plugins/extending.md#declare-a-hook).
 
     The object follows starts, stops and reloads, so the declaring plugin may keep it. If that plugin runs in several

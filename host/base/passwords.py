@@ -9,11 +9,13 @@ import hmac
 import secrets
 import unicodedata
 from collections.abc import Callable
-from typing import Final
+from typing import Final, TypeVar
 
 import trio
 
 from host.base.errors import HttpProblem
+
+T = TypeVar("T")
 
 _SALT_BYTES: Final = 16
 _DIGEST_BYTES: Final = 64
@@ -63,7 +65,7 @@ class PasswordHasher:
         """
         return await self._in_thread(is_password, password, kept or secrets.token_bytes(_SALT_BYTES + _DIGEST_BYTES))
 
-    async def _in_thread[T](self, function: Callable[..., T], *arguments: object) -> T:
+    async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
         if self._threads.statistics().tasks_waiting >= self._waiting_max:
             raise HttpProblem(503, "too many passwords are being checked", headers={"Retry-After": "1"})
         return await trio.to_thread.run_sync(function, *arguments, limiter=self._threads)

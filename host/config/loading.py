@@ -11,7 +11,7 @@ import hashlib
 import json
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 
 from pydantic import BaseModel, ValidationError
 from pydantic.json_schema import models_json_schema
@@ -36,6 +36,7 @@ from host.config.sources import find_config as find_config
 from host.config.toml_text import dotted
 
 Models = Mapping[str, type[BaseModel] | None]
+AnyModel = TypeVar("AnyModel", bound=BaseModel)
 
 
 def load_settings(path: Path | None, env: Mapping[str, str], sets: Sequence[str] = ()) -> Settings:
@@ -203,7 +204,7 @@ def _host_part(section: Mapping[str, Any], keys: frozenset[str]) -> dict[str, An
     return {key: value for key, value in section.items() if key in keys}
 
 
-def _section[AnyModel: BaseModel](
+def _section(
     model: type[AnyModel],
     raw: RawConfig,
     keys: tuple[str, ...],

@@ -187,7 +187,7 @@ def _without_prefix(scope: Scope, prefix: str, suffix: bytes) -> Scope:
     return {**scope, "path": path, "raw_path": raw_path, "headers": headers, "quartet.path_prefix": prefix}
 
 
-def _cut[AnyStr: (bytes, str)](path: AnyStr, prefix: AnyStr) -> AnyStr:
+def _cut(path: AnyStr, prefix: AnyStr) -> AnyStr:
     """The path without the prefix, if it has it: all that is left of the prefix itself is a slash."""
     slash: AnyStr = path[:1]
     if path == prefix:

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, suppress
 from contextvars import copy_context
 from functools import partial
-from typing import Any, Concatenate, Final
+from typing import Any, Concatenate, Final, Generic, ParamSpec, TypeVar
 
 import anyio
 import outcome
@@ -23,8 +23,12 @@ CLEANUP_S: Final = 5.0
 """How long cancelled code may clean up before it is cancelled again and left behind."""
 _NOT_RUNNING: Final = "the AsyncioThread is not running — its `run` must be a task of the plugin"
 
+P = ParamSpec("P")
+R = TypeVar("R")
+T = TypeVar("T")
 
-class AsyncioThread[R]:
+
+class AsyncioThread(Generic[R]):
     """Runs [a library for asyncio](docs/plugins/mounted-apps.md#libraries-for-asyncio) on a loop in a thread.
 
     `open_resource` returns an async context manager, which the thread enters on that loop. Its value, such as a client,
@@ -72,7 +76,7 @@ class AsyncioThread[R]:
                 yield
                 nursery.cancel_scope.cancel("the block has ended")
 
-    async def call[**P, T](
+    async def call(
         self, function: Callable[Concatenate[R, P], Awaitable[T]], /, *args: P.args, **kwargs: P.kwargs
     ) -> T:
         """Await `function(resource, *args, **kwargs)` on the loop. Return its result, or raise its exception.
@@ -115,7 +119,7 @@ async def serve_on(thread: AsyncioThread[None], app: ASGIApp, scope: Scope, rece
     with unwrap_single_error():
         async with BlockingPortal() as portal:
 
-            async def on_trio[T](function: Callable[..., Awaitable[T]], *arguments: Any) -> T:
+            async def on_trio(function: Callable[..., Awaitable[T]], *arguments: Any) -> T:
                 return await asyncio.wrap_future(portal.start_task_soon(function, *arguments))
 
             try:
@@ -124,7 +128,7 @@ async def serve_on(thread: AsyncioThread[None], app: ASGIApp, scope: Scope, rece
                 await portal.stop(cancel_remaining=True)
 
 
-async def _run_in[T](portal: BlockingPortal, function: Callable[[], Awaitable[T]], cleanup_s: float) -> T:
+async def _run_in(portal: BlockingPortal, function: Callable[[], Awaitable[T]], cleanup_s: float) -> T:
     """Run `function` as a plain asyncio task. In the portal's own task, each await of a clean-up would be cancelled."""
     ended, context = trio.Event(), copy_context()
     on_end = _setter(ended)

@@ -17,7 +17,7 @@ import traceback
 from collections.abc import Callable
 from pkgutil import resolve_name
 from types import FunctionType
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, TypeVar
 
 import trio
 
@@ -30,6 +30,8 @@ IDLE_S: Final = 300.0
 HOST_CHECK_INTERVAL_S: Final = 0.5
 _LENGTH: Final = struct.Struct("<Q")
 _OUT_OF_MEMORY: Final = pickle.dumps(("memory", None))
+
+Result = TypeVar("Result")
 
 
 class JobLimits(NamedTuple):
@@ -83,7 +85,7 @@ class ChildProcess:
             self._has_ended = True
             await self._stop()
 
-    async def call[Result](self, function: Callable[..., Result], *arguments: Any) -> Result:
+    async def call(self, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call a module's function in the process, one call at a time. Arguments and results are pickled.
 
         A cancellation ends the process.

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, TypeVar
 
 import structlog
 import trio
@@ -16,6 +16,7 @@ from host.workers.whole_host import WholeHost
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.people")
 
+T = TypeVar("T")
 _HOOK: Final = "quartet_belongings"
 _LISTING_S: Final = 10.0
 _REMOVAL_S: Final = 20.0
@@ -165,7 +166,7 @@ class People:
         reason = "It could not be loaded, so the host cannot tell what it keeps. Repair it or disable it."
         return [Failure(plugin, reason) for plugin in sorted(self._whole.site.not_loaded)]
 
-    async def _ask_all[T](
+    async def _ask_all(
         self, plugins: Sequence[str], ask: Callable[[Belongings], Awaitable[T]], timeout_s: float
     ) -> dict[str, T | Failure]:
         """Ask the plugins at the same time, and return their answers in the order of `plugins`."""
@@ -179,7 +180,7 @@ class People:
                 nursery.start_soon(collect, plugin)
         return {plugin: answers[plugin] for plugin in plugins}
 
-    async def _ask[T](self, plugin: str, ask: Callable[[Belongings], Awaitable[T]], timeout_s: float) -> T | Failure:
+    async def _ask(self, plugin: str, ask: Callable[[Belongings], Awaitable[T]], timeout_s: float) -> T | Failure:
         extensions = self._whole.site.supervisor.extensions_of(_HOOK)
         try:
             with trio.move_on_after(timeout_s):
@@ -202,7 +203,7 @@ async def _holders(belongings: Belongings) -> list[Holder]:
     return _checked(await belongings.holders(), Holder)
 
 
-def _checked[T](answer: object, kind: type[T]) -> list[T]:
+def _checked(answer: object, kind: type[T]) -> list[T]:
     """A plugin's answer as a list. A single text is refused, because it would become a list of letters."""
     if isinstance(answer, str) or not isinstance(answer, Sequence) or not all(isinstance(it, kind) for it in answer):
         raise TypeError(f"expected a list of {kind.__name__}, found {type(answer).__name__}")

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from time import perf_counter
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import trio
 
@@ -10,9 +10,10 @@ from host.api import Postgres
 
 _TURN_S: Final = 0.002
 _ROWS_PER_TURN: Final = 2000
+_Item = TypeVar("_Item")
 
 
-async def paced[Item](items: Iterable[Item]) -> list[Item]:
+async def paced(items: Iterable[_Item]) -> list[_Item]:
     """Like `list`, for an iterator that computes each item."""
     made, pause_at = [], perf_counter() + _TURN_S
     for item in items:

@@ -3,6 +3,7 @@
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
+from typing import Generic, TypeVar
 
 import structlog
 import trio
@@ -11,10 +12,12 @@ from host.api import Extensions, ServiceUnavailable, crash_in, first_error
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.extension import Refusal
 
+T = TypeVar("T")
+
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
-class ExtensionCalls[T]:
+class ExtensionCalls(Generic[T]):
     """The calls of one hook's extensions. `kind` begins the errors' codes. `failures` counts by plugin."""
 
     def __init__(self, kind: str, extensions: Extensions[T]) -> None:

@@ -8,7 +8,7 @@ from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from collections.abc import Iterator
 from itertools import chain
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import trio
 
@@ -26,6 +26,7 @@ from plugins.raft.sim.violation import Violation
 from plugins.raft.sim.wide.days import slow_plan_of
 from plugins.raft.sim.world import World
 
+T = TypeVar("T")
 RULE_SEEDS_MAX: Final = 10_000
 """Seeds that `rules` tries for each rule before it says that none was found."""
 
@@ -111,7 +112,7 @@ def _outcome_document(outcome: Outcome) -> dict[str, Any]:
     return {**outcome._asdict(), "exercised": dict(outcome.exercised)}
 
 
-async def _each[T](steps: Iterator[T]) -> T:
+async def _each(steps: Iterator[T]) -> T:
     """Go through all steps and return the last; other tasks, and Ctrl-C, get their turn in between."""
     last = next(steps)
     while (step := next(steps, None)) is not None:

@@ -13,7 +13,7 @@ Nodes of the first release begin with another frame (`wire.Hello`) and close the
 
 import hmac
 import secrets
-from typing import Final, Literal
+from typing import Final, Literal, TypeVar
 
 import trio
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
@@ -141,6 +141,9 @@ class Refused(WireError):
         self.welcome = welcome
 
 
+Record = TypeVar("Record", bound=_Record)
+
+
 def new_nonce() -> str:
     """A random number for one connection."""
     return secrets.token_hex(16)
@@ -151,7 +154,7 @@ def encode_record(record: _Record) -> bytes:
     return framed(MAGIC + record.model_dump_json().encode())
 
 
-def decode_record[Record: _Record](payload: bytes, kind: type[Record]) -> Record:
+def decode_record(payload: bytes, kind: type[Record]) -> Record:
     """The record in a payload. Raises WireError."""
     if payload[: len(MAGIC)] != MAGIC or len(payload) > HANDSHAKE_BYTES_MAX:
         raise WireError("the connection does not begin with a handshake of this protocol")

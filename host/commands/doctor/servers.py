@@ -7,7 +7,7 @@ import os
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import trio
 
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from host.services.postgres.examination import Examination as PostgresExamination
     from host.services.redis.examination import Examination as RedisExamination
 
+T = TypeVar("T")
 
 # For all checks of one server.
 ANSWER_TIMEOUT_S: Final = 20.0
@@ -164,7 +165,7 @@ def _examined_redis(url: ServiceUrl) -> "RedisExamination | Finding":
     return _examined("Redis", partial(examine, url.reveal()))
 
 
-def _examined[T](subject: str, examine: Callable[[], Awaitable[T]]) -> T | Finding:
+def _examined(subject: str, examine: Callable[[], Awaitable[T]]) -> T | Finding:
     """The result of the examination, or the failure that says why there is none."""
 
     async def in_time() -> T:

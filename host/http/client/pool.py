@@ -10,7 +10,7 @@ The connection used last is lent first (LIFO), so that those not needed grow old
 
 from collections import OrderedDict
 from dataclasses import dataclass
-from typing import Protocol
+from typing import Generic, Protocol, TypeVar
 
 import httpx
 import outcome
@@ -56,13 +56,17 @@ class Pooled(Protocol):
         """Close at once, without telling the pool."""
 
 
-class ConnectionFactory[C: Pooled](Protocol):
+C = TypeVar("C", bound=Pooled)
+C_co = TypeVar("C_co", bound=Pooled, covariant=True)
+
+
+class ConnectionFactory(Protocol[C_co]):
     """Makes a connection that is not yet open; must not block."""
 
-    def __call__(self, origin: Origin) -> C: ...
+    def __call__(self, origin: Origin) -> C_co: ...
 
 
-class _OriginState[C: Pooled]:
+class _OriginState(Generic[C]):
     __slots__ = ("idle", "slots", "waiters")
 
     def __init__(self) -> None:
@@ -71,7 +75,7 @@ class _OriginState[C: Pooled]:
         self.waiters: OrderedDict[trio.lowlevel.Task, int] = OrderedDict()  # with the numbers of their arrivals
 
 
-class Pool[C: Pooled]:
+class Pool(Generic[C]):
     """Lends connections. Every method but `acquire` runs without a checkpoint."""
 
     def __init__(self, limits: PoolLimits, make: ConnectionFactory[C]) -> None:

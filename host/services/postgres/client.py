@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import asdict, replace
 from functools import partial
-from typing import Any, Self
+from typing import Any, Self, TypeVar
 
 import psycopg
 import trio
@@ -38,6 +38,8 @@ from host.services.postgres.unavailable import (
     ended_without_effect,
     means_unavailable,
 )
+
+T = TypeVar("T")
 
 
 # `host.services.postgres.exchange` says what is certain after a cancellation.
@@ -245,7 +247,7 @@ class Postgres:
         sums: dict[str, Any] = {key: getattr(first, key) + count for key, count in second.items() if type(count) is int}
         return replace(first, **sums)
 
-    async def _run[T](self, query: Query, params: Params | None, read: Callable[[PooledConnection, PGresult], T]) -> T:
+    async def _run(self, query: Query, params: Params | None, read: Callable[[PooledConnection, PGresult], T]) -> T:
         """Run a statement in autocommit mode, and read its first result."""
         connection = self._pool.acquire_nowait() or await self._pool.acquire()
         try:

@@ -34,7 +34,7 @@ from host.services.postgres.transactions import Transaction
 _IDLE = pq.TransactionStatus.IDLE
 
 
-class TrioConnection(Session, Generic[Row]):  # noqa: UP046 - Row is psycopg's own variable, with its default
+class TrioConnection(Session, Generic[Row]):
     """A connection. Tasks that share it take turns.
 
     Use `async with aclosing(connection.notifies())`: an abandoned generator keeps the connection locked.

@@ -27,7 +27,7 @@ _TUPLES_OK = pq.ExecStatus.TUPLES_OK
 _PART = frozenset({pq.ExecStatus.SINGLE_TUPLE, pq.ExecStatus.TUPLES_CHUNK})
 
 
-class Cursor(Generic[Row]):  # noqa: UP046 - Row is psycopg's own variable, with its default
+class Cursor(Generic[Row]):
     """Runs statements and hands out their rows. Several cursors share one connection and take turns.
 
     Attributes:

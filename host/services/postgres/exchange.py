@@ -16,7 +16,7 @@ import contextlib
 from collections.abc import Awaitable, Callable
 from functools import partial
 from time import perf_counter
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import psycopg
 import trio
@@ -28,6 +28,8 @@ from host.services.postgres.cancelling import send_cancel_request
 from host.services.postgres.deadlines import Deadlines
 from host.services.postgres.replication import ReplicationNotices, UnconfirmedCommit
 from host.services.postgres.sockets import SocketWaiter
+
+T = TypeVar("T")
 
 PGresult = pq.abc.PGresult
 
@@ -149,7 +151,7 @@ class Exchange:
         except trio.TooSlowError:
             raise psycopg.errors.CancellationTimeout(f"the cancel request was not taken in {timeout} s") from None
 
-    async def receive[T](self, step: Callable[[list[T]], Awaitable[None]]) -> list[T]:
+    async def receive(self, step: Callable[[list[T]], Awaitable[None]]) -> list[T]:
         """Run `step`, which waits for an answer and appends it to the list; see the module for cancellations.
 
         `step` must go on where it was when it is called again.
@@ -280,7 +282,7 @@ class Exchange:
             return
         self.abandon()
 
-    async def finish[T](self, action: Callable[[], Awaitable[T]]) -> T:
+    async def finish(self, action: Callable[[], Awaitable[T]]) -> T:
         """Do what cleans up within `settle_timeout_s`, under a shield; when time is up the connection is closed.
 
         Raises:
@@ -313,7 +315,7 @@ class Exchange:
             pgconn.consume_input()
         self._was_quick = perf_counter() < quick_until_s
 
-    async def _settle[T](
+    async def _settle(
         self, step: Callable[[list[T]], Awaitable[None]], found: list[T], interruption: BaseException | None
     ) -> None:
         """End a statement that was interrupted, or is overdue (None). Returns if it was completed all the same.
@@ -341,7 +343,7 @@ class Exchange:
             raise self._no_answer(self.settle_timeout_s, "settle_timeout_s")
         raise interruption or no_answer()
 
-    async def _cancel_and_run[T](self, step: Callable[[list[T]], Awaitable[None]], found: list[T]) -> None:
+    async def _cancel_and_run(self, step: Callable[[list[T]], Awaitable[None]], found: list[T]) -> None:
         patience_s = CANCEL_PATIENCE_S
         while True:
             # Undeliverable, it is tried again: the statement may also end by itself.

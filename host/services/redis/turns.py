@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
-from typing import Final
+from typing import Final, TypeVar
 
 import trio
 
@@ -13,19 +13,21 @@ from host.services.redis.url import RedisAddress
 # The next server is asked after this time. The earlier ones may still answer, so a slow network does no harm.
 TURN_S: Final = 0.1
 
+_Answer = TypeVar("_Answer")
 
-async def ask_in_turn[Answer](
+
+async def ask_in_turn(
     servers: Sequence[RedisAddress],
-    ask: Callable[[RedisAddress], Awaitable[Answer]],
-    discard: Callable[[Answer], None] = lambda _: None,
-) -> Answer:
+    ask: Callable[[RedisAddress], Awaitable[_Answer]],
+    discard: Callable[[_Answer], None] = lambda _: None,
+) -> _Answer:
     """Return the first answer. `ask` has its own deadline, and `discard` gets every answer that is not returned.
 
     Raises:
         Obstructed: no server answered, and one has an obstacle. It is fatal only if all have one.
         ServiceUnavailable: no server answered. The message has the reason of each.
     """
-    answers: list[Answer] = []
+    answers: list[_Answer] = []
     errors: dict[RedisAddress, ServiceUnavailable] = {}
 
     async def attempt(server: RedisAddress, has_failed: trio.Event) -> None:

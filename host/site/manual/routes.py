@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import asdict
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, TypeVar
 
 import trio
 from pydantic import BaseModel, Field
@@ -26,6 +26,8 @@ _SEARCH_SHARE_MS: Final = RateLimit(per_s=100, burst=20_000)
 """A visitor's time for searches. A usual search takes 10 ms, and one of very many words up to 200 ms."""
 _SEARCHES_PER_VISITOR_MAX: Final = 30
 """A whole class behind one address may search at the same moment."""
+
+_T = TypeVar("_T")
 
 
 class _Question(BaseModel):
@@ -86,7 +88,7 @@ class ManualRoutes:
         index = await self._ask(lambda library: library.document(MANUAL))
         return [asdict(section) for section in index.sections if section.links]
 
-    async def _ask[T](self, work: "Callable[[Library], T]") -> T:
+    async def _ask(self, work: "Callable[[Library], _T]") -> _T:
         return await trio.to_thread.run_sync(lambda: work(self._open_library()), limiter=self._one_thread)
 
     def _open_library(self) -> "Library":

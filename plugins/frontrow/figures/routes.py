@@ -1,7 +1,7 @@
 """The figures over HTTP. A request brings all moves so far, so the host keeps nothing between requests."""
 
 from collections.abc import Awaitable, Callable
-from typing import Final
+from typing import Final, TypeVar
 
 import trio
 from redis.exceptions import RedisError
@@ -32,6 +32,7 @@ _ANSWERS: Final[dict[int, str | type[FigureOutcome]]] = {
     429: "Too many runs from your address",
     503: "Postgres or Redis is unavailable",
 }
+_Wanted = TypeVar("_Wanted", SaleMoves, ClaimMoves)
 
 
 class FigureRoutes:
@@ -62,8 +63,8 @@ class FigureRoutes:
     async def claim(self, request: Request) -> Response:
         return await self._run(request, claim, await request.json(ClaimMoves))
 
-    async def _run[Wanted: (SaleMoves, ClaimMoves)](
-        self, request: Request, figure: Callable[[Scratch, Wanted], Awaitable[FigureOutcome]], wanted: Wanted
+    async def _run(
+        self, request: Request, figure: Callable[[Scratch, _Wanted], Awaitable[FigureOutcome]], wanted: _Wanted
     ) -> Response:
         async with self._turns.take(request.scope):
             try:

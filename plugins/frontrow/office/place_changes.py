@@ -8,7 +8,7 @@ from array import array
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Hashable, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, Literal
+from typing import Final, Literal, TypeVar
 
 from plugins.frontrow.core.seating import Place
 from plugins.frontrow.sale.venue_plan import AreaPlan, TierPlan, VenuePlan
@@ -17,6 +17,8 @@ from plugins.frontrow.sale.venues import Area, SeatMap
 Recognition = Literal["name", "spot"]
 """What decides if one seat of the plan has a seat's name, and another one has its spot."""
 RECOGNITIONS: Final[tuple[Recognition, ...]] = ("name", "spot")
+
+_Item = TypeVar("_Item")
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,7 +152,7 @@ def compare(
     )
 
 
-def _pair[Item](old: Sequence[Item], new: Sequence[Item], keys: Sequence[Callable[[Item], Hashable]]) -> dict[int, int]:
+def _pair(old: Sequence[_Item], new: Sequence[_Item], keys: Sequence[Callable[[_Item], Hashable]]) -> dict[int, int]:
     """The index in `old` by the index in `new`. Each key pairs the remaining items that alone have its value."""
     pairs: dict[int, int] = {}
     for key in keys:

@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import trio
 from psycopg import errors as sql_error
@@ -33,6 +33,7 @@ _BEFORE_ALL: Final = "00000000-0000-0000-0000-000000000000"
 _PAY_URL_AT: Final = 20
 """The position of the one field of `Order` that is no column."""
 NEVER_S: Final = -1.0
+Known = TypeVar("Known")
 
 
 @dataclass(frozen=True, slots=True)
@@ -279,7 +280,7 @@ def _no_order() -> NoOrder:
     return NoOrder("there is no such order")
 
 
-def _known[Known](found: Known | None) -> Known:
+def _known(found: Known | None) -> Known:
     if found is None:
         raise _no_order()
     return found

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from typing import Final, TypeVar
 
 import trio
 
@@ -15,6 +15,9 @@ from plugins.frontrow.seats.batcher import Batcher
 from plugins.frontrow.seats.inventory import Inventory
 
 VISITORS_PER_READ_MAX: Final = 2000
+
+Key = TypeVar("Key", bound=Hashable)
+Value = TypeVar("Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +84,7 @@ class PageData:
         return await read_shop(self._postgres)
 
 
-def _shared[Key: Hashable, Value](read: Callable[[Key], Awaitable[Value]]) -> Batcher[Key, Value]:
+def _shared(read: Callable[[Key], Awaitable[Value]]) -> Batcher[Key, Value]:
     async def read_each_once(keys: Sequence[Key]) -> list[Value]:
         found = {key: await read(key) for key in set(keys)}
         return [found[key] for key in keys]

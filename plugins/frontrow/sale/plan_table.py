@@ -9,7 +9,7 @@ import re
 import unicodedata
 from collections.abc import Mapping, Sequence
 from dataclasses import astuple, dataclass, fields
-from typing import Final
+from typing import Final, TypeVar
 
 from plugins.frontrow.core.seating import Kind
 from plugins.frontrow.sale.table_file import Remark, UnreadableTable, rows_from_header
@@ -37,8 +37,10 @@ IGNORED: Final = "Column “{column}” is unknown and was not imported. Its fir
 FILLED_IN: Final = "Row {row} of the file is the first with an empty column “{column}”. Such seats have “{value}”."
 DAY_NUMBER: Final = "Row {row} of the file: “{value}” in column “{column}” may be a date that was saved as a number."
 
+Meaning = TypeVar("Meaning")
 
-def _by_word[Meaning](words: Mapping[Meaning, str]) -> dict[str, Meaning]:
+
+def _by_word(words: Mapping[Meaning, str]) -> dict[str, Meaning]:
     return {word: meaning for meaning, listed in words.items() for word in listed.split(" ")}
 
 
@@ -216,7 +218,7 @@ class _Reader:
         self._refuse(CONVERTED if is_converted else NO_METRES if cell else EMPTY, column)
         return None
 
-    def _choice[Meaning](self, column: str, meanings: Mapping[str, Meaning], choices: str) -> Meaning:
+    def _choice(self, column: str, meanings: Mapping[str, Meaning], choices: str) -> Meaning:
         cell = self._cell(column)
         # A sign such as a tick has no letters, but is not empty either.
         key = word_key(cell) or cell.strip("-–")

@@ -6,7 +6,7 @@ order) never share a statement: the second sees what became of the first.
 
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Final, cast
+from typing import Any, Final, Generic, TypeVar, cast
 
 import trio
 from pydantic_core import to_json
@@ -16,6 +16,9 @@ from host.api import OutcomeUnknown, ServiceError, ServiceUnavailable
 
 RIVALS_MIN: Final = 2
 """One alone finds out as fast by being carried out."""
+
+Ask = TypeVar("Ask")
+Answer = TypeVar("Answer")
 
 
 @dataclass(slots=True, eq=False)
@@ -27,7 +30,7 @@ class _Caller:
 
 
 @dataclass(slots=True, eq=False)
-class _Waiting[Ask, Answer]:
+class _Waiting(Generic[Ask, Answer]):
     ask: Ask
     caller: _Caller
     answer: Answer | None = None
@@ -46,7 +49,7 @@ class _Waiting[Ask, Answer]:
             reschedule(task)
 
 
-class Batcher[Ask, Answer]:
+class Batcher(Generic[Ask, Answer]):
     """Gathers requests; `run` must be running. Any number of tasks may ask at once.
 
     `look` answers those that came too late without carrying them out, or None: a thousand rivals for one seat cost two
@@ -199,7 +202,7 @@ def records(rows: Iterable[Mapping[str, Any]]) -> str:
     return to_json(list(rows)).decode()
 
 
-def _fail[Ask, Answer](batch: "list[_Waiting[Ask, Answer]]", error: Exception) -> None:
+def _fail(batch: "list[_Waiting[Ask, Answer]]", error: Exception) -> None:
     for waiting in batch:
         if not waiting.is_decided:
             waiting.decide(None, error)

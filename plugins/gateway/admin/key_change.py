@@ -1,7 +1,7 @@
 """A change of a key or a team, as a JSON merge patch (RFC 7396) that can also say what its sender has seen."""
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field, create_model, field_validator
 
@@ -12,6 +12,7 @@ from plugins.gateway.core.truth_values import refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.manager import KeyLimits
 
+_Limits = TypeVar("_Limits", bound=LimitedSettings)
 _SHOWN: Final = "The values that the sender has seen. If a changed member has another value by now, the answer is 409."
 
 
@@ -36,7 +37,7 @@ TeamChange: Final = _change_model("Team", TeamSettings, OF_A_TEAM)
 WholeTeam: Final = with_listed_members(TeamSettings, OF_A_TEAM)
 
 
-def changed[Limits: LimitedSettings](limits: Limits, change: BaseModel) -> Limits:
+def changed(limits: _Limits, change: BaseModel) -> _Limits:
     """The limits after a `KeyChange` or a `TeamChange`. Raises `EditConflict`."""
     model = type(limits)
     mine = change.model_dump(exclude_unset=True)

@@ -1,12 +1,13 @@
 """Lets a program send a key or a team back as a list has shown it, with the members that no request can change."""
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from pydantic import BaseModel, Field, JsonValue, create_model
 
 from host.api import HttpProblem
 
+_Model = TypeVar("_Model", bound=BaseModel)
 OF_A_TEAM: Final = ("name", "configured", "clash", "keys", "spent_usd", "unsettled_usd")
 OF_A_KEY: Final = (
     *("name", "configured", "clash", "spent_usd", "unsettled_usd"),
@@ -14,7 +15,7 @@ OF_A_KEY: Final = (
 )
 
 
-def with_listed_members[Model: BaseModel](model: type[Model], names: tuple[str, ...]) -> type[Model]:
+def with_listed_members(model: type[_Model], names: tuple[str, ...]) -> type[_Model]:
     """A model that also takes these members, and leaves them out of its dump."""
     read_only = Field(default=None, exclude=True, json_schema_extra={"readOnly": True})
     members: dict[str, Any] = dict.fromkeys(names, (JsonValue, read_only))

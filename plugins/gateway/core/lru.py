@@ -2,17 +2,20 @@
 
 from collections import OrderedDict
 from dataclasses import dataclass
+from typing import Generic, TypeVar
+
+V = TypeVar("V")
 
 
 @dataclass(slots=True)
-class _Slot[V]:
+class _Slot(Generic[V]):
     value: V
     size_bytes: int
     stored_ms: int
     expires_ms: int
 
 
-class LruCache[V]:
+class LruCache(Generic[V]):
     """Keys are bytes, times integers of one clock in milliseconds. What is larger than an eighth of the whole is not
     taken: one answer must not drive out all others.
     """

@@ -7,12 +7,13 @@ store when it reviews its configuration. Such a site runs with the stricter limi
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.keys.key import Key
 
+_Limit = TypeVar("_Limit", int, date)
 _PERIODS: Final = ("day", "week", "month", "total")
 
 
@@ -107,7 +108,7 @@ def _per_minute(bucket: Bucket | None) -> int | None:
     return None if bucket is None else bucket.per_minute
 
 
-def _lowest[Limit: (int, date)](limits: Iterable[Limit | None]) -> Limit | None:
+def _lowest(limits: Iterable[_Limit | None]) -> _Limit | None:
     return min((limit for limit in limits if limit is not None), default=None)
 
 

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import orjson
 import structlog
@@ -36,6 +36,7 @@ REASON_CHARS_MAX: Final = 500
 _RESERVED_CODES: Final = (-32002, *range(-32099, -32019))
 """These codes are withdrawn, or would tell a client that its own headers, capabilities or revision are wrong."""
 
+_T = TypeVar("_T")
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
 
@@ -207,7 +208,7 @@ class ToolServer:
         cause = first_error(error)
         return self._redacted(str(cause) or "the connection broke or gave no answer in time")[:REASON_CHARS_MAX]
 
-    async def _ask[T](self, act: Callable[[Client], Awaitable[T]]) -> T:
+    async def _ask(self, act: Callable[[Client], Awaitable[_T]]) -> _T:
         self._last_deadline = trio.current_time() + self._settings.timeout
         with trio.move_on_at(self._last_deadline):
             with suppress(_Forgotten):
@@ -215,7 +216,7 @@ class ToolServer:
             return await self._ask_once(act)
         raise ToolServerUnavailable(f"the MCP server {self.name} did not answer within {self._settings.timeout:g} s")
 
-    async def _ask_once[T](self, act: Callable[[Client], Awaitable[T]]) -> T:
+    async def _ask_once(self, act: Callable[[Client], Awaitable[_T]]) -> _T:
         if self._client is None or self._lost.is_set():
             self._wanted.set()
             await self._tried.park()

@@ -5,7 +5,7 @@ again.
 """
 
 from collections.abc import Callable
-from typing import Final, Protocol
+from typing import Final, Generic, Protocol, TypeVar
 
 import trio
 
@@ -29,7 +29,10 @@ class Translation(Protocol):
     def due(self, seq: int, lamport_max: int, floor: int) -> list[Entry]: ...
 
 
-class OldClientWriter[T: Translation]:
+T = TypeVar("T", bound=Translation)
+
+
+class OldClientWriter(Generic[T]):
     """Writes for one server site of one room. `look` says that the board has grown, or that somebody came."""
 
     def __init__(

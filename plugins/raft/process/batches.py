@@ -1,7 +1,7 @@
 """Gathers requests, so that they share one task, one round of messages and one write to each disk."""
 
 from collections.abc import Awaitable, Callable
-from typing import Final
+from typing import Final, Generic, TypeVar
 
 import trio
 
@@ -15,19 +15,21 @@ _BYTES_MAX: Final = 512 * 1024
 _GATHER_S: Final = 0.05
 """The longest wait for earlier batches. The requests of a batch therefore have nearly the same deadline."""
 
+_Item = TypeVar("_Item")
 
-class Batches[Item]:
+
+class Batches(Generic[_Item]):
     """Calls `serve` once for each batch, also when cancelled. A batch keeps growing while another runs."""
 
-    def __init__(self, nursery: trio.Nursery, serve: Callable[[list[Item]], Awaitable[None]]) -> None:
+    def __init__(self, nursery: trio.Nursery, serve: Callable[[list[_Item]], Awaitable[None]]) -> None:
         self._nursery = nursery
         self._serve = serve
         self._was_alone = True
-        self._open: list[Item] = []
+        self._open: list[_Item] = []
         self._gathering = trio.lowlevel.ParkingLot()
         self._open_bytes = self._running = self._waiting = 0
 
-    def add(self, item: Item, size_bytes: int) -> None:
+    def add(self, item: _Item, size_bytes: int) -> None:
         """Raises NotTaken."""
         if self._waiting >= WAITING_MAX:
             raise NotTaken("overloaded", 0)
@@ -40,7 +42,7 @@ class Batches[Item]:
             self._open, self._open_bytes = [], 0
             self._gathering.unpark()
 
-    async def add_or_serve(self, item: Item, size_bytes: int) -> None:
+    async def add_or_serve(self, item: _Item, size_bytes: int) -> None:
         """Like `add`, but the calling task serves a lone request itself. That saves two turns of the loop."""
         if self._waiting or not self._was_alone:
             self.add(item, size_bytes)
@@ -48,7 +50,7 @@ class Batches[Item]:
             self._waiting = 1
             await self._run([item])
 
-    async def _run(self, batch: list[Item]) -> None:
+    async def _run(self, batch: list[_Item]) -> None:
         if batch is self._open and self._running:
             with trio.move_on_after(_GATHER_S, shield=True):
                 await self._gathering.park()

@@ -2,6 +2,7 @@
 
 import socket
 from collections.abc import Awaitable, Callable, Sequence
+from typing import TypeVar
 
 import trio
 from prometheus_client.registry import Collector
@@ -28,6 +29,8 @@ from quartet_raft.network.transport import TcpTransport
 from quartet_raft.requests import NotTaken
 from quartet_raft.runner import NodeRunner, NodeStopped
 from quartet_raft.snapshot_task import freeze
+
+Result = TypeVar("Result")
 
 
 class ProcessStore:
@@ -67,7 +70,7 @@ class ProcessStore:
             )
         return answer._replace(node=self._directory.number)
 
-    async def call[Result](self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
+    async def call(self, node: int | None, path: str, run: Callable[[], Awaitable[Result]]) -> Result:
         """Call `run` and convert its exceptions to errors for the HTTP client."""
         self._require_own(node)
         try:

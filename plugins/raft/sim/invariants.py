@@ -24,7 +24,7 @@ pair of logs then agrees up to any common entry follows by induction, which is t
 
 from collections import OrderedDict, defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Final, Protocol
+from typing import Final, Protocol, TypeVar
 from zlib import crc32
 
 from plugins.raft.sim.violation import Violation
@@ -35,6 +35,9 @@ from quartet_raft.core.node import Node
 LEADER: Final = Role.LEADER
 STALLED_TICKS_MAX: Final = 20
 """A leader ticks with each heartbeat, so this is some six election time-outs."""
+
+Key = TypeVar("Key")
+Value = TypeVar("Value")
 
 
 class Observed(Protocol):
@@ -63,7 +66,7 @@ class DurableVote(Protocol):
     vote: int
 
 
-class _Window[Key, Value](OrderedDict[Key, Value]):
+class _Window(OrderedDict[Key, Value]):
     """A dictionary whose `setdefault` drops the oldest item beyond `size` items."""
 
     def __init__(self, size: int) -> None:

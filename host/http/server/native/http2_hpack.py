@@ -5,6 +5,7 @@ A block that only points into the table (RFC 7541 §6.1) means the same until an
 
 import re
 from collections.abc import Iterator
+from typing import TypeVar
 
 from hpack import Decoder, HPACKError
 from hpack.hpack import decode_integer
@@ -24,8 +25,11 @@ _TIMEOUT = re.compile(
     re.DOTALL,
 )
 
+Key = TypeVar("Key")
+Value = TypeVar("Value")
 
-def remember[Key, Value](known: dict[Key, Value], key: Key, value: Value, block: bytes) -> None:
+
+def remember(known: dict[Key, Value], key: Key, value: Value, block: bytes) -> None:
     """Keep the result of coding `block`, or forget all results if the block may have changed the table."""
     if 0 < len(block) <= _BLOCK_BYTES_MAX and min(block) >= _INDEXED and len(known) < _BLOCKS_MAX:
         known[key] = value

@@ -2,6 +2,7 @@
 
 from collections import OrderedDict
 from enum import Enum, auto
+from typing import Generic, TypeVar
 
 from host.http.server.limits import KIB
 
@@ -13,6 +14,8 @@ CLOSED_STREAMS_MAX = 256
 # One WINDOW_UPDATE gives back at least so much. The connection has the same step, so that one stream can go on while
 # all others have used their windows up.
 _WINDOW_STEP_BYTES = STREAM_WINDOW_BYTES // 4
+
+Stream = TypeVar("Stream")
 
 
 class State(Enum):
@@ -27,7 +30,7 @@ class State(Enum):
     RESET_BY_US = auto()
 
 
-class StreamTable[Stream]:
+class StreamTable(Generic[Stream]):
     """The streams of one connection. `open` has the open and half-closed ones, which count for the limit (§5.1.2)."""
 
     def __init__(self) -> None:

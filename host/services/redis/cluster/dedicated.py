@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from time import monotonic
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import trio
 from redis.exceptions import ResponseError
@@ -20,6 +20,8 @@ from host.services.redis.verbs import Packed, block_s, pack, refuse_out_of_step,
 
 # They would change one of the connections only.
 _REFUSED: Final = frozenset({"SELECT", "AUTH", "RESET", "ASKING"})
+
+_Result = TypeVar("_Result")
 
 
 @dataclass(slots=True)
@@ -184,7 +186,7 @@ class ClusterDedicated(Dedicated):
                 return await router.execute(packed, router.block_s)
         return b"OK"
 
-    async def _alone[Result](self, work: Callable[[], Awaitable[Result]]) -> Result:
+    async def _alone(self, work: Callable[[], Awaitable[_Result]]) -> _Result:
         """Do one task's work at a time. As on a single server, an unknown outcome or a cancellation closes all."""
         await self._require_usable()
         self._is_busy = True

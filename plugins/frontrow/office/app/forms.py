@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from datetime import date, datetime
 from decimal import Decimal
-from typing import Final
+from typing import Final, TypeVar
 from zoneinfo import ZoneInfo
 
 from babel.numbers import list_currencies
@@ -25,6 +25,8 @@ YEARS: Final = range(1971, 3000)
 _DIGITS_MAX: Final = 12
 _CURRENCY: Final = re.compile(r"[A-Z]{3}")
 _PER_CENT: Final = re.compile(r"[0-9]{1,2}(\.[0-9]{1,3})?")
+
+Choice = TypeVar("Choice", bound=str)
 
 
 class Form:
@@ -71,7 +73,7 @@ class Form:
             self.refuse(name, message)
         return found
 
-    def choice[Choice: str](self, name: str, choices: Sequence[Choice]) -> Choice:
+    def choice(self, name: str, choices: Sequence[Choice]) -> Choice:
         """One of the choices; the first when it is none of them."""
         found = self.values.get(name, "")
         if found not in choices:

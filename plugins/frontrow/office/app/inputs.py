@@ -6,7 +6,7 @@ field. Each form's view needs a `Takes`. One without it stays unchecked, for the
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from urllib.parse import urlencode
 
 from quart import Response, g, jsonify, request
@@ -21,6 +21,7 @@ from plugins.frontrow.sale.booking_routes import ID_DIGITS_MAX
 from plugins.frontrow.texts import LANGUAGES
 
 _Schema = Mapping[str, Any]
+_View = TypeVar("_View", bound=Callable[..., Any])
 
 TEXT: Final[_Schema] = {"type": "string"}
 FLAG: Final[_Schema] = {"type": "boolean"}
@@ -49,7 +50,7 @@ class Takes:
     query: Mapping[str, _Schema] = field(default_factory=dict)
     raw_body: bool = False
 
-    def __call__[View: Callable[..., Any]](self, view: View) -> View:
+    def __call__(self, view: _View) -> _View:
         view.__dict__["takes"] = self
         return view
 

@@ -2,19 +2,22 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
+from typing import Generic, TypeVar
 
 from plugins.frontrow.office.app.texts import say
 
+_Entry = TypeVar("_Entry")
+
 
 @dataclass(frozen=True, slots=True)
-class Newest[Entry]:
+class Newest(Generic[_Entry]):
     """`note` is the sentence to show with the `entries`. It is empty if they are all."""
 
-    entries: Sequence[Entry]
+    entries: Sequence[_Entry]
     note: str
 
 
-async def newest[Entry](read: Callable[..., Awaitable[Sequence[Entry]]], most: int) -> Newest[Entry]:
+async def newest(read: Callable[..., Awaitable[Sequence[_Entry]]], most: int) -> Newest[_Entry]:
     """At most `most` entries. `read` takes a `limit`, and gives the newest first."""
     entries = await read(limit=most + 1)
     note = say("This list shows only the newest {count}.", count=most) if len(entries) > most else ""

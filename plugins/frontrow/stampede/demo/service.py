@@ -6,7 +6,7 @@ They use none of the slots for administrators' runs. The work belongs to the plu
 from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
 from dataclasses import replace
-from typing import Final, cast
+from typing import Final, TypeVar, cast
 
 import structlog
 import trio
@@ -29,6 +29,8 @@ RUN_TIMEOUT_S: Final = 20.0
 """The longest that a visitor's stampede may take, on a machine that is far too busy."""
 CLOSING_S: Final = 5.0
 """How long a press waits for the end of work whose result is out."""
+
+Live = TypeVar("Live", LiveRun, LiveComparison)
 
 
 class Demos:
@@ -137,9 +139,7 @@ class _Line:
     def is_busy(self) -> bool:
         return self._live is not None
 
-    async def start[Live: (LiveRun, LiveComparison)](
-        self, scope: Scope, work: AbstractAsyncContextManager[Live]
-    ) -> Live:
+    async def start(self, scope: Scope, work: AbstractAsyncContextManager[Live]) -> Live:
         """Enter `work` in the request's turn. A task of the plugin leaves it, which waits for the work's end."""
         # Whoever has just got a result may press again, although that work still has its turn while it closes.
         if self._live is not None and self._live.is_over:
@@ -147,7 +147,7 @@ class _Line:
                 await self._closed.wait()
         return cast(Live, await self._nursery.start(self._keep_turn, scope, work))
 
-    async def _keep_turn[Live: (LiveRun, LiveComparison)](
+    async def _keep_turn(
         self, scope: Scope, work: AbstractAsyncContextManager[Live], *, task_status: trio.TaskStatus[Live]
     ) -> None:
         has_begun = False

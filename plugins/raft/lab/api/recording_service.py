@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import trio
 
@@ -33,6 +33,8 @@ REPLAYS_OF_A_CLIENT: Final = RateLimit(per_s=1, burst=200)
 """Recordings that a visitor reads. A page that steps through one asks for a block per hundred steps."""
 _JSON: Final = (b"content-type", b"application/json")
 
+Result = TypeVar("Result")
+
 
 class RecordingService:
     """Visitors share one worker and administrators another, so neither waits for the other."""
@@ -54,7 +56,7 @@ class RecordingService:
             nursery.start_soon(self._admin_worker.run)
             nursery.start_soon(self._visitor_worker.run)
 
-    async def compute[Result](self, scope: Scope, function: Callable[..., Result], *arguments: Any) -> Result:
+    async def compute(self, scope: Scope, function: Callable[..., Result], *arguments: Any) -> Result:
         """Call a function in the caller's worker. Raises HttpProblem: 403 beyond a visitor's limits, 429."""
         if self.shares.is_admin(scope):
             return await self._admin_worker.call(function, *arguments)
@@ -114,7 +116,7 @@ class RecordingService:
         if len(data) > bytes_max and not self.shares.is_admin(scope):
             raise _needs_token(f"{bytes_max >> 20} MiB for {what}")
 
-    async def _on_disk[Result](self, function: Callable[..., Result], *arguments: Any) -> Result:
+    async def _on_disk(self, function: Callable[..., Result], *arguments: Any) -> Result:
         return await trio.to_thread.run_sync(function, *arguments, limiter=self._disk)
 
 

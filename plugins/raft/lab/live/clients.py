@@ -2,7 +2,7 @@
 
 import contextlib
 from collections.abc import Awaitable, Callable
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import trio
 
@@ -20,6 +20,8 @@ PROOF_KEY: Final = b"failover"
 VISITORS_PREFIX: Final = "guest-"
 STORE_KEYS_MAX: Final = 2000
 """An entry has at most 4 KiB, so this keeps the store and each of its snapshots near 8 MiB at most."""
+
+Result = TypeVar("Result")
 
 
 class LabStore:
@@ -125,7 +127,7 @@ class LabStore:
             await self._judged(operation, 1, lambda: kv_client.read(runner, PROBE_KEY, PROBE_TIMEOUT_S))
 
 
-async def _told[Result](waiting: Awaitable[Result]) -> Result:
+async def _told(waiting: Awaitable[Result]) -> Result:
     try:
         return await waiting
     except (NotTaken, OutcomeUnknown) as error:

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Mapping
 from functools import wraps
 from itertools import islice
-from typing import Any, Concatenate, Final
+from typing import Any, Concatenate, Final, ParamSpec, TypeVar
 
 from plugins.raft.lab.checks.watch import Watch
 from plugins.raft.lab.recording.recording import BOOT, INPUT, MARK, STOP, Recording
@@ -18,10 +18,12 @@ from quartet_raft.core.sessions import Sessions
 
 FRAME_US: Final = 40_000
 
-type Shown[**Arguments, Result] = Callable[Concatenate[Recording, Arguments], Result]
+Arguments = ParamSpec("Arguments")
+Result = TypeVar("Result")
+Shown = Callable[Concatenate[Recording, Arguments], Result]
 
 
-def of_any_file[**Arguments, Result](function: Shown[Arguments, Result]) -> Shown[Arguments, Result]:
+def of_any_file(function: "Shown[Arguments, Result]") -> "Shown[Arguments, Result]":
     """A function of a recording that says NotFrozen when the recording makes no sense, wherever that shows."""
 
     @wraps(function)

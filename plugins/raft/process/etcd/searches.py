@@ -2,15 +2,17 @@
 
 from collections import OrderedDict
 from collections.abc import Callable, Generator
-from typing import Any, Final
+from typing import Any, Final, Generic, TypeVar
 
 import trio
 
 TURN_S: Final = 0.001
 """All searches together work for so long between two looks at the node's sockets, and finish the step that began."""
 
+Found = TypeVar("Found")
 
-class Search[Found]:
+
+class Search(Generic[Found]):
     """A generator that yields after each short step. `found` is its result, and None until `on_end` is called."""
 
     def __init__(self, steps: Generator[None, None, Found], on_end: Callable[[], None]) -> None:

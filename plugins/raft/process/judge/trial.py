@@ -5,7 +5,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from plugins.raft.process.judge.requests import NoAnswer, Rejected, call
 from plugins.raft.process.local import LocalGroup
@@ -13,6 +13,8 @@ from plugins.raft.process.local import LocalGroup
 STALL_TIMEOUT_S: Final = 90.0
 """A group with a majority that makes no progress for this long has failed."""
 RETRY_S: Final = 0.05
+
+T = TypeVar("T")
 
 
 class Broken(Exception):
@@ -70,7 +72,7 @@ class Trial:
             if thread.is_alive():
                 raise Broken(f"{thread.name} could not finish within {STALL_TIMEOUT_S:.0f} s")
 
-    def wait_for[T](self, what: str, attempt: Callable[[], T | None]) -> T:
+    def wait_for(self, what: str, attempt: Callable[[], T | None]) -> T:
         """Repeat `attempt` until it returns something true. Raises Broken after `STALL_TIMEOUT_S`."""
         until = time.monotonic() + STALL_TIMEOUT_S
         while time.monotonic() < until and not self.is_abandoned:

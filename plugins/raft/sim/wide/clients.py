@@ -1,7 +1,7 @@
 """Clients of the store. `judge` checks their results, and `Caller` that no read misses an earlier answer."""
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, TypeVar
 
 from plugins.raft.sim.clients import Caller
 from plugins.raft.sim.plan import MS
@@ -13,6 +13,7 @@ from quartet_raft.core.sessions import session_command
 from quartet_raft.core.store import TIMED_CHANGES, Changes, Write, encode_changes, encode_command, is_read
 from quartet_raft.core.store import records as r
 
+T = TypeVar("T")
 Wish = r.Request | kv.Operation | Changes | Timed
 
 TICKET: Final = 1
@@ -31,7 +32,7 @@ def any_range(prng: Prng, keys: int) -> tuple[bytes, bytes]:
     return _pick(prng, ((key, b""), (key, r.FROM_KEY), (b"k", b"l"), (key, any_key(prng, keys + 1))))
 
 
-def _pick[T](prng: Prng, choices: Sequence[T]) -> T:
+def _pick(prng: Prng, choices: Sequence[T]) -> T:
     return choices[prng.below(len(choices))]
 
 

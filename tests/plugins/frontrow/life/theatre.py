@@ -4,7 +4,7 @@ import itertools
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, fields
-from typing import Any
+from typing import Any, TypeVar
 
 from tests.plugins.frontrow.life.browser import API, Browser, Form, Sending, complaint_in
 from tests.plugins.frontrow.life.faults import Fault, Findings
@@ -15,6 +15,8 @@ from tests.plugins.frontrow.life.servers import Servers
 SKIPPED_MAX_S = 3 * HOUR_S
 """The most that the judge moves the clock while it waits for the product's next retry."""
 STORY_STEPS_MAX = 12
+
+Item = TypeVar("Item")
 
 
 class StepEnded(Exception):
@@ -129,7 +131,7 @@ class Theatre:
         return self.browser.get(f"{API}/orders/{order.id}").json()
 
 
-def pick_from[Item](items: Sequence[Item], pick: int) -> Item:
+def pick_from(items: Sequence[Item], pick: int) -> Item:
     """One of the items, counted from the newest. Ends the step if there is none."""
     if not items:
         raise StepEnded

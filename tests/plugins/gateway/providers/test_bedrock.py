@@ -4,7 +4,7 @@ import os
 from collections.abc import AsyncIterator, Callable
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import anthropic
 import botocore.session
@@ -28,6 +28,7 @@ from tests.plugins.gateway.kit import House, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
 from tests.waiting import eventually
 
+T = TypeVar("T")
 REGION = "eu-central-1"
 KEY_ID, SECRET, TOKEN = "AKIDEXAMPLE", "very-secret/key+", "very-secret-token=="
 ARN = "arn:aws:bedrock:eu-central-1:123456789012:inference-profile/eu.anthropic.claude-v1:0"
@@ -88,7 +89,7 @@ async def house(tmp_path: Path, upstream: Recorded) -> AsyncIterator[House]:
         yield opened
 
 
-async def with_client[T](house: House, use: Callable[[openai.OpenAI], T]) -> T:
+async def with_client(house: House, use: Callable[[openai.OpenAI], T]) -> T:
     """What OpenAI's client gets, in a thread of its own and not from the cache."""
 
     def run() -> T:

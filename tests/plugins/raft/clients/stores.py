@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from urllib.request import urlopen
 
 import pytest
@@ -23,6 +23,8 @@ NEWER_STATUS: Final = ("storageVersion", "dbSizeQuota", "downgradeInfo")
 """Fields of etcd's status that came after the version that our nodes report."""
 
 on_both_stores = pytest.mark.parametrize("kind", ["ours", "etcd"])
+
+T = TypeVar("T")
 
 
 class _Etcd(EtcdGroup):
@@ -95,7 +97,7 @@ class Etcdctl:
                 process.kill()
 
 
-def wait_for[T](what: str, attempt: Callable[[], T | None]) -> T:
+def wait_for(what: str, attempt: Callable[[], T | None]) -> T:
     """Repeat `attempt` until it returns something true."""
     until = time.monotonic() + WAIT_S
     while not (found := attempt()):

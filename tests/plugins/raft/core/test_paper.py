@@ -3,6 +3,8 @@
 D. Ongaro, J. Ousterhout, "In Search of an Understandable Consensus Algorithm". The scenarios have the longer stories.
 """
 
+from typing import TypeVar
+
 import pytest
 
 from quartet_raft.core.configuration import Configuration
@@ -13,6 +15,7 @@ from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 
+M = TypeVar("M")
 PLAIN = Settings(pre_vote=False, check_quorum=False)
 THREE, FIVE = (1, 2, 3), (1, 2, 3, 4, 5)
 
@@ -39,7 +42,7 @@ class One:
                 self.feed(Persisted(self.token))
         return effects
 
-    def take[M](self, kind: type[M]) -> list[M]:
+    def take(self, kind: type[M]) -> list[M]:
         """The messages of a kind that left since the last call."""
         chosen = [m for m in self.sent if isinstance(m, kind)]
         self.sent = [m for m in self.sent if not isinstance(m, kind)]
