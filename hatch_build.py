@@ -12,6 +12,7 @@ editable installation has the folders as they are.
 
 import ast
 import pkgutil
+import platform
 import re
 import runpy
 import tempfile
@@ -47,6 +48,10 @@ class WheelHook(BuildHookInterface[Any]):
         """Called by hatchling before it builds; `version` is "editable" for an editable installation."""
         if version == "editable":
             return
+        # Installers check this only after the build, which cannot parse the source with an older Python.
+        project = self.metadata.core
+        if platform.python_version() not in project.python_constraint:
+            raise SystemExit(f"Quartet needs Python {project.requires_python}, found {platform.python_version()}")
         self._folder = tempfile.TemporaryDirectory(prefix="quartet-wheel-")
         added = {
             f"{SHORT_NAMES_FOLDER}/{name.replace('.', '/')}.py": SHORT_NAME.format(name=name)

@@ -111,8 +111,8 @@ def markdown(record: Record) -> str:
     if obstacles:
         lines += ["", "## Why steps could not run", "", "```text", *obstacles, "```"]
     left_out = [f"make {step}: {part}" for step in record.passed for part in record.outcomes[step].not_run]
-    if left_out:
-        lines += ["", "## What the passed steps left out", "", "```text", *left_out, "```"]
+    lines += ["", "## What the passed steps left out", ""]
+    lines += ["```text", *left_out, "```"] if left_out else ["Nothing."]
     return "\n".join(lines) + "\n"
 
 

@@ -33,6 +33,17 @@ def test_the_doctor_asks_for_the_required_python():
 
 
 @pytest.mark.long
+def test_pip_of_an_older_python_says_which_one_is_needed(tmp_path):
+    old = toolchains.installed("python", "3.11") / "python"
+    subprocess.run([old, "-m", "venv", tmp_path], check=True)
+    command = [tmp_path / "bin" / "pip", "install", "--no-deps", CHECKOUT]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert f"Quartet needs Python >={REQUIRED}, found 3.11." in done.stderr
+    assert "Traceback" not in done.stderr
+
+
+@pytest.mark.long
 def test_an_environment_with_an_older_python_is_refused_and_kept(tmp_path):
     old = toolchains.installed("python", "3.11") / "python"
     subprocess.run([old, "-m", "venv", tmp_path], check=True)

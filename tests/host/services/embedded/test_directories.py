@@ -359,8 +359,9 @@ def _interpreter_for_nobody() -> str:
     """An interpreter of this version that any user can run."""
     version = f"{sys.version_info.major}.{sys.version_info.minor}"
     for interpreter in (sys.executable, f"/usr/bin/python{version}", f"/usr/local/bin/python{version}"):
-        if Owner(65534, 65534, "nobody").can_run(Path(interpreter).resolve()):
-            return interpreter
+        program = Path(interpreter).resolve()
+        if Owner(65534, 65534, "nobody").can_run(program):
+            return str(program)
     pytest.skip(f"no Python {version} that user nobody can run")
 
 

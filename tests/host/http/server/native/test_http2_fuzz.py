@@ -1,12 +1,14 @@
 """HTTP/2 frames in any order and with wrong bytes end one connection at the most, and are no fault of the engine."""
 
 import random
+import struct
 
 import trio
 from hpack import Encoder
 from hyperframe.frame import (
     ContinuationFrame,
     DataFrame,
+    ExtensionFrame,
     Frame,
     GoAwayFrame,
     HeadersFrame,
@@ -26,6 +28,11 @@ PREFACE = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 SESSIONS = 60
 FRAMES_MAX = 30
 METHODS = ("GET", "POST", "HEAD", "CONNECT", "OPTIONS")
+
+
+def any_setting(identifier: int, value: int) -> Frame:
+    """A SETTINGS frame. `SettingsFrame` refuses to write a forbidden value."""
+    return ExtensionFrame(SettingsFrame.type, 0, body=struct.pack("!HL", identifier, value))
 
 
 def frame(chance: random.Random) -> Frame:
@@ -48,7 +55,7 @@ def frame(chance: random.Random) -> Frame:
     others = (
         lambda: RstStreamFrame(number or 1, chance.randrange(14)),
         lambda: WindowUpdateFrame(number, chance.choice((1, 65535, 2**31 - 1))),
-        lambda: SettingsFrame(0, {chance.randrange(1, 9): chance.choice((0, 1, 16384, 2**31 - 1))}),
+        lambda: any_setting(chance.randrange(1, 9), chance.choice((0, 1, 16384, 2**31 - 1))),
         lambda: PingFrame(0, bytes(8)),
         lambda: PriorityFrame(number or 1, 0, 1),
         lambda: ContinuationFrame(number or 1, b"", flags=["END_HEADERS"]),
