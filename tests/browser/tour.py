@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
+from uuid import uuid4
 
 import httpx
 from playwright.sync_api import Locator, Page, expect
@@ -198,9 +199,11 @@ def event(url: str, name: str) -> dict[str, Any]:
 
 
 def _order(url: str) -> str:
-    wish = {"tier": "stalls", "count": 2, "buyer": "Ada"}
+    # Many tests come here on one host, and one buyer may have only a few places.
+    buyer = uuid4().hex
+    wish = {"tier": "stalls", "count": 2, "buyer": buyer}
     held = _post(url, f"/api/frontrow/events/{event(url, THEATRE)['id']}/best-available", wish)
-    order = _post(url, "/api/frontrow/orders", {"token": held["token"], "buyer": "Ada"})
+    order = _post(url, "/api/frontrow/orders", {"token": held["token"], "buyer": buyer})
     _post(url, f"{order['url']}/payment", {"card": "ok"})
     return f"/frontrow/orders/{order['id']}"
 
