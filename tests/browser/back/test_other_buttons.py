@@ -124,3 +124,15 @@ def test_password_is_never_stored_and_is_asked_for_again(clerk):
     stored = clerk.read("localStorage.stored")
     assert "Cy" in stored
     assert "curtain" not in stored
+
+
+def test_a_start_in_the_past_is_saved_once_its_box_is_ticked(clerk, theatre, page):
+    show = theatre.show()
+    theatre.order(show)
+    clerk.visit(show.path)
+    clerk.send(field("starts_at", "2021-03-14T20:00"), SAVE_DETAILS)
+    assert "This time has passed." in clerk.text()
+    page.get_by_label("Move the performance into the past").check()
+    clerk.send(SAVE_DETAILS)
+    assert "Saved." in clerk.text()
+    assert clerk.value("[name=starts_at]") == "2021-03-14T20:00"

@@ -16,7 +16,7 @@ from plugins.frontrow.office.app.forms import Form, page_number
 from plugins.frontrow.office.app.guard import Guard, account
 from plugins.frontrow.office.app.inputs import FILE, FLAG, NUMBER, TEXT, Takes, texts
 from plugins.frontrow.office.app.performance_fields import detail_fields, lacking_rates, rate_refusal, sale_fields
-from plugins.frontrow.office.app.performance_times import TIMES, read_times
+from plugins.frontrow.office.app.performance_times import TIMES, moves_into_past, read_times
 from plugins.frontrow.office.app.questions import AGREED_FIELD, NotAgreed, Question, ask, require_agreement
 from plugins.frontrow.office.app.series_fields import CHOICE_FIELD, series_choices, take_series
 from plugins.frontrow.office.app.texts import money, say, when
@@ -47,6 +47,7 @@ _DETAILS: Final = {
     SHOWN_FIELD: TEXT,
     "picture": FILE,
     "no_picture": FLAG,
+    "into_past": FLAG,
 }
 
 
@@ -122,10 +123,15 @@ class PerformancePages:
         replaces = {"picture": "new" if picture else ""} if picture or form.is_checked("no_picture") else {}
         # A sale of a moment ago gets its invoice with the details that the buyer saw.
         await self._office().orders.invoices.issue_due()
+        has_buyers = await self._office().programme.bookings(event_id) > 0
         try:
             async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
                 merge(form, detail_fields(edit.stored), replaces)
                 details = _read_details(form, edit.stored)
+                # A wrong year would end the sale, and send every buyer an e-mail that nobody can take back.
+                asks_past = has_buyers and is_from_page(form) and moves_into_past(edit.stored, details)
+                if asks_past and not form.is_checked("into_past"):
+                    form.refuse("starts_at", say("This time has passed. Check the date, or tick the box below."))
                 if not form.errors:
                     details = replace(details, series=await take_series(edit, form, has_choice=has_series_choice))
                 if not form.errors:
@@ -135,7 +141,7 @@ class PerformancePages:
         except RateUndecided as error:
             return await self._page(event_id, form=form, refused=rate_refusal(error)), 422
         if form.errors:
-            return await self._page(event_id, form=form), form.refusal_status
+            return await self._page(event_id, form=form, asks_past=asks_past), form.refusal_status
         if await self._has_left_vouchers(edit.stored):
             return redirect(url_for("performance", event_id=event_id, saved=_LEFT_VOUCHERS), 303)
         return _saved(event_id)
@@ -288,7 +294,7 @@ class PerformancePages:
             "new_performance.html", form=form, venues=venues, has_demo=self._ctx.config.demo, zones=_zones()
         )
 
-    async def _page(self, event_id: int, **shown: Form | str) -> str:
+    async def _page(self, event_id: int, *, asks_past: bool = False, **shown: Form | str) -> str:
         """`shown` has the form that was sent, or a notice as `saved` or `refused`."""
         forms = {name: Form({}) for name in ("form", "sale", "repeated", "empty")}
         found = await self._performance(event_id)
@@ -308,6 +314,7 @@ class PerformancePages:
             new_places=await new_places(self._ctx.postgres, event_id) if found.state == "draft" else [],
             named_max=SEATS_NAMED_MAX,
             repeats=REPEATS_MAX,
+            asks_past=asks_past,
             zones=_zones(),
             **forms | shown,
         )

@@ -1,7 +1,7 @@
 """Reads the times of a performance from its form. Times that the organiser leaves alone move with the start."""
 
 from dataclasses import replace
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo
 
@@ -35,6 +35,13 @@ def read_times(form: Form, saved: Performance) -> Performance:
     details = replace(saved, time_zone=zone.key, **times)
     _check_order(form, details)
     return details
+
+
+def moves_into_past(saved: Performance, details: Performance) -> bool:
+    """Whether a performance that is still to come would get a start that has passed."""
+    now = datetime.now(UTC)
+    is_to_come = saved.starts_at is None or saved.starts_at > now
+    return is_to_come and details.starts_at is not None and details.starts_at < now
 
 
 def _clock(time: datetime | None) -> datetime | None:
