@@ -25,6 +25,19 @@ LIKE_SAFARI_16 = {"dom.element.popover.enabled": False, "layout.css.light-dark.e
 """No Safari 16 runs on Linux. Without these two features, the oldest Firefox takes the pages' paths for it."""
 
 
+class _StoppedBySignal:
+    def send_remote_shutdown_command(self) -> None:
+        """Send nothing. These drivers refuse the request, and Selenium would leave that answer's socket open."""
+
+
+class _FirefoxService(_StoppedBySignal, webdriver.FirefoxService):
+    pass
+
+
+class _WebKitService(_StoppedBySignal, webdriver.WebKitGTKService):
+    pass
+
+
 def _environment(home: Path) -> dict[str, str]:
     home.mkdir()
     return {"HOME": str(home), "TMPDIR": str(home), "PATH": os.environ["PATH"], "LANG": "C.UTF-8"}
@@ -38,7 +51,7 @@ def _firefox(home: Path, program: str, preferences: dict[str, bool]) -> Iterator
     options.preferences.update(FIREFOX_PREFERENCES | preferences)
     options.set_preference("browser.download.dir", str(home))
     driver_path = programs.of_conda_forge("geckodriver", "geckodriver")
-    service = webdriver.FirefoxService(driver_path, env=_environment(home), log_output=str(home / "log"))
+    service = _FirefoxService(driver_path, env=_environment(home), log_output=str(home / "log"))
     with webdriver.Firefox(options, service) as driver:
         yield Tab(driver, home)
 
@@ -65,7 +78,7 @@ def webkit(home: Path) -> Iterator[Tab]:
         # The machine has neither a GPU nor a bus for screen readers.
         desktop = {"DISPLAY": display, "WEBKIT_DISABLE_COMPOSITING_MODE": "1", "NO_AT_BRIDGE": "1"}
         environment = _environment(home) | desktop
-        service = webdriver.WebKitGTKService(driver_path, env=environment, log_output=str(home / "log"))
+        service = _WebKitService(driver_path, env=environment, log_output=str(home / "log"))
         with webdriver.WebKitGTK(options, service) as driver:
             yield Tab(driver, home)
 
