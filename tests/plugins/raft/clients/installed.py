@@ -42,6 +42,8 @@ ETCD3: Final = FOLDER / "etcd3"
 ETCD3_SUITE: Final = ETCD3 / "lib" / "test"
 ETCD3_COMMIT: Final = "a974833ddcc5648cc0a24fcf6854657fdf7a4d5b"
 """Release 1.1.2."""
+MOCHA: Final = "mocha@12.0.3"
+"""It replaces the test runner of that release, which does not start on Node 26."""
 PATRONI: Final = FOLDER / "patroni" / "bin" / "patroni"
 PATRONICTL: Final = PATRONI.with_name("patronictl")
 ETCD3GW_PYTHON: Final = FOLDER / "etcd3gw" / "bin" / "python"
@@ -127,13 +129,16 @@ def _build_storage_tests() -> None:
 
 
 def _install_etcd3() -> None:
-    if ETCD3_SUITE.exists():
+    has_mocha = ["npm", "--prefix", str(ETCD3), "explain", MOCHA]
+    if ETCD3_SUITE.exists() and subprocess.run(has_mocha, capture_output=True, check=False).returncode == 0:
         return
     shutil.rmtree(ETCD3, ignore_errors=True)
     repository = os.environ.get("ETCD3_REPOSITORY", "https://github.com/microsoft/etcd3")
     subprocess.run(["git", "clone", "--quiet", "--no-checkout", repository, ETCD3], check=True)
     subprocess.run(["git", "switch", "--quiet", "--detach", ETCD3_COMMIT], cwd=ETCD3, check=True)
-    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=ETCD3, check=True)
+    # All other packages keep the versions of the release's lock file.
+    install = ["npm", "install", "--save-dev", "--ignore-scripts", "--no-audit", "--no-fund", MOCHA]
+    subprocess.run(install, cwd=ETCD3, check=True)
     # Without `--typeRoots`, the compiler also takes the types in Quartet's own node_modules.
     subprocess.run(["node_modules/.bin/tsc", "--typeRoots", "node_modules/@types"], cwd=ETCD3, check=True)
 

@@ -48,7 +48,7 @@ def store(
     trust = None
     options: tuple[str, ...] = () if kind == "etcd" else ETCD_TIMING
     if authority is not None:
-        issued = authority.issue_cert("127.0.0.1")
+        issued = authority.issue_cert("127.0.0.1", "localhost")
         issued.cert_chain_pems[0].write_to_path(certificate)
         issued.private_key_pem.write_to_path(key)
         authority.cert_pem.write_to_path(ca)
