@@ -37,7 +37,8 @@ NPM: Final = {
 LLAMA_CPP: Final = "llama.cpp ==9222 cpu*"
 """The build of conda-forge."""
 LLAMA_SERVER: Final = FOLDER / "llama.cpp" / "bin" / "llama-server"
-CONVERTER: Final = ("gguf==0.19.0", "huggingface-hub==2.8.0")
+CONVERTER: Final = ("gguf==0.19.0", "huggingface-hub==2.8.0", "httpx2==2.18.4")
+"""With httpx2 2.19, the download fails with an OverflowError if `HF_HUB_ETAG_TIMEOUT` is very long."""
 MODEL: Final = FOLDER / "smol.gguf"
 GO_SDKS: Final = {
     "openai-go": ("openai_go", "github.com/openai/openai-go/v3 v3.111.0"),
