@@ -20,12 +20,10 @@ from typing import Any, NamedTuple
 from benchmarks.raft_etcd import ETCD_TIMING, EtcdGroup
 from plugins.raft.process.local import LocalGroup
 from tests.plugins.raft.clients.etcd_requests import Requests
-from tests.plugins.raft.clients.etcd_streams import TIMEOUT_S, GrpcStream, JsonStream, Stream, body_of, post
+from tests.plugins.raft.clients.etcd_streams import TIMEOUT_S, GrpcStream, JsonStream, Stream, post
 
 POLL_S = 0.02
 READ = {"key": "AA==", "count_only": True}
-WATCH_BODY_BYTES_MAX = 500
-"""etcd may lose the rest of a longer body once it has begun to answer."""
 MARK_ID = "1000"
 NO_WATCH = "-1"
 REFUSED_WATCH = {"create_request": {"key": "Yg==", "range_end": "YQ=="}}
@@ -177,8 +175,6 @@ class Judge:
             if 0 < start < requests.compacted:
                 break  # Only etcd keeps the id of a compacted watch from later watches.
         kind = requests.random.choice((JsonStream, GrpcStream))
-        while kind is JsonStream and len(body_of(_watch_requests(creations))) > WATCH_BODY_BYTES_MAX:
-            del creations[0]
         self.watch(kind, creations)
 
     def watch(self, kind: type[Stream], creations: list[Any]) -> None:

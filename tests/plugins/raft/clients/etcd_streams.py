@@ -25,8 +25,13 @@ def post(url: str, path: str, body: Any) -> tuple[http.client.HTTPConnection, ht
     return connection, connection.getresponse()
 
 
-def body_of(requests: list[Any]) -> bytes:
-    return "\n".join(map(json.dumps, requests)).encode()
+def open_stream(url: str, call: str, requests: list[Any]) -> http.client.HTTPResponse:
+    """Send all requests in one body. Closing the answer closes the connection."""
+    connection = http.client.HTTPConnection(urlsplit(url).netloc, timeout=TIMEOUT_S)
+    body = "\n".join(map(json.dumps, requests)).encode()
+    # On a connection that stays open, etcd's HTTP server discards the unread requests when the answer begins.
+    connection.request("POST", f"/v3/{call}", body, {"Connection": "close"})
+    return connection.getresponse()
 
 
 class JsonStream:
@@ -35,13 +40,13 @@ class JsonStream:
     is_duplex = False
 
     def __init__(self, url: str, call: str, requests: list[Any]) -> None:
-        self._connection, self._answer = post(url, f"/v3/{call}", body_of(requests))
+        self._answer = open_stream(url, call, requests)
 
     def read(self) -> Any:
         return json.loads(self._answer.readline())["result"]
 
     def close(self) -> None:
-        self._connection.close()
+        self._answer.close()
 
 
 class GrpcStream:

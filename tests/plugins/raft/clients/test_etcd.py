@@ -6,12 +6,12 @@ import os
 import random
 import shutil
 import signal
-from contextlib import closing
 from pathlib import Path
 
 import pytest
 
-from tests.plugins.raft.clients.etcd_judge import Judge, ask, both_stores, comparable, post, wait_until_serving
+from tests.plugins.raft.clients.etcd_judge import Judge, ask, both_stores, comparable, wait_until_serving
+from tests.plugins.raft.clients.etcd_streams import open_stream
 from tests.plugins.raft.clients.installed import ETCD, installed
 from tests.plugins.raft.clients.stores import NEWER_STATUS
 
@@ -107,12 +107,11 @@ def test_limits_and_rare_requests_are_answered_as_by_etcd(tmp_path: Path) -> Non
 
 def test_a_lease_that_runs_out_and_a_cancelled_watch_are_reported_as_by_etcd(tmp_path: Path) -> None:
     create = {"create_request": {"key": "YQ==", "range_end": "AA==", "prev_kv": True}}
-    body = "".join(map(json.dumps, (create, create, {"cancel_request": {"watch_id": 1}}, {"progress_request": {}})))
+    requests = [create, create, {"cancel_request": {"watch_id": 1}}, {"progress_request": {}}]
     seen = []
     with both_stores(tmp_path, 1) as (etcd, ours):
         for url in (etcd, ours.urls[1]):
-            connection, answer = post(url, "/v3/watch", body.encode())
-            with closing(connection):
+            with open_stream(url, "watch", requests) as answer:
                 # etcd answers the last two requests in either order.
                 messages = sorted(answer.readline().replace(b" ", b"") for _ in range(4))
                 ask(url, "/v3/lease/grant", {"ID": 1, "TTL": 3})
@@ -130,16 +129,17 @@ def test_a_watch_on_a_paused_node_gets_etcds_events_across_a_snapshot(tmp_path: 
     with both_stores(tmp_path, 3, "--snapshot-every", "10", "--election-timeout-ms", "2000") as (etcd, ours):
         leader = ours.leader()
         follower = leader % 3 + 1
-        answers = [post(url, "/v3/watch", {"create_request": {"key": "YQ=="}}) for url in (etcd, ours.urls[follower])]
+        create = {"create_request": {"key": "YQ=="}}
+        answers = [open_stream(url, "watch", [create]) for url in (etcd, ours.urls[follower])]
         judge = Judge(etcd, lambda: ours.urls[leader], 0)
         os.kill(ours.pid(follower), signal.SIGSTOP)
         for _ in range(count):
             judge.same("/v3/kv/put", {"key": "Yg==", "value": value})
             judge.same("/v3/kv/put", {"key": "YQ=="})
         os.kill(ours.pid(follower), signal.SIGCONT)
-        for connection, answer in answers:
+        for answer in answers:
             events: list[object] = []
-            with closing(connection):
+            with answer:
                 while len(events) < count:
                     events += json.loads(answer.readline())["result"].get("events", ())
             seen.append(events)
