@@ -15,11 +15,13 @@ import httpx
 import psycopg
 
 from benchmarks import gateway_rivals
+from tests.plugins.gateway.clients import installed
 from tests.plugins.gateway.clients.kit import isolated
 from tests.ports import free_port
 
 VERSION = "1.108.22"
-FOLDER = gateway_rivals.FOLDER / "litellm"
+FOLDER = installed.FOLDER / "litellm"
+"""The benchmarks have another folder, because they install the newest LiteLLM."""
 INSTALLED = FOLDER / f"with-database-{VERSION}"
 _START_S = 400
 _ENGINE = FOLDER / "node" / "prisma_engine.mjs"
