@@ -126,7 +126,9 @@ def test_kubectl_prints_no_blank_event_when_kubernetes_compacts(
             announce("last")
         finally:
             kubectl.kill()
-    assert [line.split()[-1:] for line in printed.read_text().splitlines()] == [["pod/first"], ["pod/last"]]
+    # kube-apiserver warns of its own service if it checks that service's address while it is still allocating it.
+    lines = [line for line in printed.read_text().splitlines() if "service/kubernetes" not in line]
+    assert [line.split()[-1:] for line in lines] == [["pod/first"], ["pod/last"]]
 
 
 class Rollouts:
