@@ -85,7 +85,8 @@ async def race_for_the_floor(organiser, shop):
     chance = random.Random(1)
 
     async def buy():
-        seen["bought"] += bool(await purchase(shop, area=shop.area, quantity=chance.randint(1, 3)))
+        order = await purchase(shop, area=shop.area, quantity=chance.randint(1, 3))
+        seen["bought"] += bool(order)
 
     async def edit(number):
         spare = chance.choice([0, 0, 3, 20]) if number % 2 else 100
@@ -119,7 +120,8 @@ async def test_seats_that_come_and_go_are_never_sold_after_they_went(organiser, 
     async def buy():
         seats = list((await seats_of(shop)).values())
         await trio.sleep(chance.random() / 2)
-        seen["bought"] += bool(await purchase(shop, seats[0]))
+        order = await purchase(shop, seats[0])
+        seen["bought"] += bool(order)
 
     async def edit(number):
         """Put a row in front of all others, and try to remove it in the next round."""
