@@ -10,6 +10,7 @@ _NGINX: Final = Beside("nginx", "nginx", is_floor=True, phrase="with the floor n
 _RIVALS: Final = (Beside("LiteLLM", "litellm"), Beside("Portkey", "portkey"))
 _ANSWER: Final = Beside("smallest answering app", "answer", is_floor=True)
 _RELEASE: Final = release("release")
+_FIRST_TOKEN: Final = "It delays the first token of an answer by {}"
 _QUICK: Final = ("--seconds", "0.2", "--rounds", "1")
 _STREAMS: Final = {
     "text": "text",
@@ -50,7 +51,7 @@ GATEWAY: Final = (
         (
             _cost("time added to one request per second", "paused_added_us", _SMG, _NGINX, _RELEASE),
             _cost("time added to requests back to back", "added_us", _SMG, _NGINX, _RELEASE),
-            _cost("time added to the first token", "added_first_token_us", _SMG, _RELEASE),
+            _cost("time added to the first token", "added_first_token_us", _SMG, _RELEASE, phrase=_FIRST_TOKEN),
             replace(
                 _cost(
                     "processor time of an agent's request of 125 kB",
@@ -87,7 +88,7 @@ GATEWAY: Final = (
                 ),
                 headline="Time added to a model request, at one per second",
             ),
-            _cost("time added to the first token", "added_first_token_us", *_RIVALS),
+            _cost("time added to the first token", "added_first_token_us", *_RIVALS, phrase=_FIRST_TOKEN),
             _cost("processor time of an agent's request of 125 kB", "agent_cpu_us", *_RIVALS),
             _cost("processor time of a small request", "small_cpu_us", *_RIVALS),
             _cost("processor time of a stream of 50 chunks", "stream_cpu_us", *_RIVALS),
