@@ -24,6 +24,8 @@ PAGE_KEYS: Final = 1000
 """So many of etcd's largest values stay below the 2 GiB of a gRPC message."""
 KEYS_NAMED_MAX: Final = 10
 KEY_BYTES_SHOWN: Final = 200
+ATTEMPTS_MAX: Final = 3
+"""Of one request whose connection ends."""
 _PREFIX_BYTES: Final = 5
 _LIKELY_REASONS: Final = "check the login and its right to read all keys; or etcd has no majority, or just compacted"
 
@@ -74,7 +76,7 @@ def warnings_of(report: dict[str, Any]) -> list[str]:
 def is_quartet_node(client: httpx.Client) -> bool:
     """Whether the server is `quartet raft node`. etcd has no route `/members`. Blocks."""
     try:
-        answer = client.get("/members")
+        answer = _send(client, client.build_request("GET", "/members"))
     except httpx.HTTPError:
         return False
     return answer.is_success and b'"identity"' in answer.content
@@ -110,11 +112,24 @@ def _revision(client: httpx.Client) -> int:
     return int(_call(client, "KV/Range", key=FROM_KEY, count_only=True).header.revision)
 
 
+def _send(client: httpx.Client, request: httpx.Request) -> httpx.Response:
+    """Send a request that changes nothing, and again on a new connection if this one ends.
+
+    httpx fails a request that is under way when GOAWAY comes. nginx sends one after 1,000 requests, and a Quartet node
+    until it has caught up.
+    """
+    for _ in range(ATTEMPTS_MAX - 1):
+        with suppress(httpx.ProtocolError, httpx.ReadError, httpx.WriteError):
+            return client.send(request)
+    return client.send(request)
+
+
 def _call(client: httpx.Client, method: str, **fields: Any) -> Any:
     _, asked, answered = METHODS[path := f"/etcdserverpb.{method}"]
     request = CLASSES[asked](**fields).SerializeToString()
     headers = {"content-type": "application/grpc", "te": "trailers"}
-    answer = client.post(path, content=len(request).to_bytes(_PREFIX_BYTES) + request, headers=headers)
+    content = len(request).to_bytes(_PREFIX_BYTES) + request
+    answer = _send(client, client.build_request("POST", path, content=content, headers=headers))
     prefix, message = answer.content[:_PREFIX_BYTES], answer.content[_PREFIX_BYTES:]
     if prefix == len(message).to_bytes(_PREFIX_BYTES):
         with suppress(DecodeError):

@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from queue import SimpleQueue
 from typing import Any
 
@@ -10,11 +10,21 @@ from typing import Any
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 
 import grpc
+import httpx
 import trio
 
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
 
 PATHS = {path.rpartition("/")[2]: path for path in METHODS}
+
+
+async def ask_unready(method: str, url: str, **more: Any) -> httpx.Response:
+    """One request over HTTP/2 to a node that is not ready. If its GOAWAY comes first, httpx drops the answer."""
+    with trio.fail_after(30):
+        while True:
+            with suppress(httpx.ProtocolError, httpx.ReadError, httpx.WriteError):
+                async with httpx.AsyncClient(http1=False, http2=True, trust_env=False, timeout=30) as client:
+                    return await client.request(method, url, **more)
 
 
 async def outcome_of(wait: Callable[[], Any]) -> Any:

@@ -19,7 +19,7 @@ from plugins.raft.process.client_port import ClientPort
 from plugins.raft.process.etcd import copying
 from quartet_raft.network.directory import Address
 from quartet_raft.storage import Files, StorageError
-from tests.plugins.raft.etcd.grpc_kit import connected
+from tests.plugins.raft.etcd.grpc_kit import ask_unready, connected
 from tests.plugins.raft.etcd.served import b64, served
 
 pytestmark = pytest.mark.trio
@@ -33,8 +33,7 @@ async def test_a_node_keeps_clients_waiting_until_it_can_serve_them(tmp_path: Pa
     async with served(tmp_path, 2, started=1) as group:
         with connected(group.nodes[1].http_url) as client:
             put = client.start("Put", key=b"a")
-            async with httpx.AsyncClient(http1=False, http2=True, trust_env=False, timeout=30) as probe:
-                assert (await probe.get(group.url("/readyz"))).status_code == 503
+            assert (await ask_unready("GET", group.url("/readyz"))).status_code == 503
             await group.start(2)
             assert (await put.next()).header.revision == 2
         await group.stop(1)

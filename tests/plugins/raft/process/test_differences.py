@@ -4,7 +4,6 @@ import threading
 import time
 from pathlib import Path
 
-import httpx
 import pytest
 import trio
 
@@ -16,7 +15,7 @@ from quartet_raft.machine import CheckedSessions
 from quartet_raft.network.directory import load_directory
 from quartet_raft.storage import Files, StorageDamaged
 from quartet_raft.storage.snapshot_files import BLOCK_BYTES, SnapshotWriter, read_snapshot
-from tests.plugins.raft.etcd.grpc_kit import connected
+from tests.plugins.raft.etcd.grpc_kit import ask_unready, connected
 from tests.plugins.raft.machines_kit import NewRegister, Register
 from tests.plugins.raft.process.nodes import PATIENT, nodes_in
 from tests.waiting import eventually
@@ -71,10 +70,9 @@ async def test_node_that_differs_stops_answering_and_damaged_copies_are_replaced
         for method, path in (("GET", "/kv/account?stale=true"), ("GET", "/backup"), ("POST", "/v3/kv/range")):
             status, answer = await nodes.ask(bad, method, path)
             assert (status, "differs from the majority" in str(answer)) == (503, True)
-        async with httpx.AsyncClient(http1=False, http2=True, timeout=30, trust_env=False) as grpc:
-            url = f"{node.http_url}/etcdserverpb.KV/Range"
-            refusal = await grpc.post(url, headers={"content-type": "application/grpc"})
-            assert refusal.headers["grpc-status"] == "14"
+        url = f"{node.http_url}/etcdserverpb.KV/Range"
+        refusal = await ask_unready("POST", url, headers={"content-type": "application/grpc"})
+        assert refusal.headers["grpc-status"] == "14"
         await eventually(lambda: all(one.health.difference for one in nodes.processes.values()) and not node.is_leader)
         index = node.health.differences()[node.runner.id]
         await eventually(lambda: f"node {bad} differs from the majority's at entry {index}." in node.health.problem)
