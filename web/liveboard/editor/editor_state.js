@@ -14,8 +14,8 @@ import { withContents } from "../geometry/groups.js";
 /**
  * Where a pointer is: on the board in units, on the canvas in CSS pixels.
  * @typedef {{x: number, y: number, left: number, top: number, pressure: number, time: number, isPen: boolean, isMany: boolean,
- *   isStraight: boolean, isCopy: boolean, isFree?: boolean, isTouch?: boolean, choices?: number}} Spot `isFree`: without snapping and binding;
- *   `choices`: the editor's count at that moment
+ *   isStraight: boolean, isCopy: boolean, isFree?: boolean, isTouch?: boolean, style?: EditorState["style"]}} Spot `isFree`: without snapping and binding;
+ *   `style`: the editor's at that moment, for a tool whose script comes later
  */
 /**
  * A tool. `press` begins, `drag` goes on with all the places since, `lift` ends, `cancel` undoes what `press` began.
@@ -35,14 +35,15 @@ import { withContents } from "../geometry/groups.js";
 
 export const LOCKED = "This object is locked. Unlock it first.";
 
+/** The width of a style's lines, in units. @param {{width: number}} style */
+export const lineSizeOf = ({ width }) => Math.max(1, Math.round(width * UNITS_PER_PIXEL));
+
 export class EditorState extends EventTarget {
   /** `width` in pixels at zoom 1; `fill` as in operations; `isPart`: the eraser takes points, not strokes. `dash` and `heads` are those of `arrange`. `letters` is the height of new text in units; 0 follows the width. `route` is the form of new lines. */
   style = { color: 0x1d1b17, width: 4, fill: 0, isPart: false, dash: 0, heads: 2, letters: 0, route: "straight" };
   /** Functions that draw above the board, in CSS pixels. @type {Set<(context: CanvasRenderingContext2D) => void>} */
   layers = new Set();
   tool = "pen";
-  /** How often a tool has been chosen, also the one that was in use. */
-  choices = 0;
   /** What is being drawn, and does not belong to the board yet. @type {Shown[]} */
   draft = [];
   /** The same for others to see, and what is being moved or written. @type {Body[]} */
@@ -94,7 +95,7 @@ export class EditorState extends EventTarget {
 
   /** The width to draw with, in units. */
   get size() {
-    return Math.max(1, Math.round(this.style.width * UNITS_PER_PIXEL));
+    return lineSizeOf(this.style);
   }
 
   /** Whether the page offers its editing controls now. The board itself refuses edits. */
@@ -124,9 +125,14 @@ export class EditorState extends EventTarget {
     this.dispatchEvent(new Event("draw"));
   }
 
+  /** From now on, a change of style leaves alone the gestures that still wait for their tool's script. */
+  moveOn() {
+    this.style = { ...this.style };
+  }
+
   /** @param {string} tool */
   choose(tool) {
-    this.choices += 1;
+    this.moveOn();
     if (this.tool === tool) return;
     // The highlighter has a colour of its own.
     if ((tool === "highlighter") !== (this.tool === "highlighter")) [this.style.color, this.#otherColor] = [this.#otherColor, this.style.color];

@@ -295,6 +295,6 @@ export class Pointers {
     const pressure = isPen ? event.pressure : 0.5;
     const { shiftKey, altKey, ctrlKey, metaKey } = this.#keys ?? event;
     const keys = { isMany: shiftKey, isStraight: shiftKey, isCopy: altKey, isFree: ctrlKey || metaKey };
-    return { x, y, left, top, pressure, time: event.timeStamp, isPen, isTouch: this.#isTouch, choices: this.#editor.choices, ...keys };
+    return { x, y, left, top, pressure, time: event.timeStamp, isPen, isTouch: this.#isTouch, style: this.#editor.style, ...keys };
   }
 }

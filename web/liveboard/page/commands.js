@@ -131,6 +131,7 @@ function editing(app) {
     "deselect": () => {
       pointers.cancel();
       app.follow();
+      editor.moveOn();
       editor.select([]);
     },
     clear: () => {
@@ -157,7 +158,7 @@ function place({ editor, toolOf }) {
     const [left, top] = [view.width / 2 + by + dx, view.height / 2 + by + dy];
     const [x, y] = view.toBoard(left, top);
     const hand = { pressure: 0.5, time: 0, isPen: false, isMany: false, isStraight: false, isCopy: false };
-    return { x, y, left, top, choices: editor.choices, ...hand };
+    return { x, y, left, top, style: editor.style, ...hand };
   };
   const tool = toolOf(editor.tool);
   tool.press(spot(-PLACED_PX, -PLACED_PX / 2));

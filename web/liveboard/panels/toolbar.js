@@ -38,6 +38,7 @@ export class Toolbar {
       if (button && name) this.choose(name, this.choiceOf(button));
     });
     this.#onClick("[data-part]", ({ dataset }) => {
+      editor.moveOn();
       editor.style.isPart = dataset.part === "part";
       this.show();
     });

@@ -96,8 +96,8 @@ export class EraserTool {
   }
 
   /** @param {Spot} spot */
-  #pass({ x, y }) {
-    const { stage, style } = this.#editor;
+  #pass({ x, y, style = this.#editor.style }) {
+    const { stage } = this.#editor;
     const reach = REACH_PX * this.#editor.pixel;
     for (const shown of marksAt(stage.scene, x, y, reach)) {
       const key = keyOf(shown.operation);

@@ -4,6 +4,7 @@ import { keyOf } from "../../core/operations.js";
 import { boxBetween, middleOf } from "../../geometry/boxes.js";
 import { highlight, targetFor } from "../anchoring.js";
 import { readableColor } from "../contrast.js";
+import { lineSizeOf } from "../editor_state.js";
 import { withInnerEnds } from "../inner_ends.js";
 import { commit, propose } from "../proposals.js";
 import { routing, settled } from "../routes.js";
@@ -32,11 +33,14 @@ export class ShapeTool {
   #targets = [];
   #snapping;
   #lamport = 0;
+  /** Of the gesture's latest spot. */
+  #style;
 
   /** @param {EditorState} editor @param {"line" | "arrow" | "rectangle" | "ellipse" | "diamond"} form */
   constructor(editor, form) {
     this.#editor = editor;
     this.#form = form;
+    this.#style = editor.style;
     this.#snapping = new Snapping(editor);
   }
 
@@ -50,6 +54,7 @@ export class ShapeTool {
   drag(spots) {
     const [from, to] = [this.#from, spots.at(-1)];
     if (!from || !to) return;
+    this.#style = to.style ?? this.#editor.style;
     const isLong = Math.hypot(to.x - from.x, to.y - from.y) >= LEAST_PX * this.#editor.pixel;
     propose(this.#editor, !isLong ? [] : this.#isLine ? this.#line(from, to) : this.#area(from, to), { lamport: this.#lamport });
   }
@@ -64,8 +69,8 @@ export class ShapeTool {
     this.drag([spot]);
     this.#rest();
     const [key] = commit(this.#editor);
-    // Where this script came late, the person may have chosen a tool since, also this one for the next shape.
-    if (!key || this.#editor.tool !== this.#form || (spot.choices ?? Infinity) < this.#editor.choices) return;
+    // Where this script came late, the person may have moved on since, also to the next shape with this tool.
+    if (!key || this.#editor.tool !== this.#form || this.#style !== this.#editor.style) return;
     this.#editor.choose("select");
     this.#editor.select([key]);
   }
@@ -119,7 +124,7 @@ export class ShapeTool {
     const targets = [this.#id];
     const bodies = this.#shape(start, end);
     for (const [at, target] of this.#targets.entries()) if (target) bodies.push({ kind: "bind", targets, ends: at + 1, anchor: target.anchor });
-    const isElbow = editor.style.route === "elbow";
+    const isElbow = this.#style.route === "elbow";
     if (isElbow) bodies.push(routing(this.#id, "elbow"), { kind: "reshape", targets, points: [...start, ...end], pressures: null });
     const whole = withInnerEnds(editor, this.#id, bodies, { start: this.#targets[0], end: this.#targets[1] });
     return isElbow ? settled(editor, whole) : whole;
@@ -145,7 +150,8 @@ export class ShapeTool {
 
   /** The mark in the chosen style. @param {Point} start @param {Point} end @returns {Body[]} */
   #shape([x0, y0], [x1, y1]) {
-    const { size, style: { color, fill, dash, heads, letters } } = this.#editor;
+    const { color, fill, dash, heads, letters } = this.#style;
+    const size = lineSizeOf(this.#style);
     const form = this.#form === "diamond" ? "line" : this.#form;
     /** @type {Body} */
     const shape = { kind: "shape", form, color, size, opacity: 100, fill: this.#isLine ? 0 : fill, x0, y0, x1, y1 };
