@@ -1,7 +1,8 @@
 // Applies a style to each kind of mark.
 
-import { idOf, UNITS_PER_PIXEL } from "../core/operations.js";
+import { idOf } from "../core/operations.js";
 import { isOpenLine } from "../geometry/shapes.js";
+import { lineSizeOf } from "./editor_state.js";
 import { fontSizeOf } from "./new_text.js";
 import { HIGHLIGHTER_WIDTHS } from "./tools/ink.js";
 
@@ -14,7 +15,7 @@ export { HIGHLIGHTER_WIDTHS };
 /** The size that a mark takes of a width. @param {Shown} shown @param {number} width in pixels */
 export function sizeOf({ operation }, width) {
   if (operation.kind === "text") return fontSizeOf(width);
-  const size = Math.max(1, Math.round(width * UNITS_PER_PIXEL));
+  const size = lineSizeOf({ width });
   return operation.kind === "stroke" && operation.tool === "highlighter" ? HIGHLIGHTER_WIDTHS * size : size;
 }
 
