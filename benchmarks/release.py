@@ -24,6 +24,7 @@ COMMITS: Final = {
     "0.1.4": "f8d447561e29",
     "0.2.0": "d44c9a59c8f7",
     "0.3.0": "afb397c4af92",
+    "0.4.0": "e22fbba10491",
 }
 """All releases, oldest first, for benchmarks and tests. 0.1.0 cannot run on the psycopg of requirements.lock."""
 VERSION: Final = list(COMMITS)[-1]

@@ -85,7 +85,7 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=("0012_shared_sites.sql",),
+        breaking_migrations=("0014_owners_sites.sql",),
         workers="every",
     )
 

@@ -16,6 +16,7 @@ import inspect
 import pkgutil
 import re
 import sys
+from annotationlib import Format
 from pathlib import Path
 
 HERE = Path(__file__).parent
@@ -64,7 +65,7 @@ def signature_of(value):
         return ["value"]
     kind = "async" if inspect.iscoroutinefunction(value) else "def"
     try:
-        parameters = list(inspect.signature(value).parameters.values())
+        parameters = list(inspect.signature(value, annotation_format=Format.STRING).parameters.values())
     except ValueError:
         # A class that inherits its constructor from a built-in, as errors do.
         return [kind, "*args"]

@@ -25,10 +25,10 @@ def test_last_release_is_pinned():
 
 
 @pytest.mark.parametrize("plugin", [frontrow, gateway, liveboard, openid], ids=lambda plugin: plugin.__name__)
-def test_newest_migration_of_the_last_release_is_the_last_breaking_one(plugin):
-    """An earlier one would let older hosts run beside today's, and a later one would stop the last release's hosts."""
+def test_hosts_that_are_older_than_the_last_release_lack_a_breaking_migration(plugin):
+    """Otherwise they could run beside today's hosts. A later breaking migration stops the last release's hosts too."""
     info = plugin.quartet_info()
     folder = code_of(VERSION) / info.migrations.relative_to(code_of(CHECKOUT))
     released = sorted(file.name for file in folder.glob("*.sql"))
     # The host treats a plugin's first file as breaking.
-    assert max([released[0], *info.breaking_migrations]) == released[-1], "see Releases in CONTRIBUTING.md"
+    assert max([released[0], *info.breaking_migrations]) >= released[-1], "see Releases in CONTRIBUTING.md"

@@ -48,7 +48,7 @@ def quartet_info() -> PluginInfo:
         requires_api="1.7",
         services_of=_services_of,
         migrations=Path(__file__).with_name("migrations"),
-        breaking_migrations=(),
+        breaking_migrations=("0003_issuer.sql",),
         workers="every",
     )
 
