@@ -37,6 +37,7 @@ RELEASE_STEPS := test-lowest "test-pythons PYTHONS=3.15 TIER=test QUARTET_TEST_E
 
 ## run: set everything up and serve the site on an embedded Postgres and Redis
 run: $(VENV)/.run
+	@echo "In another terminal, \`source $(VENV)/bin/activate\` provides the command quartet."
 	@$(BIN)/quartet run
 
 ## help: list these commands

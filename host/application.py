@@ -28,10 +28,10 @@ from host.base.other_workers import Siblings
 from host.base.person import SIGN_IN_PLUGIN
 from host.base.single_file import forget_edited
 from host.config.settings import Settings
-from host.descriptors import ASGIApp, Scope
+from host.descriptors import ASGIApp
 from host.http.dispatcher import Dispatcher
 from host.http.event_sockets import event_sockets
-from host.http.guards.administrator import admin_guard
+from host.http.guards.administrator import AdminGuard
 from host.http.pages.rendering import Pages
 from host.http.server.engine import Engine, SocketFile, engine_named, is_loopback, socket_files, urls
 from host.loader.config_reload import changed_by, read_again
@@ -50,18 +50,24 @@ from host.runtime.supervisor import Supervisor
 from host.services.embedded import Endpoint
 from host.services.loop_lag import run_loop_lag
 from host.services.metrics import MetricsPage
+from host.sign_in.admin.ended_passes import open_ended_passes
+from host.sign_in.admin.passes import Passes
+from host.sign_in.admin.sessions import AdminSessions
+from host.sign_in.admin.start_hint import admin_hint
+from host.sign_in.admin.token import make_token, read_signing_key, read_token
 from host.sign_in.group_news import GroupNews
 from host.sign_in.guard import SignIn
 from host.sign_in.issuer_checks import IssuerChecks
 from host.sign_in.paths import SIGN_IN
 from host.sign_in.session_checks import SessionChecks
+from host.site.admin_sign_in import AdminSignIn
 from host.site.first_start import refuse_while_starting
 from host.site.manual.routes import manual_routes
 from host.site.people import People
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
 from host.site.start_proofs import StartProofs
-from host.system.listeners import bind_configured, policy_of, trusts_machine, with_middleware
+from host.system.listeners import bind_configured, policy_of, warn_of_weak_access, with_middleware
 from host.system.process import (
     EXIT_FAILURE,
     EXIT_FORCED,
@@ -74,7 +80,7 @@ from host.system.process import (
     handle_signals,
     spare_the_collector,
 )
-from host.system.start_report import TRUSTED, plugin_lines, ready_line
+from host.system.start_report import plugin_lines, ready_line
 from host.system.systemd import Systemd
 from host.system.watchdog import LoopWatchdog
 from host.workers.link import WorkerLink
@@ -174,6 +180,9 @@ class Application:
                 # Bound first, since a port that is taken should be found before anything is started.
                 for sock in sockets:
                     unserved.enter_context(sock)
+                make_token(self.settings)
+                self._admin_token = read_token(self.settings)
+                self._passes = Passes(read_signing_key(self.settings))
                 if link is None:
                     await refuse_unusable_servers(self.settings, inventory)
                     await self._servers.start(services, self.settings, inventory)
@@ -222,7 +231,8 @@ class Application:
         settings, server, link = self.settings, self.settings.server, self.options.link
         metrics = MetricsPage()
         self.urls = urls(sockets, tls=server.certfile is not None)
-        self._trusts_machine = trusts_machine(settings, sockets, warns=link is None or not link.serves_late)
+        if link is None or not link.serves_late:
+            warn_of_weak_access(settings, sockets)
         lender = Lender.configured(settings, lambda service: self._servers.url_of(self.settings, service))
         pages = Pages(WEB, self._page_site)
         self.dispatcher = Dispatcher(
@@ -232,9 +242,8 @@ class Application:
             rate_limits=server.rate_limit.to_rates(),
             nursery=services,
         )
-        token = settings.admin.token.reveal() if settings.admin.token else None
-        groups = settings.sign_in.admin_groups
-        authorize = admin_guard(token, trusts_machine=self._trusts_machine, workers=server.worker_count, groups=groups)
+        admin = self._build_admin(services, pages)
+        authorize = admin.guard.authorize
         data_dir = settings.data.dir.absolute()
         host_services = HostServices(
             self.dispatcher,
@@ -258,10 +267,10 @@ class Application:
         if link is not None:
             self._membership = Membership(link, self.site, self.dispatcher, whole, self._change_asked_by_manager)
         self._plugins = RunningPlugins(self.site, self.supervisor, self.dispatcher, self._membership)
-        routes = system_routes(whole, self._draining, WEB, authorize)
+        routes = system_routes(whole, self._draining, WEB, admin.guard)
         routes += manual_routes(WEB, authorize, is_on=settings.site.manual)
-        sign_out = self._build_sign_in(services, authorize, pages)
-        self.dispatcher.mount("host", [*routes, sign_out.mount(), event_sockets(self.dispatcher)])
+        sign_out = self._build_sign_in(services, admin, pages)
+        self.dispatcher.mount("host", [*routes, admin.mount(), sign_out.mount(), event_sockets(self.dispatcher)])
         tls = server.tls
         engine = engine_named(server.engine, tls=tls)
         collector = HostCollector(
@@ -281,7 +290,18 @@ class Application:
             services.start_soon(self.watchdog.run)
         return engine
 
-    def _build_sign_in(self, services: trio.Nursery, authorize: Callable[[Scope], None], pages: Pages) -> SignOut:
+    def _build_admin(self, services: trio.Nursery, pages: Pages) -> AdminSignIn:
+        """Let the dispatcher recognise administrators. Returns their way in."""
+        settings = self.settings
+        workers, groups = settings.server.worker_count, settings.sign_in.admin_groups
+        guard = AdminGuard(self._admin_token, self._passes.metrics_token, workers=workers, groups=groups)
+        sessions = AdminSessions(self._passes, open_ended_passes(settings))
+        services.start_soon(sessions.run)
+        self.dispatcher.admin_sessions = sessions
+        self.dispatcher.rate_limiter.is_exempt = guard.is_exempt
+        return AdminSignIn(guard, sessions, pages)
+
+    def _build_sign_in(self, services: trio.Nursery, admin: AdminSignIn, pages: Pages) -> SignOut:
         """Put the guard before the dispatcher, and start its tasks. Returns the way out."""
         supervisor = self.supervisor
         belongings = supervisor.extensions_of("quartet_belongings")
@@ -296,13 +316,13 @@ class Application:
             issuer = IssuerChecks(belongings)
             services.start_soon(self._record_issuer, issuer)
         finders = supervisor.extensions_of("quartet_person")
-        self.sign_in = SignIn(self.settings, authorize, finders, sessions, news.note, issuer)
+        self.sign_in = SignIn(self.settings, admin.guard.authorize, finders, sessions, news.note, issuer)
         self.sign_in.guard(self.dispatcher)
         supervisor.subscribe(lambda _: self.sign_in.guard(self.dispatcher))
         self._whole.close_own_sockets = self.sign_in.sockets.close_person
         if sessions is not None:
             services.start_soon(sessions.watch, self.sign_in.sockets, news.note)
-        return SignOut(self.settings.sign_in, sessions, self._whole, pages)
+        return SignOut(self.settings.sign_in, sessions, admin.sessions, self._whole, pages)
 
     async def _record_issuer(self, checks: IssuerChecks) -> None:
         # The supervisor gets all plugins at once. Before that, the list of people would be empty.
@@ -343,8 +363,7 @@ class Application:
         say, records = self.options.announce, self.site.plugins()
         for line in plugin_lines(records):
             say(line)
-        if self._trusts_machine:
-            say(TRUSTED)
+        say(admin_hint(self.settings, self._passes, self.urls[0], shows_link=self.options.shows_link))
         say(ready_line(self.urls, took_s, records))
 
     def _page_site(self) -> dict[str, Any]:

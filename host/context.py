@@ -117,7 +117,7 @@ class PluginContext:
     authorize: Callable[[Scope], None] = lambda scope: None
     open_host_client: Callable[..., "httpx.AsyncClient"] = _no_host_beside
     """In a command, `open_host_client(**options)` returns an `httpx.AsyncClient` that calls the running host. It uses
-    the address and the admin token from the configuration.
+    the configured address, and sends the admin token.
     """
     service_of: Callable[[str], AbstractContextManager[Any]] = _no_plugin_beside
     siblings: Siblings = field(default_factory=Siblings)
@@ -149,8 +149,7 @@ class PluginContext:
         """Check that the request comes from an [administrator](docs/operating/security.md#who-is-an-administrator).
 
         Raises:
-            HttpProblem: 401 without a token, 403 with a wrong one, and 429 after too many wrong ones. A site without an
-                admin token answers visitors with 403.
+            HttpProblem: 401 without a token, 403 with a wrong one, and 429 after too many wrong ones.
         """
         try:
             self.authorize(scope)

@@ -197,11 +197,9 @@ class Operation:
     admin: bool = False
     """True if the route is only for administrators.
 
-    With `requires_api="1.5"` or later, the host calls `ctx.require_admin` before such an operation. That covers the
-    decorated handlers of a `Router`, and the `operations` of any mount, also of `mount_app`. The check of a `GET` also
-    covers `HEAD`. If a mount lists a handler's operation with `admin=False`, the route is public.
-
-    **A plugin with a lower `requires_api` must call `ctx.require_admin` itself.**
+    The host calls `ctx.require_admin` before such an operation. That covers the decorated handlers of a `Router`, and
+    the `operations` of any mount, also of `mount_app`. The check of a `GET` also covers `HEAD`. If a mount lists a
+    handler's operation with `admin=False`, the route is public.
     """
     example: Mapping[str, Any] | None = None
     """A JSON body that works, which the API page offers to the reader. Since plugin API 1.4."""
@@ -285,8 +283,7 @@ class Mount:
     rate_limit: Literal["site", "none"] | RateLimit = "site"
     """How often a client may change something here, or open a WebSocket.
 
-    Programs on the host's machine, such as tests, are exempt from [rate
-    limits](docs/operating/configuration.md#rate-limits) by default.
+    Administrators are exempt from [rate limits](docs/operating/configuration.md#rate-limits).
 
     - "site" uses the shared limit of `[server.rate_limit]`.
     - A `RateLimit` applies to this mount only. Give an expensive route its own mount and a low limit.

@@ -25,7 +25,9 @@ import threading
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import pytest
@@ -52,6 +54,15 @@ STOP_TIMEOUT_S = 40.0
 # Names the engine that serves the hosts of tests; without it they run on the default.
 ENGINE_VARIABLE = "QUARTET_TEST_ENGINE"
 
+_ADMIN_TOKEN = secrets.token_hex(32)
+ADMIN_HEADERS: Mapping[str, str] = MappingProxyType({"authorization": f"Bearer {_ADMIN_TOKEN}"})
+"""The headers of an administrator's request to a host of `running_host`, `host_process` or `host_url`.
+
+They do not count if the test sets its own `admin.token`.
+"""
+# A request with one of these headers plays somebody else: a visitor, a person, or the holder of a key.
+_OTHER_CALLERS = ("authorization", "x-admin-token", "x-api-key", "x-test-person", "x-forwarded-for", "forwarded")
+
 T = TypeVar("T")
 Sections = Mapping[str, Mapping[str, Any]]
 
@@ -74,7 +85,11 @@ class RunningHost:
     url: str
     """The host's address."""
     http: "httpx.AsyncClient"
-    """A client that calls this host."""
+    """A client that calls this host as its administrator.
+
+    It sends no admin token with a request that has the header `x-forwarded-for`, a person's headers, or a token or key
+    of its own. If the test sets `admin.token` or `[sign_in]`, the client is a visitor.
+    """
     application: "Application"
     """The host's own application object."""
 
@@ -143,14 +158,26 @@ async def running_host(
         else:
             try:
                 tls = https_context(trust_env=False)
+                settings = application.settings
+                is_visitor = settings.admin.token is not None or settings.sign_in.is_on
                 async with httpx.AsyncClient(
                     base_url=application.urls[0], timeout=30, trust_env=False, verify=tls
                 ) as http:
+                    if not is_visitor:
+                        http.event_hooks["request"].append(partial(_add_token, application.urls[0]))
                     yield RunningHost(application.urls[0], http, application)
             finally:
                 application.stop()
     if failure is not None:
         raise failure
+
+
+async def _add_token(host_url: str, request: "httpx.Request") -> None:
+    is_for_host = str(request.url).startswith(f"{host_url}/")
+    plays_another = any(name in request.headers for name in _OTHER_CALLERS)
+    if is_for_host and not plays_another:
+        # `Authorization` stays free for the plugin.
+        request.headers["x-admin-token"] = _ADMIN_TOKEN
 
 
 @dataclass(slots=True)
@@ -271,6 +298,7 @@ def _write_config(data_dir: Path, plugins: Sections | None, postgres_url: str, r
         "data": {"dir": str(data_dir)},
     }
     from host.config.toml_text import dotted, toml_value
+    from host.sign_in.admin.token import TOKEN_FILE
 
     if plugins is not None:
         from host.loader.discovery import find_candidates
@@ -279,6 +307,10 @@ def _write_config(data_dir: Path, plugins: Sections | None, postgres_url: str, r
         sections |= {f"plugins.{name}": {"enabled": False} for name in others}
         sections |= {f"plugins.{name}": {"enabled": True, **keys} for name, keys in plugins.items()}
     Path(data_dir).mkdir(parents=True, exist_ok=True)
+    token_file = Path(data_dir) / TOKEN_FILE
+    token_file.touch(mode=0o600)
+    if token_file.read_text() != _ADMIN_TOKEN:
+        token_file.write_text(_ADMIN_TOKEN)
     path = Path(tempfile.mkdtemp(prefix="quartet-config-", dir=data_dir)) / "config.toml"
     lines = []
     for name, keys in sections.items():

@@ -5,27 +5,18 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Final
 
-import structlog
-
-from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
-from host.base.errors import HttpProblem
+from host.base.asgi_types import ASGIApp, Receive, Scope, Send
 from host.descriptors import Mount, Operation, Page
-
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 ADMIN_ROUTES: Final = "quartet.admin_routes"
 """The key of the plugin's `AdminRoutes` in a request's scope."""
-ENFORCED_FROM_API: Final = (1, 5)
 
 
 class AdminRoutes:
-    """Guards one plugin's routes. A plugin of an older API only gets a warning, once per route."""
+    """Guards one plugin's routes. `authorize` raises for anybody but an administrator."""
 
-    def __init__(self, plugin: str, requires_api: str, authorize: Callable[[Scope], None]) -> None:
-        self._plugin = plugin
-        self._is_enforced = tuple(map(int, requires_api.split("."))) >= ENFORCED_FROM_API
-        self._authorize = authorize
-        self._reported: set[tuple[str, str]] = set()
+    def __init__(self, authorize: Callable[[Scope], None]) -> None:
+        self.authorize = authorize
         self._public: set[tuple[str, str]] = set()
 
     def guard(self, routes: Sequence[Mount | Page]) -> list[Mount | Page]:
@@ -40,33 +31,6 @@ class AdminRoutes:
     def is_public(self, operation: Operation) -> bool:
         """Whether a mount lists a handler's operation without `admin`, for example because of a setting."""
         return (operation.method, operation.path) in self._public
-
-    def admit(self, operation: Operation, scope: Scope, send: Send) -> Send:
-        """Check a request for an administrator's operation, and return its `send`. Raises like `require_admin`."""
-        if self._is_enforced:
-            self._authorize(scope)
-            return send
-
-        async def watched_send(message: Message) -> None:
-            if message["type"] in ("http.response.start", "websocket.accept"):
-                self.note_answer(operation, scope, message.get("status", 101))
-            await send(message)
-
-        return watched_send
-
-    def note_answer(self, operation: Operation, scope: Scope, status: int) -> None:
-        """Warn if a visitor had success."""
-        route = operation.method, operation.path
-        if self._is_enforced or status >= 300 or route in self._reported:
-            return
-        try:
-            self._authorize(scope)
-        except HttpProblem:
-            self._reported.add(route)
-            hint = 'set requires_api="1.5" in PluginInfo, or call ctx.require_admin'
-            log.warning(
-                "a route with admin=True served a visitor", plugin=self._plugin, route=" ".join(route), hint=hint
-            )
 
     def _app(self, mount: Mount, operations: Sequence[Operation]) -> ASGIApp:
         app = mount.app
@@ -83,8 +47,8 @@ class AdminRoutes:
             scope[ADMIN_ROUTES] = self
             if tables and (table := tables.get(scope.get("method", "WEBSOCKET").upper())):
                 found = table[0].fullmatch(scope["path"])
-                if found and found.lastindex and (operation := table[1][found.lastindex - 1]).admin:
-                    send = self.admit(operation, scope, send)
+                if found and found.lastindex and table[1][found.lastindex - 1].admin:
+                    self.authorize(scope)
             return app(scope, receive, send)
 
         return guarded

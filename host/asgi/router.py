@@ -239,12 +239,10 @@ def _for_admins(operation: Operation, handler: Handler) -> Handler:
 
     @wraps(handler, updated=())
     async def guarded(request: Request) -> Response | None:
-        if (routes := request.scope.get(ADMIN_ROUTES)) is None or routes.is_public(operation):
-            return await handler(request)
-        request.send = routes.admit(operation, request.scope, request.send)
-        if (answer := await handler(request)) is not None:
-            routes.note_answer(operation, request.scope, answer.status)
-        return answer
+        routes = request.scope.get(ADMIN_ROUTES)
+        if routes is not None and not routes.is_public(operation):
+            routes.authorize(request.scope)
+        return await handler(request)
 
     return guarded
 

@@ -8,6 +8,8 @@ from host.base.errors import HttpProblem
 
 REFUSALS: Final = "quartet.admin_refusals"
 """The key of a list in the scope of a mounted app's request. `require_admin` adds the problems that it raises."""
+ADMIN_SESSION: Final = "quartet.admin_session"
+"""A key in the scope of a request for which the cookie of an administrator's session counts."""
 
 
 def is_authorized(authorize: Callable[[Scope], None], scope: Scope) -> bool:

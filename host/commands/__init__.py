@@ -43,6 +43,7 @@ class CommandModule(Protocol):
 # In the order of the help. The texts are here so that printing the help imports no command.
 HELP: Mapping[str, str] = {
     "run": "run the host with the enabled plugins, until Ctrl-C or SIGTERM",
+    "admin": "print a link that signs a browser in as the administrator, or the admin token",
     "plugins": "list, check or install plugins",
     "check-config": "find every mistake in the configuration, without starting anything",
     "schema": "print the JSON Schema of config.toml, with the sections of the enabled plugins",

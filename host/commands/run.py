@@ -89,6 +89,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
         strict_plugins=arguments.strict_plugins,
         reload=read,
         announce=say,
+        shows_link=terminal.err.isatty() and settings.log.format != "json",
         link=WorkerLink(assignment) if assignment is not None else None,
         servers=parent,
         sockets=parent.sockets if parent is not None else (),

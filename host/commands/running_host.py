@@ -4,8 +4,9 @@ from ipaddress import ip_address
 from typing import TYPE_CHECKING, Any
 
 from host.base.tls.contexts import tls_context
-from host.config.settings import Settings
+from host.config.settings import ServerSettings, Settings
 from host.http.server.engine import EVERY_ADDRESS
+from host.sign_in.admin.token import read_token
 
 if TYPE_CHECKING:
     import httpx
@@ -16,16 +17,23 @@ def open_host_client(settings: Settings, **options: Any) -> "httpx.AsyncClient":
     # Loading an HTTP client takes a while, and most commands need none.
     from host.http.client.transport import open_client
 
-    server, token = settings.server, settings.admin.token
-    if token is not None:
-        options.setdefault("headers", {"authorization": f"Bearer {token.reveal()}"})
+    server = settings.server
+    if "headers" not in options:
+        options["headers"] = {"authorization": f"Bearer {read_token(settings)}"}
     if server.certfile is not None:
         # It names the site, and this machine is asked: so the very certificate is expected, whatever it names.
         options["verify"] = tls_context(checks="authority", authority=server.certfile)
+    if server.host.startswith("unix:"):
+        options["uds"] = server.host.removeprefix("unix:")
+    return open_client(base_url=listener_url(server), **options)
+
+
+def listener_url(server: ServerSettings) -> str:
+    """The address at which this machine reaches the host. For a unix socket, only its scheme counts."""
     scheme = "http" if server.certfile is None else "https"
     if server.host.startswith("unix:"):
-        return open_client(base_url=f"{scheme}://localhost", uds=server.host.removeprefix("unix:"), **options)
-    return open_client(base_url=f"{scheme}://{_reachable(server.host)}:{server.port}", **options)
+        return f"{scheme}://localhost"
+    return f"{scheme}://{_reachable(server.host)}:{server.port}"
 
 
 def _reachable(host: str) -> str:

@@ -169,10 +169,6 @@ class RateLimitSettings(Section):
         default=_RATES.clients_max,
         description="How many clients the host tracks; above it, the host forgets the one that has been idle longest.",
     )
-    exempt_loopback: bool = Field(
-        default=_RATES.exempt_loopback,
-        description="Whether programs on this machine are exempt. Requests that a proxy forwards are always limited.",
-    )
     open_requests_max: OptionalItems = Field(
         default=None,
         description="How many requests, event streams and WebSockets a client may have open at once in each worker, "
@@ -182,7 +178,7 @@ class RateLimitSettings(Section):
     def to_rates(self) -> RateLimits:
         """Convert to the `RateLimits` record used by the dispatcher."""
         site = None if self.requests_per_s is None else RateLimit(self.requests_per_s, self.burst_requests)
-        return RateLimits(site, self.clients_max, self.exempt_loopback)
+        return RateLimits(site, self.clients_max)
 
 
 class CertificateSettings(Section):
@@ -303,6 +299,11 @@ class ServerSettings(Section):
         except ValueError:
             return False
 
+    @property
+    def fixed_path_prefix(self) -> str:
+        """`path_prefix`, or "" if only the proxy knows it."""
+        return self.path_prefix if self.path_prefix.startswith("/") else ""
+
     @model_validator(mode="after")
     def _certificate_has_key(self) -> Self:
         if (self.certfile is None) != (self.keyfile is None):
@@ -318,8 +319,8 @@ class AdminSettings(Section):
     token: Secret | None = Field(
         default=None,
         description="The token that an administrator sends as `Authorization: Bearer …`, 20 random characters or "
-        "more. Not set by default: then the user of this machine is the administrator, as long as none of "
-        "trusted_proxies, allowed_hosts and [sign_in] is set.",
+        "more. Not set by default: the first start then makes one in the data folder, and `quartet admin token` "
+        "prints it. Several hosts of one site need the same token.",
     )
 
 
@@ -360,7 +361,11 @@ def _session_age(age_s: float) -> float:
 class SignInSettings(Section):
     """`[sign_in]`: how the host learns who is asking, and where it must know."""
 
-    private_paths: _Paths = Field(default=(), description='The paths that need a person; ["/"] is the whole site.')
+    private_paths: _Paths = Field(
+        default=(),
+        description='The paths that need a person; ["/"] is the whole site, and [] keeps it public. '
+        "A site with a sign-in must set this key.",
+    )
     public_paths: _Paths = Field(default=(), description="Exceptions below private_paths.")
     admin_groups: Annotated[tuple[str, ...], Field(strict=False)] = Field(
         default=(), description="The groups whose people are administrators."
@@ -636,14 +641,6 @@ class Settings(Section):
     def fingerprints(self) -> Mapping[str, str]:
         """A digest of each plugin's section, with the content of the secret files that it refers to."""
         return self._fingerprints
-
-    @property
-    def trusts_machine(self) -> bool:
-        """Whether this machine's user administers the host without a token: nothing in here says that others are let
-        in."""
-        server = self.server
-        invites = server.trusted_proxies or server.allowed_hosts or server.host.startswith("unix:")
-        return self.admin.token is None and not invites and not self.sign_in.is_on
 
     @property
     def plugin_files(self) -> dict[str, Path]:

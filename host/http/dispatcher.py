@@ -19,6 +19,7 @@ import trio
 
 from host.asgi import ClientDisconnected, Request, Response, problem_from, problem_response, send_problem
 from host.asgi.parameters import query_values
+from host.base.authorization import ADMIN_SESSION
 from host.base.crashes import crash_in, leaves
 from host.base.errors import HttpProblem
 from host.base.redaction import redact_path
@@ -59,6 +60,12 @@ class _SignIn(Protocol):
     def watch(self, scope: Scope, entry: Entry, limit: trio.CancelScope) -> AbstractContextManager[None]: ...
 
 
+class _AdminSessions(Protocol):
+    async def identify(self, scope: Scope) -> None: ...
+    def admit(self, scope: Scope, entry: Entry) -> None: ...
+    def watch(self, scope: Scope, limit: trio.CancelScope) -> None: ...
+
+
 class Dispatcher:
     """The app that an engine serves. All methods belong to the Trio thread.
 
@@ -82,6 +89,7 @@ class Dispatcher:
         self.place: Callable[[Mount], Mount] = lambda mount: mount
         self.hold: Callable[[str], Awaitable[None]] | None = None
         self.sign_in: _SignIn | None = None
+        self.admin_sessions: _AdminSessions | None = None
         # It may refuse a path that only the mount at `/` would get.
         self.check_unclaimed: Callable[[str], None] = lambda path: None
         self._limits = limits or Limits()
@@ -181,6 +189,8 @@ class Dispatcher:
         """Serve one request or WebSocket."""
         if security.HIDDEN_ORIGIN in scope.get("headers", ()):
             security.restore_origin(scope)
+        if self.admin_sessions is not None and b"cookie" in dict(scope.get("headers", ())):
+            await self.admin_sessions.identify(scope)
         if self.sign_in is not None:
             await self.sign_in.identify(Request(scope, receive, send))
         if self.hold is not None and (entry := self._table.find(scope["path"])) is not None:
@@ -270,6 +280,8 @@ class Dispatcher:
             if answer is not None:
                 del exchange.extra[before:]
                 return answer
+        if ADMIN_SESSION in scope and self.admin_sessions is not None:
+            self.admin_sessions.admit(scope, entry)
         if self.sign_in is not None:
             self.sign_in.admit(scope, entry)
         if method not in security.SAFE_METHODS:
@@ -290,6 +302,8 @@ class Dispatcher:
         owner = entry.owner
         if not self._has_clock:
             exchange.limit, limit.deadline = limit, exchange.expires_at
+        if ADMIN_SESSION in scope and self.admin_sessions is not None:
+            self.admin_sessions.watch(scope, limit)
         try:
             with limit:
                 try:
@@ -414,6 +428,8 @@ class Dispatcher:
                 await refuse_websocket(scope, send, HttpProblem(status, reason), request_id)
 
         signed_in = nullcontext() if self.sign_in is None else self.sign_in.watch(scope, entry, limit)
+        if ADMIN_SESSION in scope and self.admin_sessions is not None:
+            self.admin_sessions.watch(scope, limit)
         owner.enter_websocket()
         try:
             with signed_in, limit:

@@ -16,10 +16,12 @@ from host.context import Lent, PluginContext
 from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, Task
 from host.http.client.transport import open_client
 from host.http.event_sockets import event_sockets
+from host.http.guards.administrator import AdminGuard
 from host.loader.discovery import LoadedPlugin, commands_of
 from host.services.metrics import MetricsPage, plugin_metrics
 from host.services.postgres import Postgres
 from host.services.redis import Redis
+from host.site.admin_sign_in import AdminSignIn
 from host.site.manual.routes import manual_routes
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
@@ -47,9 +49,10 @@ class Offer:
 def host_routes(web: Path) -> list[Mount | Page]:
     """All that the host mounts for itself, with its pages in `web`. Nothing of it can serve."""
     nothing: Any = None
-    routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), web, lambda scope: None)
+    routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), web, AdminGuard("none", "none"))
     routes += manual_routes(web, lambda scope: None)
-    return [*routes, SignOut(nothing, None, nothing, nothing).mount(), event_sockets(nothing)]
+    routes.append(AdminSignIn(nothing, nothing, nothing).mount())
+    return [*routes, SignOut(nothing, None, nothing, nothing, nothing).mount(), event_sockets(nothing)]
 
 
 async def collect_offer(plugin: LoadedPlugin, config: Any) -> Offer:

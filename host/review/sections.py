@@ -114,8 +114,6 @@ def _limits(server: ServerSettings) -> Iterator[Remark]:
     if rates.requests_per_s is None:
         reason = 'while requests_per_s is "off"'
         yield from without_effect(rates, "burst_requests clients_max", reason, below=below)
-        if rates.open_requests_max is None:
-            yield from without_effect(rates, "exempt_loopback", reason, below=below)
 
 
 def _data_folder(path: Path) -> Iterator[Remark]:

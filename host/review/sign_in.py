@@ -16,12 +16,17 @@ _GOOGLES_DOMAINS: Final = ("@gmail.com", "@googlemail.com")
 def review_sign_in(settings: SignInSettings, *, has_plugin: bool) -> Iterator[Remark]:
     """`has_plugin` means that a plugin can name a request's person."""
     yield from _idle_keys(settings, has_plugin=has_plugin)
+    has_sign_in = settings.issuer or settings.id_header or has_plugin
+    is_chosen = "private_paths" in settings.model_fields_set
+    if has_sign_in and not is_chosen:
+        text = 'a sign-in needs this key: write ["/"] to keep strangers out of the whole site, or [] to keep it public'
+        yield _remark("private_paths", f"{text}. See /-/manual/operating/upgrades#the-host", refuses=True)
     if (settings.token_header or settings.id_header) and not settings.logout_url:
         text = "without it, Sign out cannot end the proxy's sign-in, and a computer's next user stays signed in"
         yield _remark("logout_url", f'{text} — set it to the proxy\'s address, such as "/oauth2/sign_out"')
     if settings.client_id and _is_unencrypted(settings.issuer):
         yield _remark("issuer", "the client's secret and all tokens cross the network unencrypted — use https://")
-    if not settings.private_paths:
+    if is_chosen and not settings.private_paths:
         yield from _lists_of_public_site(settings)
     if settings.issuer:
         yield from _emails(settings)

@@ -327,7 +327,7 @@ class PluginRun:
             nursery.cancel_scope.cancel("the plugin stopped")
 
     def _mount(self, routes: list[Mount | Page]) -> None:
-        admin_routes = AdminRoutes(self.plugin.name, self.plugin.info.requires_api, self._services.authorize)
+        admin_routes = AdminRoutes(self._services.authorize)
         try:
             self._services.check_routes(routes)
             checked = guard_inputs(with_form_routes(routes), self.plugin.info.requires_api)

@@ -27,7 +27,7 @@ from host.http.mounts import Entry
 from host.sign_in.cookies import SESSION, cookies_of, take_cookies
 from host.sign_in.identity import Identity, check_groups
 from host.sign_in.issuer_checks import IssuerChecks
-from host.sign_in.paths import CHECKS, SIGN_IN, PrivatePaths
+from host.sign_in.paths import CHECKS, METRICS, SIGN_IN, PrivatePaths
 from host.sign_in.proxy import person_from_proxy
 from host.sign_in.session_checks import SessionChecks
 from host.sign_in.sockets import OpenSocket, OpenSockets
@@ -91,7 +91,7 @@ class SignIn:
         if scope.get(PERSON):
             left_s: float = scope.get(_LEFT_S, math.inf)
             return math.inf if entry.own_sign_in else min(self._settings.websocket_max_age, left_s)
-        if FROM_HOST in scope or not self._is_private(scope["path"]):
+        if FROM_HOST in scope or scope["path"] == METRICS or not self._is_private(scope["path"]):
             return math.inf
         if entry.own_sign_in:
             scope[STRANGER] = True

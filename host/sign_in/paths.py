@@ -6,8 +6,11 @@ from typing import Final
 CHECKS: Final = ("/livez", "/readyz", "/healthz")
 SIGN_IN: Final = "/-/sign-in"
 SIGN_OUT: Final = "/-/sign-out"
+ADMIN_SIGN_IN: Final = "/-/admin/sign-in"
+METRICS: Final = "/metrics"
+"""It asks for a token of its own, whatever the lists say."""
 # A stream below /-/live is checked under its own path.
-_PUBLIC: Final = (*CHECKS, "/assets", "/-/live", "/-/person", SIGN_IN, SIGN_OUT)
+_PUBLIC: Final = (*CHECKS, "/assets", "/-/live", "/-/person", SIGN_IN, SIGN_OUT, ADMIN_SIGN_IN)
 
 
 class PrivatePaths:

@@ -1,6 +1,6 @@
 """The host's own routes: health, metrics, the API document and the overview."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -13,11 +13,14 @@ from host.asgi.router import operations_of
 from host.base.authorization import is_authorized
 from host.base.errors import HttpProblem
 from host.base.person import GROUPS_GAP, PERSON, REFUSAL
-from host.descriptors import Mount, Operation, Page, Scope
+from host.descriptors import Mount, Operation, Page
+from host.http.guards.administrator import AdminGuard
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.static import StaticFolder
 from host.runtime.status import REFUSED_RELOAD, as_seen
 from host.services.metrics import CONTENT_TYPE
+from host.sign_in.paths import METRICS
+from host.site.admin_sign_in import AdminSignIn
 from host.site.benchmarks_page import benchmarks_page
 from host.site.manual.routes import ManualRoutes
 from host.site.openapi import openapi_document
@@ -36,13 +39,13 @@ OVERVIEW_PAUSE_S = 0.1
 
 
 class _SystemRoutes:
-    """The handlers of the host's own API. `authorize` raises for anybody but an administrator."""
+    """The handlers of the host's own API."""
 
-    def __init__(self, whole: WholeHost, draining: trio.Event, authorize: Callable[[Scope], None]) -> None:
+    def __init__(self, whole: WholeHost, draining: trio.Event, guard: AdminGuard) -> None:
         self._whole = whole
         self._site = whole.site
         self._draining = draining
-        self._authorize = authorize
+        self._guard = guard
         # Making the document takes a third of a second, and it changes only when plugins start or stop.
         self._document: CachedDocument | None = None
         self._documented: dict[str, list[Mount]] = {}
@@ -96,8 +99,15 @@ class _SystemRoutes:
         answer = await self.readyz(request)
         return empty_response(204, {"Allow": "GET, HEAD, OPTIONS"}) if answer.status == 200 else answer
 
-    @Operation("GET", "/metrics", "Prometheus metrics of the host and its plugins", responses={200: "metrics"})
+    @Operation(
+        "GET",
+        METRICS,
+        "Prometheus metrics of the host and its plugins",
+        responses={200: "metrics"},
+        admin_or="scrapers with the token of `quartet admin token --metrics`",
+    )
     async def metrics(self, request: Request) -> Response:
+        self._guard.authorize_scraper(request.scope)
         return Response(200, await self._whole.metrics(), [(b"content-type", CONTENT_TYPE.encode())])
 
     async def openapi(self, request: Request) -> Response | None:
@@ -137,7 +147,7 @@ class _SystemRoutes:
         "GET", "/-/admin", "Whether you are an administrator", responses={200: "You are an administrator"}, admin=True
     )
     async def admin(self, request: Request) -> Response:
-        self._authorize(request.scope)
+        self._guard.authorize(request.scope)
         return json_response({"administrator": True})
 
     @Operation("GET", "/-/person", "Who you are to the host", responses={200: "the person, or why there is none"})
@@ -160,18 +170,13 @@ class _SystemRoutes:
         return as_seen({"host": await self._whole.host(), "is_admin": is_admin, "has_sign_in": has_sign_in}, is_admin)
 
     def _is_admin(self, request: Request) -> bool:
-        return is_authorized(self._authorize, request.scope)
+        return is_authorized(self._guard.authorize, request.scope)
 
 
-def system_routes(
-    whole: WholeHost, draining: trio.Event, web: Path, authorize: Callable[[Scope], None]
-) -> list[Mount | Page]:
-    """The mounts and pages that belong to the host. `web` is the folder of the site's pages.
-
-    `authorize` lets only an administrator pass.
-    """
-    routes = _SystemRoutes(whole, draining, authorize)
-    people = PeopleRoutes(People(whole), authorize)
+def system_routes(whole: WholeHost, draining: trio.Event, web: Path, guard: AdminGuard) -> list[Mount | Page]:
+    """The mounts and pages that belong to the host. `web` is the folder of the site's pages."""
+    routes = _SystemRoutes(whole, draining, guard)
+    people = PeopleRoutes(People(whole), guard.authorize)
     router = Router(routes, people, checks_inputs=True)
     undocumented: dict[str, Handler] = {"/healthz": routes.readyz, "/openapi.json": routes.openapi}
     for path, handler in undocumented.items():
@@ -192,4 +197,4 @@ def system_routes(
 
 def described() -> Mount:
     """The host's operations, for the API document and the list of routes. This mount serves nothing."""
-    return Mount("/", Router(), operations_of(_SystemRoutes, PeopleRoutes, SignOut, ManualRoutes))
+    return Mount("/", Router(), operations_of(_SystemRoutes, PeopleRoutes, AdminSignIn, SignOut, ManualRoutes))

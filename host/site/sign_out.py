@@ -5,12 +5,15 @@ from typing import Final
 
 import structlog
 
-from host.asgi import Request, Response, Router, html_response
+from host.asgi import RawHeaders, Request, Response, Router, empty_response, html_response
 from host.asgi.router import operations_of
+from host.base.authorization import ADMIN_SESSION
+from host.base.errors import HostError
 from host.base.person import PERSON
 from host.config.settings import SignInSettings
 from host.descriptors import Mount, Operation
 from host.http.pages.rendering import Pages
+from host.sign_in.admin.sessions import AdminSessions
 from host.sign_in.cookies import SESSION, cookies_of, sign_browser_out
 from host.sign_in.paths import SIGN_OUT
 from host.sign_in.session_checks import Farewell, SessionChecks
@@ -28,6 +31,7 @@ class SignOut:
 
     settings: SignInSettings
     sessions: SessionChecks | None
+    admin_sessions: AdminSessions
     whole: WholeHost
     pages: Pages
 
@@ -46,11 +50,17 @@ class SignOut:
         "POST",
         SIGN_OUT,
         "Sign out here and at the provider",
-        responses={200: "a page that clears the browser, and goes on to the provider"},
+        responses={
+            200: "a page that clears the browser, and goes on to the provider",
+            303: "the administrator's session has ended, and no person was signed in",
+        },
     )
     async def sign_out(self, request: Request) -> Response:
         scope = request.scope
         person = request.person
+        admin_cookies = await self._end_admin_session(request)
+        if person is None and SESSION not in cookies_of(scope) and admin_cookies:
+            return empty_response(303, [(b"location", SIGN_OUT.encode()), *admin_cookies])
         sessions = self.sessions
         if person is not None and SESSION not in cookies_of(scope):
             # A proxy or a plugin has signed this person in.
@@ -70,4 +80,14 @@ class SignOut:
         scope[PERSON] = None
         html = self.pages.render("sign_in/signing_out.html", request, context)
         cookies = [] if sessions is None else sign_browser_out(scope)
-        return html_response(html, headers=[_NO_STORE, *cookies])
+        return html_response(html, headers=[_NO_STORE, *cookies, *admin_cookies])
+
+    async def _end_admin_session(self, request: Request) -> RawHeaders:
+        """Returns the header that removes its cookie, if the browser has such a session."""
+        if ADMIN_SESSION not in request.scope:
+            return []
+        try:
+            await self.admin_sessions.end(request.scope)
+        except HostError as error:
+            log.warning("a copy of the administrator's cookie may outlast this sign-out", reason=str(error))
+        return [self.admin_sessions.no_cookie(request.scope)]

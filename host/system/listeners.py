@@ -14,7 +14,7 @@ from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.guards.forwarded import TrustedProxies
 from host.http.guards.security import Policy
 from host.http.open_requests import OpenRequests
-from host.http.server.engine import bind, is_loopback, is_unix
+from host.http.server.engine import bind, is_loopback
 from host.path_prefix.app import PathPrefix
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
@@ -44,7 +44,7 @@ def with_middleware(app: ASGIApp, dispatcher: Dispatcher, settings: Settings) ->
     server = settings.server
     rates = server.rate_limit
     if rates.open_requests_max is not None:
-        app = OpenRequests(app, rates.open_requests_max, exempt_loopback=rates.exempt_loopback)
+        app = OpenRequests(app, rates.open_requests_max, dispatcher.rate_limiter.is_exempt)
     if settings.log.access != "off":
         app = AccessLog(app, settings.log.access)
     if server.path_prefix:
@@ -64,16 +64,10 @@ def policy_of(server: ServerSettings, *, loopback: bool) -> Policy:
     )
 
 
-def trusts_machine(settings: Settings, sockets: Sequence[socket.socket], *, warns: bool = True) -> bool:
-    """Whether the local user is an administrator without a token. Warns of unsafe settings or lockout."""
-    loopback = is_loopback(sockets)
-    trusts = loopback and settings.trusts_machine and not any(map(is_unix, sockets))
-    if warns and not trusts:
-        token = settings.admin.token
-        if token is None and not settings.sign_in.admin_groups:
-            log.warning("others can reach this site, and nobody can administer it: set admin.token")
-        elif token is not None and len(token.reveal()) < UNGUESSABLE_CHARS:
-            log.warning(f"admin.token can be guessed: make it {UNGUESSABLE_CHARS} random characters or more")
-    if warns and not loopback and not settings.server.allowed_hosts:
+def warn_of_weak_access(settings: Settings, sockets: Sequence[socket.socket]) -> None:
+    """Warn of a short admin token, and of a site that answers to any name."""
+    token = settings.admin.token
+    if token is not None and len(token.reveal()) < UNGUESSABLE_CHARS:
+        log.warning(f"admin.token can be guessed: make it {UNGUESSABLE_CHARS} random characters or more")
+    if not is_loopback(sockets) and not settings.server.allowed_hosts:
         log.warning("others can reach this site under any name, foreign pages' too: set server.allowed_hosts")
-    return trusts

@@ -4,7 +4,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 UP = ("ready", "degraded")
-TRUSTED = "Whoever asks from this machine is an administrator. Set admin.token before you put a proxy in front."
 
 
 def start_line(name: str, text: str, took_s: float | None) -> str:

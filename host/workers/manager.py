@@ -25,9 +25,12 @@ from host.runtime.embedded_servers import EmbeddedServers
 from host.runtime.external_servers import refuse_unusable_servers
 from host.runtime.reload_outcome import ReloadOutcome
 from host.services.embedded.directories import socket_folder
-from host.system.listeners import bind_configured, trusts_machine
+from host.sign_in.admin.passes import Passes
+from host.sign_in.admin.start_hint import admin_hint
+from host.sign_in.admin.token import make_token, read_signing_key
+from host.system.listeners import bind_configured
 from host.system.process import EXIT_FORCED, HARD_STOP_S, end_if_it_hangs, freeze_imports, handle_signals
-from host.system.start_report import TRUSTED, plugin_lines, ready_line
+from host.system.start_report import plugin_lines, ready_line
 from host.system.systemd import Systemd
 from host.workers.link import Assignment, Start
 from host.workers.options import Options
@@ -105,7 +108,8 @@ class Manager:
             self._sockets += bind_configured(self.settings)
             self._socket_files = socket_files(self._sockets)
         addresses = urls(self._sockets, tls=self.settings.server.certfile is not None)
-        trusted = trusts_machine(self.settings, self._sockets, warns=False)
+        make_token(self.settings)
+        passes = Passes(read_signing_key(self.settings))
         await refuse_unusable_servers(self.settings, inventory)
         async with trio.open_nursery() as services:
             await self._servers.start(services, self.settings, inventory)
@@ -116,8 +120,7 @@ class Manager:
                     records = [{"enabled": True, "restarts": 0, **record} for record in self._records()]
                     for line in plugin_lines(records):
                         self._announce(line)
-                    if trusted:
-                        self._announce(TRUSTED)
+                    self._announce(admin_hint(self.settings, passes, addresses[0], shows_link=self._options.shows_link))
                     took_s = trio.current_time() - began_s
                     self._announce(ready_line(addresses, took_s, records, self._worker_count))
                     self._systemd.notify("READY=1")

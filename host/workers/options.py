@@ -15,6 +15,7 @@ class Options:
 
     `safe_mode` leaves third-party plugins out; `strict_plugins` ends the host when one cannot be loaded or started.
     `reload` reads the configuration anew for SIGHUP. `announce` takes the lines for the person at the terminal.
+    `shows_link`: those lines reach no log, so they may hold a link that signs the administrator in.
     `owns_process`: the process is the host's alone, which then hears its signals (in the main thread), tunes its
     garbage collector, and ends it when a stop hangs. `link`: it is one of several workers. With `--reload`,
     the `servers` and `sockets` belong to the parent process.
@@ -24,6 +25,7 @@ class Options:
     strict_plugins: bool = False
     reload: Callable[[], Settings] | None = None
     announce: Callable[[str], None] = lambda line: None
+    shows_link: bool = False
     owns_process: bool = True
     link: WorkerLink | None = None
     servers: EmbeddedServers | None = None

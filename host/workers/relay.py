@@ -11,6 +11,7 @@ from typing import Any, Final
 import structlog
 import trio
 
+from host.base.authorization import ADMIN_SESSION
 from host.base.crashes import crash_in, first_line, leaves
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.base.person import PERSON
@@ -26,7 +27,7 @@ LEAVE_S: Final = 2.0
 """How long a WebSocket handler may keep running once its peer's disconnect is readable."""
 _KEPT: Final = (
     *("type", "asgi", "http_version", "method", "scheme", "path", "raw_path", "query_string", "root_path", "headers"),
-    *("client", "server", "subprotocols", "quartet.path_prefix", PERSON),
+    *("client", "server", "subprotocols", "quartet.path_prefix", PERSON, ADMIN_SESSION),
 )
 _ANSWERED: Final = "quartet.answered"
 _QUESTION: Final = "quartet.question"

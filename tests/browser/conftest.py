@@ -11,6 +11,7 @@ from playwright.sync_api import Browser, ConsoleMessage, Page, Request, expect, 
 
 from host.testing import host_process
 from host.testing_servers import fresh_database
+from tests.admin import sign_in_browser
 from tests.needs import missing
 
 # The headless shell comes first: the full browser draws its own toolbar for each context, which slows every test.
@@ -97,18 +98,27 @@ Open = Callable[..., Visit]
 def open_page(browser: Browser, host_url: str) -> Iterator[Open]:
     """Opens paths of the host, in a window of `width` and `height` and whatever else a context takes.
 
-    Pages are `FRUGAL` unless the test passes `MOVING` or `KEEPING`.
+    Pages are `FRUGAL` unless the test passes `MOVING` or `KEEPING`. The browser is signed in as the administrator,
+    unless the test passes `is_admin=False` or `extra_http_headers`, or its host has a token of its own.
 
     After the test every page must have met no error, of which `allowed` may hold parts, and asked nobody but the host.
     """
     visits: list[tuple[Visit, tuple[str, ...]]] = []
 
     def open_it(
-        path: str, *, width: int = 1280, height: int = 800, allowed: tuple[str, ...] = (), **options: object
+        path: str,
+        *,
+        width: int = 1280,
+        height: int = 800,
+        allowed: tuple[str, ...] = (),
+        is_admin: bool = True,
+        **options: object,
     ) -> Visit:
         viewport = {"width": width, "height": height}
         context = browser.new_context(base_url=host_url, viewport=viewport, **FRUGAL | options)
         context.set_default_timeout(TIMEOUT_MS)
+        if is_admin and "extra_http_headers" not in options:
+            sign_in_browser(context, host_url)
         if "service_workers" not in options:
             context.add_init_script(NOTHING_AHEAD)
         visit = Visit(context.new_page())

@@ -1,21 +1,9 @@
-// The admin token: asked for when the host wants it, and kept until the tab closes or its person signs out.
+// Asks for the admin token, and trades it for a session. The browser keeps the session's cookie, and never the token.
 
 import { html } from "./dom.js";
-import { forget, recall, remember } from "./person.js";
-import { session } from "./storage.js";
 
-const KEPT = "quartet-admin-token";
-
-export const forgetToken = () => forget(KEPT, session);
-
-/**
- * The headers that show the token, if this tab has one.
- * @returns {Record<string, string>}
- */
-export function adminHeaders() {
-  const token = recall(KEPT, session);
-  return token === "" ? {} : { authorization: `Bearer ${token}`, "x-admin-token": token };
-}
+export const SIGN_IN = "/-/admin/sign-in";
+const ANSWER_MS = 15_000;
 
 /**
  * Whether an answer asks for the admin token: there was none, or a wrong one.
@@ -26,32 +14,51 @@ export function wantsAdmin(response) {
 }
 
 /**
- * Asks for the token.
- * @returns {Promise<boolean>} whether there is a new one to try
+ * Asks for the token until it is right, or the user gives up.
+ * @returns {Promise<boolean>} whether the browser is now signed in as the administrator
  */
 export function askForToken() {
   if (typeof document === "undefined") return Promise.resolve(false);
-  const note = recall(KEPT, session) === "" ? "" : "Wrong token.";
-  forgetToken();
   const field = html("input", { id: "admin-token", type: "password", autocomplete: "current-password", required: true });
-  const form = html(
-    "form",
-    { method: "dialog", class: "stack" },
-    html("label", { for: "admin-token" }, "Admin token"),
-    field,
-    html("p", { class: "small", role: "alert" }, note),
-    html("p", { class: "small" }, "This is for administrators. The token is in the host's configuration, under [admin]."),
-    html("button", { class: "button button-primary", value: "use" }, "Use token"),
-    html("button", { class: "button", value: "", formnovalidate: true }, "Cancel"),
-  );
+  const note = html("p", { class: "small", role: "alert" });
+  const submit = html("button", { class: "button button-primary" }, "Use token");
+  const cancel = html("button", { class: "button", type: "button" }, "Cancel");
+  const hint = html("p", { class: "small" }, "This is for administrators. ", html("code", {}, "quartet admin token"), " prints the token.");
+  const form = html("form", { class: "stack" }, html("label", { for: "admin-token" }, "Admin token"), field, note, hint, submit, cancel);
   const dialog = html("dialog", { class: "token-dialog", "aria-label": "Admin token" }, form);
+  cancel.addEventListener("click", () => dialog.close());
+  form.addEventListener("submit", async (event) => {
+    event.preventDefault();
+    note.textContent = "";
+    note.textContent = await beginSession(field.value.trim());
+    if (note.textContent === "") dialog.close("signed-in");
+    else field.select();
+  });
   document.body.append(dialog);
   dialog.showModal();
   return new Promise((resolve) => {
     dialog.addEventListener("close", () => {
-      if (dialog.returnValue === "use") remember(KEPT, field.value.trim(), session);
       dialog.remove();
-      resolve(dialog.returnValue === "use");
+      resolve(dialog.returnValue === "signed-in");
     });
   });
+}
+
+/**
+ * @param {string} token
+ * @returns {Promise<string>} why the host has begun no session, or "" if it has
+ */
+async function beginSession(token) {
+  // A header carries bytes, and `fetch` takes each byte as one character.
+  const bytes = String.fromCharCode(...new TextEncoder().encode(token));
+  const headers = { "content-type": "application/json", "x-admin-token": bytes };
+  try {
+    const response = await fetch(SIGN_IN, { method: "POST", headers, body: "{}", signal: AbortSignal.timeout(ANSWER_MS) });
+    if (response.ok) return "";
+    if (wantsAdmin(response)) return "Wrong token.";
+    const problem = await response.json();
+    return `The host refused this: ${problem.detail}`;
+  } catch {
+    return "The host does not answer. Try again.";
+  }
 }

@@ -1,6 +1,6 @@
 // One way to ask the host for something, and one way to tell a person what went wrong and what to do next.
 
-import { adminHeaders, askForToken, wantsAdmin } from "./admin-token.js";
+import { askForToken, wantsAdmin } from "./admin-token.js";
 import { retryAfter_ms } from "./backoff.js";
 import { signedIn, signOut, withPerson } from "./person.js";
 
@@ -99,7 +99,6 @@ async function requestOnce(url, { method = "GET", body, headers = {}, signal, ti
     headers: {
       accept: "application/json, application/problem+json",
       ...(body === undefined ? {} : { "content-type": "application/json" }),
-      ...adminHeaders(),
       ...headers,
     },
     signal: signal === undefined ? timeout : firstOf([signal, timeout]),

@@ -1,6 +1,5 @@
 // Keeps the tabs of a person together: a sign-out in one ends the others. The larger parts load only then.
 
-import { forgetToken } from "./admin-token.js";
 import { keepInTabOnly, LAST_PERSON, signedIn, signOut } from "./person.js";
 import { local } from "./storage.js";
 
@@ -34,7 +33,6 @@ function dropBoardKey() {
 async function endPage() {
   signOut.abort();
   tabs.close();
-  forgetToken();
   keepInTabOnly("");
   dropBoardKey();
   document.title = "";

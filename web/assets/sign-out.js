@@ -1,7 +1,6 @@
 // What a sign-out does in the browser: it looks for unsent work, ends the person's tabs, and removes their data.
 // The names below are those of Liveboard's and the door's storage. Pages of earlier releases wrote the same ones.
 
-import { forgetToken } from "./admin-token.js";
 import { reach } from "./fetch.js";
 import { keepInTabOnly, LAST_PERSON, prefixOf, signedIn } from "./person.js";
 import { local } from "./storage.js";
@@ -64,7 +63,6 @@ export async function clearBrowser(id) {
   const tabs = new BroadcastChannel(LAST_PERSON);
   await tellTabs(tabs, { type: "signed-out", id });
   tabs.close();
-  forgetToken();
   keepInTabOnly("");
   const own = prefixOf(id);
   // Copies are named by their keys. Their list goes last, so that the next sign-out can finish an interrupted one.

@@ -1,6 +1,5 @@
 // The API page: renders /openapi.json by system, and keeps the filter and the chosen operation in the address.
 
-import { adminHeaders } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { one, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
@@ -58,7 +57,7 @@ async function show() {
 async function callerOf(hasGateway) {
   // A page answers a request for JSON with its data. The other systems are listed even if the gateway has just stopped.
   const page = hasGateway ? await requestJson("/gateway").catch(() => null) : null;
-  const isAdmin = place.hasAttribute("data-admin") || "authorization" in adminHeaders();
+  const isAdmin = place.hasAttribute("data-admin");
   return { isAdmin, needsKey: page?.data.needs_key ?? true, model: page?.data.example_model ?? null };
 }
 

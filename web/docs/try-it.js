@@ -1,6 +1,6 @@
 // A form that sends one operation of the API and shows what came back.
 
-import { adminHeaders, askForToken, wantsAdmin } from "/assets/admin-token.js";
+import { askForToken, wantsAdmin } from "/assets/admin-token.js";
 import { html, one, setDisabled } from "/assets/dom.js";
 import { connectionFailed, explain, reach } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
@@ -103,12 +103,13 @@ async function send(operation, inputs, body) {
   const headers = new Headers(inputs.filter(({ where, field }) => where === "header" && field.value !== "").map(({ field }) => [field.name, field.value]));
   if (body !== null) headers.set("content-type", "application/json");
   const key = inputs.find(({ where }) => where === "key")?.field.value.trim();
-  const ask = () => {
-    for (const [name, value] of Object.entries(key ? { authorization: `Bearer ${key}`, "x-api-key": key } : adminHeaders())) headers.set(name, value);
-    return reach(address(operation, values), { method: operation.method, headers, body, signal: AbortSignal.timeout(TIMEOUT_MS) });
-  };
+  if (key) {
+    headers.set("authorization", `Bearer ${key}`);
+    headers.set("x-api-key", key);
+  }
+  const ask = () => reach(address(operation, values), { method: operation.method, headers, body, signal: AbortSignal.timeout(TIMEOUT_MS) });
   let response = await ask();
-  while (wantsAdmin(response) && (await askForToken())) response = await ask();
+  if (wantsAdmin(response) && (await askForToken())) response = await ask();
   const type = response.headers.get("content-type") ?? "";
   if (type.startsWith("text/event-stream")) return { status: `${response.status}`, text: await firstPiece(response) };
   const text = await response.text().catch(connectionFailed);

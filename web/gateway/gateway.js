@@ -16,7 +16,6 @@ import { GatewayProof } from "./proof/proof.js";
 import { RequestList, ROWS_MAX } from "./traffic/request-list.js";
 import { API } from "./source.js";
 import { isOfProof, normal, Pace, requestsOf, stepsOf, Tries } from "./status.js";
-import { revealTabs } from "./tabs.js";
 import { TargetList } from "./traffic/target-list.js";
 import { bytes, linkWords, money, STATE_WORDS } from "./words.js";
 
@@ -50,7 +49,6 @@ let lastStatus = null;
 /** @type {typeof import("./below.js") | null} null until somebody gets near to it */
 let below = null;
 
-revealTabs();
 element("[data-base]", HTMLElement).textContent = `${location.origin}/v1`;
 if (proof !== null) {
   proof.problems = problems;

@@ -1,6 +1,5 @@
-// Refreshes the administrator's groups and MCP servers. The page's stream cannot carry the admin token.
+// Refreshes the administrator's groups and MCP servers.
 
-import { adminHeaders } from "/assets/admin-token.js";
 import { one } from "/assets/dom.js";
 import { reach } from "/assets/fetch.js";
 
@@ -8,7 +7,7 @@ const REFRESH_MS = 5000;
 const section = one("#groups", HTMLElement);
 
 async function refresh() {
-  const text = await reach(location.href, { headers: { accept: "text/html", ...adminHeaders() } })
+  const text = await reach(location.href, { headers: { accept: "text/html" } })
     .then((response) => response.text())
     .catch(() => ""); // The page's stream reports a lost host.
   const fresh = new DOMParser().parseFromString(text, "text/html").getElementById("groups");
@@ -19,7 +18,6 @@ async function refresh() {
   if (isAwaited) section.scrollIntoView();
 }
 
-if ("authorization" in adminHeaders()) void refresh();
 setInterval(() => {
   const { top, bottom } = section.getBoundingClientRect();
   if (!document.hidden && bottom > 0 && top < innerHeight) void refresh();

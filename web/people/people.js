@@ -1,6 +1,6 @@
 // The page of people: asks before a removal, and shows its result. The host renders the list.
 
-import { adminHeaders } from "/assets/admin-token.js";
+import { askForToken } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { html, one, whileDisabled } from "/assets/dom.js";
 import { connectionFailed, Problem, problemFrom, reach, requestJson } from "/assets/fetch.js";
@@ -26,9 +26,9 @@ async function attempt(act) {
   }
 }
 
-/** Fetches the list again. A browser does not send the admin token by itself. */
+/** Fetches the list again. */
 async function refresh() {
-  const response = await reach("/-/people", { headers: { accept: "text/html", ...adminHeaders() } });
+  const response = await reach("/-/people", { headers: { accept: "text/html" } });
   const text = await response.text().catch(connectionFailed);
   if (!response.ok) throw problemFrom(response, text);
   const page = new DOMParser().parseFromString(text, "text/html");
@@ -37,8 +37,7 @@ async function refresh() {
 }
 
 async function enterToken() {
-  await requestJson("/-/admin");
-  await refresh();
+  if (await askForToken()) location.reload();
 }
 
 /**
@@ -123,4 +122,3 @@ function enableButtons() {
 }
 
 enableButtons();
-if (document.querySelector("[data-token]") !== null && "authorization" in adminHeaders()) void attempt(refresh);

@@ -1,11 +1,10 @@
 // The host's page: keeps the rendered plugins live, and logs what changes.
 
-import { adminHeaders, askForToken } from "/assets/admin-token.js";
+import { askForToken } from "/assets/admin-token.js";
 import { EventLog } from "/assets/components/event-log.js";
 import "/assets/components/host-score.js";
 import { SparkLine } from "/assets/components/spark-line.js";
 import { writeIn } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
 import { counted } from "/assets/format.js";
 import "/assets/host-figures.js";
 import { writeWithManualLinks } from "/assets/manual-links.js";
@@ -16,21 +15,13 @@ import { follow } from "/assets/overview.js";
 /** @type {Map<string, PluginState>} */
 const before = new Map();
 
-// The event stream cannot carry the admin token, so an administrator's page asks for the reasons at each event.
-let showsReasons = false;
 const reasons = /** @type {HTMLButtonElement} */ (document.getElementById("reasons"));
 reasons.disabled = false;
 reasons.addEventListener("click", async () => {
-  const hasToken = "authorization" in adminHeaders() || (await askForToken());
-  showsReasons = hasToken && (await requestJson("/-/admin").catch(() => null)) !== null;
+  if (await askForToken()) location.reload();
 });
 
-follow({
-  onOverview: (overview) => {
-    if (showsReasons) requestJson("/-/plugins.json").then(({ data }) => show(data), () => show(overview));
-    else show(overview);
-  },
-});
+follow({ onOverview: show });
 
 /** @param {import("/assets/overview.js").Overview} overview */
 function show({ host }) {

@@ -15,6 +15,7 @@ from host.config.settings import Settings
 from host.http.guards.administrator import UNGUESSABLE_CHARS
 from host.http.server.certificates import TLS
 from host.http.server.engine import bind
+from host.sign_in.admin.token import TOKEN_FILE, read_token
 
 # Those who renew certificates do so a month before the end: what is left with less was forgotten.
 CERTIFICATE_DAYS_MIN: Final = 14
@@ -77,7 +78,6 @@ def check_certificate(tls: TLS) -> Finding:
 
 def check_admin(settings: Settings) -> Finding:
     """Check that the administrator, and no one else, can administer the site."""
-    mend = 'set token = { env = "QUARTET_ADMIN_TOKEN" } under [admin]'
     token = settings.admin.token
     if token is not None and not token.reveal().isprintable():
         found = "the token has a line break or another character that a request cannot carry"
@@ -87,14 +87,14 @@ def check_admin(settings: Settings) -> Finding:
         return Finding("admin", "warning", found, "make a long one: openssl rand -hex 32")
     if token is not None:
         return Finding("admin", "ok", "a token is set")
-    if settings.trusts_machine and settings.server.is_loopback:
-        found = "no token: whoever asks from this machine is the administrator"
-        return Finding(
-            "admin", "ok", found, "set one before you put a proxy in front, whose visitors ask from here, too"
-        )
-    who = "commands cannot" if settings.sign_in.admin_groups else "nobody can"
-    found = f"no token, and others are let in: {who} administer the site"
-    return Finding("admin", "warning", found, mend)
+    path = settings.data.dir.absolute() / TOKEN_FILE
+    if not os.path.lexists(path):
+        return Finding("admin", "ok", f"the first start makes a token in {path}")
+    try:
+        read_token(settings)
+    except HostError as error:
+        return Finding("admin", "failure", str(error))
+    return Finding("admin", "ok", f"the token is in {path}")
 
 
 def check_front_door(settings: Settings, answers: front_door.Answers | None, url: str = "") -> Finding:
@@ -104,12 +104,10 @@ def check_front_door(settings: Settings, answers: front_door.Answers | None, url
         return Finding(
             "front door", "failure", f"nothing answers at {url}", "start the host and the proxy, or check --url"
         )
-    has_token = settings.admin.token is not None
-    fault = front_door.fault_in(answers, has_token=has_token, is_public=bool(url))
+    fault = front_door.fault_in(answers)
     if not fault:
-        found = "only the admin token opens it" if has_token else f"answers {answers.without} without a token"
-        return Finding("front door", "ok", f"asked from {place}: {found}")
-    mend = "start the host again, and let the proxy pass on Authorization" if has_token else "set token under [admin]"
+        return Finding("front door", "ok", f"asked from {place}: only the admin token opens it")
+    mend = "start the host again, and let the proxy pass on Authorization"
     if front_door.is_foreign(answers):
         mend = "start the host, and check --url and the proxy"
     return Finding("front door", "failure", f"asked from {place}: {fault}", mend)

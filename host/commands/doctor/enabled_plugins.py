@@ -50,7 +50,7 @@ def check_health(settings: Settings) -> Iterator[Finding]:
         host = trio.run(ask).json()["host"]
         troubles = [f"{each['name']}: {each['reason']}" for each in host["plugins"] if each["state"] in _UNWELL]
         refusal = "; ".join(host.get("refused_reload", ()))
-    except httpx.HTTPError, OSError, trio.TooSlowError, ValueError, LookupError, TypeError:
+    except HostError, httpx.HTTPError, OSError, trio.TooSlowError, ValueError, LookupError, TypeError:
         troubles = ["the running host did not report the state of its plugins"]
     for trouble in troubles:
         yield Finding("health", "warning", trouble)

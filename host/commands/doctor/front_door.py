@@ -1,13 +1,16 @@
 """For `quartet doctor`: checks whether the running host treats a visitor as an administrator."""
 
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 import httpx
 import trio
 
+from host.base.errors import HostError
 from host.commands.running_host import open_host_client
 from host.config.settings import Settings
 from host.http.client.transport import open_client
+from host.sign_in.admin.token import read_token
 
 PATH: Final = "/-/admin"
 TIMEOUT_S: Final = 5.0
@@ -51,20 +54,23 @@ def is_foreign(answers: Answers) -> bool:
     return not _STATUSES.issuperset(answers)
 
 
-def fault_in(answers: Answers, *, has_token: bool, is_public: bool) -> str:
-    """Describe any fault in the responses. `is_public`: the address alone must not grant admin access."""
+def fault_in(answers: Answers) -> str:
+    """Describe any fault in the responses."""
     if is_foreign(answers):
         return "it is not this host that answers"
-    if 200 in answers[:2] and (is_public or has_token):
+    if 200 in answers[:2]:
         return "everybody is an administrator"
-    if has_token and answers.right != 200:
+    if answers.right != 200:
         return "the admin token is refused"
     return ""
 
 
 async def _ask(settings: Settings, url: str) -> Answers | None:
-    token = settings.admin.token
-    shown = ("", "Bearer not-the-token", f"Bearer {token.reveal()}" if token else "")
+    right = ""
+    # `check_admin` reports a token that is missing or cannot be read.
+    with suppress(HostError):
+        right = f"Bearer {read_token(settings)}"
+    shown = ("", "Bearer not-the-token", right)
     headers = [{b"authorization": value.encode()} if value else {} for value in shown]
     try:
         # Without headers of its own, which would show the token each time.

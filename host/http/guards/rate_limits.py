@@ -19,7 +19,6 @@ from ipaddress import IPv4Address, IPv6Address, ip_address
 from host.asgi import RawHeaders
 from host.base.errors import HttpProblem
 from host.descriptors import RateLimit, Scope
-from host.http.guards.security import is_from_this_machine
 from host.http.mounts import Entry
 
 SECOND_NS = 1_000_000_000
@@ -36,12 +35,10 @@ class RateLimits:
     """The settings from `[server.rate_limit]`.
 
     `site` holds for all mounts together that have no limit of their own; None switches every limit off.
-    `exempt_loopback` lets clients on this machine do as they like, unless a proxy says that it asks for somebody else.
     """
 
     site: RateLimit | None = SITE_LIMIT
     clients_max: int = 10_000
-    exempt_loopback: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,18 +88,17 @@ def client_of(address: str) -> str:
     return str(parsed) if isinstance(parsed, IPv4Address) else f"{IPv6Address(int(parsed) >> 64 << 64)}/64"
 
 
-def is_local(scope: Scope) -> bool:
-    """Whether a program on this machine asks for itself, with no proxy in between."""
-    client = scope.get("client")
-    return (not client or client_of(client[0]) == _HERE) and is_from_this_machine(scope, dict(scope["headers"]))
+IsExempt = Callable[[Scope, Mapping[bytes, bytes]], bool]
+"""Whether no limit applies to a request with these headers."""
 
 
 class RateLimiter:
     """The clients' moments. Synchronous; belongs to one dispatcher."""
 
-    __slots__ = ("_clients", "_forgotten", "_now_ns", "_paid_at_ns", "_rates")
+    __slots__ = ("_clients", "_forgotten", "_now_ns", "_paid_at_ns", "_rates", "is_exempt")
 
     def __init__(self, rates: RateLimits, now_ns: Callable[[], int] = time.monotonic_ns) -> None:
+        self.is_exempt: IsExempt = lambda scope, headers: False
         self._rates = rates
         self._now_ns = now_ns
         self._paid_at_ns: OrderedDict[tuple[str, str], int] = OrderedDict()
@@ -118,13 +114,11 @@ class RateLimiter:
             HttpProblem: 429, with Retry-After.
         """
         site = self._rates.site
-        if site is None or entry.rate_limit == "none":
+        if site is None or entry.rate_limit == "none" or self.is_exempt(scope, headers):
             return []
         client = scope.get("client")
         # A unix socket's peer has no address.
         who = self._client(client[0]) if client else _HERE
-        if who == _HERE and self._rates.exempt_loopback and is_from_this_machine(scope, headers):
-            return []
         if entry.rate_limit == "site":
             limit, name, bucket = site, SITE, ""
         else:

@@ -9,7 +9,6 @@ import ipaddress
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from functools import lru_cache
 from urllib.parse import urlsplit
 
 from host.asgi import RawHeaders, Response
@@ -45,12 +44,6 @@ DATA_TYPES = frozenset(
 
 _EXPOSED = b"etag, location, ratelimit, ratelimit-policy, retry-after, x-request-id"
 PREFLIGHT_MAX_AGE_S = 600
-# Headers that proxies add, most of them to say for whom they ask: then the peer on loopback is not the client.
-_FORWARDED = frozenset(
-    {b"forwarded", b"via", b"x-real-ip", b"x-client-ip", b"x-cluster-client-ip", b"x-original-forwarded-for"}
-    | {b"x-forwarded-" + name for name in (b"for", b"host", b"port", b"proto", b"scheme", b"server", b"ssl")}
-    | {b"cf-connecting-ip", b"true-client-ip", b"fastly-client-ip"}
-)
 _TOKEN_LIST = re.compile(rb"[A-Za-z0-9!#$%&'*+.^_`|~, -]{1,1024}")
 _KNOWN_HOSTS_MAX = 1024
 
@@ -231,33 +224,6 @@ def preflight(policy: Policy, headers: Mapping[bytes, bytes], *, cross_origin: b
         # Named one by one: "*" would leave out Authorization.
         answer.append((b"access-control-allow-headers", wanted))
     return Response(204, b"", answer)
-
-
-def is_from_this_machine(scope: Scope, headers: Mapping[bytes, bytes]) -> bool:
-    """Whether a request that came over loopback has no trace of a proxy, nor of a page of another site.
-
-    nginx asks by HTTP/1.0 unless it is told otherwise, which no browser and no client of today does.
-    """
-    host, origin = headers.get(b"host"), headers.get(b"origin")
-    return (
-        scope.get("http_version") != "1.0"
-        and _FORWARDED.isdisjoint(headers)
-        and (host is None or _is_loopback(host))
-        and (origin is None or is_same_origin(origin, host))
-        and headers.get(b"sec-fetch-site", b"none") in (b"none", b"same-origin")
-    )
-
-
-@lru_cache(maxsize=64)
-def _is_loopback(host: bytes) -> bool:
-    """Whether a Host header names this machine alone. Remembered: each request that changes something asks it."""
-    name = _name_of(host)
-    if name == "localhost" or name.endswith(".localhost"):
-        return True
-    try:
-        return ipaddress.ip_address(name).is_loopback
-    except ValueError:
-        return False
 
 
 def _name_of(host: bytes) -> str:

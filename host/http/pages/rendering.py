@@ -2,7 +2,8 @@
 
 A template finds others first in its page's folder, then in the site's own (`web/`). What it sees: what the page's
 `context` returned, `site` (name, version, pages, plugins, and the keys of `[site]`) and `page` (path, title, its whole
-`url`, the site's `origin`, such as `http://127.0.0.1:8000`, and the signed-in `person` or None). Values are escaped.
+`url`, the site's `origin`, such as `http://127.0.0.1:8000`, the signed-in `person` or None, and
+`has_admin_session`). Values are escaped.
 
 A problem page or a sign-in page can stand at any address, such as a board's with its key. Its `page.is_address_secret`
 makes the layout keep that address out of Referer and link previews.
@@ -18,6 +19,7 @@ from jinja2 import ChoiceLoader, Environment, FileSystemLoader, nodes
 from jinja2.exceptions import TemplateError, TemplateNotFound
 
 from host.asgi import Handler, Request, Response, Router, empty_response, html_response, json_response
+from host.base.authorization import ADMIN_SESSION
 from host.base.errors import HostError
 from host.base.person import Person
 from host.descriptors import ASGIApp, Page, Receive, Scope, Send
@@ -146,7 +148,8 @@ class Pages:
             if page.request_context is not None:
                 context = await page.request_context(request)
             accept = request.headers.get("accept", "")
-            headers = _HEADERS if request.person is None else _PERSON_HEADERS
+            is_signed_in = request.person is not None or ADMIN_SESSION in request.scope
+            headers = _PERSON_HEADERS if is_signed_in else _HEADERS
             if "application/json" in accept and "text/html" not in accept:
                 return compressed(json_response(context, headers=headers), request)
             if page.is_shared and request.person is None:
@@ -243,7 +246,8 @@ def _beside(files: StaticFolder, page: Page) -> Handler:
 def _about_page(request: Request, title: str) -> dict[str, Any]:
     origin = _origin(request)
     url = origin + _target(request)
-    return {"path": request.path, "title": title, "origin": origin, "url": url, "person": request.person}
+    who = {"person": request.person, "has_admin_session": ADMIN_SESSION in request.scope}
+    return {"path": request.path, "title": title, "origin": origin, "url": url, **who}
 
 
 def _origin(request: Request) -> str:

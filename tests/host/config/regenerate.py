@@ -71,6 +71,7 @@ SHOWN: Final = {
 """The keys of config.toml, by section. All other keys are in the key table only."""
 
 EXAMPLES: Final[dict[str, Any]] = {
+    "sign_in.private_paths": ["/"],
     "server.certfile": "/etc/quartet/cert.pem",
     "server.keyfile": "/etc/quartet/key.pem",
     "admin.token": {"env": "QUARTET_ADMIN_TOKEN"},

@@ -1,12 +1,10 @@
-// Pages for administrators. The host renders them, for the user of its machine also without this script; whoever has to
-// show the admin token gets them by it.
+// Pages for administrators. The host renders them, and this script replaces their content after a change.
 
-import { adminHeaders, askForToken, wantsAdmin } from "/assets/admin-token.js";
+import { askForToken } from "/assets/admin-token.js";
 import { ProblemNote } from "/assets/components/problem-note.js";
 import { html, one } from "/assets/dom.js";
 import { Drafts } from "/assets/drafts.js";
 import { connectionFailed, Problem, problemFrom, reach } from "/assets/fetch.js";
-import { revealTabs } from "../tabs.js";
 
 const DOWNLOAD_KEPT_MS = 60_000;
 
@@ -24,7 +22,7 @@ export const drafts = new Drafts({
  * @throws {Problem} when the host refuses it
  */
 export async function show(url) {
-  const response = await reach(url, { headers: { accept: "text/html", ...adminHeaders() } });
+  const response = await reach(url, { headers: { accept: "text/html" } });
   const text = await response.text().catch(connectionFailed);
   if (!response.ok) throw problemFrom(response, text);
   const page = new DOMParser().parseFromString(text, "text/html");
@@ -69,7 +67,6 @@ export const listOf = (text) => text.split("\n").map((each) => each.trim()).filt
 
 /** Makes what was put into the page work. */
 function begin() {
-  revealTabs();
   const enter = document.querySelector("[data-token]");
   enter?.addEventListener("click", () => void attempt(enterToken));
   for (const button of document.querySelectorAll("#content button[disabled]")) button.removeAttribute("disabled");
@@ -77,14 +74,8 @@ function begin() {
 }
 
 async function enterToken() {
-  while (await askForToken()) {
-    const response = await reach("/api/gateway/keys", { headers: adminHeaders() });
-    if (!wantsAdmin(response)) return show(location.href);
-  }
+  if (await askForToken()) location.reload();
 }
-
-/** @returns {boolean} whether the host has to be asked with the token, which a browser does not send by itself */
-const hasToken = () => "authorization" in adminHeaders();
 
 /**
  * Goes to another address of the same page without loading it anew.
@@ -109,11 +100,11 @@ function addressOf(link) {
 }
 
 /**
- * Saves a file, which may need the token.
+ * Saves a file. A refusal is shown on this page.
  * @param {HTMLAnchorElement} link
  */
 async function download(link) {
-  const response = await reach(addressOf(link), { headers: adminHeaders() });
+  const response = await reach(addressOf(link));
   if (!response.ok) throw problemFrom(response, await response.text().catch(connectionFailed));
   const href = URL.createObjectURL(await response.blob().catch(connectionFailed));
   const [, name = link.download] = /filename="(.+)"/.exec(response.headers.get("content-disposition") ?? "") ?? [];
@@ -121,15 +112,6 @@ async function download(link) {
   setTimeout(() => URL.revokeObjectURL(href), DOWNLOAD_KEPT_MS);
 }
 
-document.addEventListener("submit", (event) => {
-  const form = event.target;
-  if (!(form instanceof HTMLFormElement) || form.getAttribute("method") !== "get" || !hasToken()) return;
-  event.preventDefault();
-  const asked = new URLSearchParams();
-  for (const [name, value] of new FormData(form, event.submitter)) if (value !== "") asked.set(name, String(value));
-  drafts.close(form);
-  follow(`${form.getAttribute("action")}?${asked}`);
-});
 document.addEventListener("click", (event) => {
   const link = event.target instanceof Element ? event.target.closest("a[download]") : null;
   if (!(link instanceof HTMLAnchorElement)) return;
@@ -143,7 +125,6 @@ addEventListener("pageshow", ({ persisted }) => {
 });
 addEventListener("DOMContentLoaded", () => {
   drafts.arrive();
-  const isRefused = document.querySelector("[data-refused]") !== null;
-  if (isRefused ? hasToken() : drafts.isReturn) void attempt(() => show(location.href));
+  if (drafts.isReturn) void attempt(() => show(location.href));
 });
 begin();

@@ -37,5 +37,5 @@ export async function loadAccess() {
  * @throws {import("/assets/fetch.js").Problem}
  */
 export async function signIn() {
-  while (!granted.is_admin && (await askForToken())) await loadAccess();
+  if (await askForToken()) await loadAccess();
 }

@@ -1,6 +1,5 @@
 // The evidence: the last seconds as a file that replays bit for bit, and the recordings that were kept.
 
-import { adminHeaders } from "/assets/admin-token.js";
 import { html, one, whileDisabled } from "/assets/dom.js";
 import { problemFrom, reach, requestJson } from "/assets/fetch.js";
 import { ago, count } from "/assets/format.js";
@@ -27,7 +26,7 @@ async function openFile(input) {
   input.value = "";
   one("#exported", HTMLElement).textContent = "Replaying the file …";
   try {
-    const headers = { "content-type": "application/octet-stream", ...adminHeaders() };
+    const headers = { "content-type": "application/octet-stream" };
     const answer = await reach("/api/raft/replays?keep=1", { method: "POST", headers, body: file });
     const text = await answer.text();
     if (!answer.ok) throw problemFrom(answer, text);

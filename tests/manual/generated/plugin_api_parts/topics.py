@@ -187,7 +187,8 @@ TOPICS = (
         introduction="The test kit starts hosts and servers in a plugin's tests. [Testing a plugin](testing.md) shows "
         "how to use it. pytest finds the fixtures without an import.",
         module="host.testing",
-        names="running_host RunningHost host_process started_host HostProcess postgres_url redis_url host_url",
+        names="running_host RunningHost host_process started_host HostProcess ADMIN_HEADERS "
+        "postgres_url redis_url host_url",
     ),
     Topic(
         file="frontrow-classes.md",

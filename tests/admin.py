@@ -1,0 +1,18 @@
+"""The administrator's secrets for the hosts of the test kit, which all have the same token."""
+
+from host.sign_in.admin.passes import Passes
+from host.testing import ADMIN_HEADERS
+
+TOKEN = ADMIN_HEADERS["authorization"].removeprefix("Bearer ")
+
+
+def session_cookie(token=TOKEN):
+    """The name and the value of a new session's cookie, for a site without TLS."""
+    passes = Passes(token)
+    return f"quartet_admin_{passes.site_id}", passes.new_session()
+
+
+def sign_in_browser(context, url, token=TOKEN):
+    """Give a browser's context a session of the administrator."""
+    name, value = session_cookie(token)
+    context.add_cookies([{"name": name, "value": value, "url": url, "httpOnly": True, "sameSite": "Lax"}])
