@@ -14,6 +14,7 @@ from host.commands import Exit
 from host.commands.database import Database, use_database
 from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
+from host.runtime.upgrade_dump import PG_DUMP_OPTIONS
 
 EXAMPLE = "quartet dump quartet.dump\nquartet dump - > quartet.dump"
 
@@ -74,7 +75,7 @@ def _dump_whole(database: Database, file: Path) -> None:
 
 def _dump(database: Database, handle: int) -> int:
     """Write the dump to an open file. Raises `HostError`; pg_dump itself says why on standard error."""
-    words, environment = database.command("pg_dump", "--format=custom", "--no-owner", "--encoding=UTF8")
+    words, environment = database.command("pg_dump", *PG_DUMP_OPTIONS)
     if subprocess.run(words, env=os.environ | environment, stdout=handle, check=False).returncode != 0:
         raise HostError("pg_dump failed, and no dump was written")
     return Exit.OK

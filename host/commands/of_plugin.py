@@ -28,6 +28,7 @@ from host.loader.discovery import Candidate, LoadedPlugin, commands_of, load
 from host.loader.inventory import take_valid_inventory
 from host.runtime.plugin_run import RunSettings
 from host.runtime.plugin_services import Lender
+from host.runtime.upgrade_dump import dump_before_command
 from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_postgres, run_embedded_redis
 from host.services.embedded.cluster import has_database
 from host.services.logs import configure_logging
@@ -132,6 +133,7 @@ async def _run_command(
             urls["postgres"] = await _embedded(nursery, partial(run_embedded_postgres, upgrades=False), data_dir)
             if is_new:
                 terminal.note(f"Using a new database, because there was none in {data_dir}")
+            await dump_before_command(urls["postgres"], settings, plugin)
         if "redis" in services and settings.redis.url.is_embedded:
             urls["redis"] = await _embedded(nursery, run_embedded_redis, data_dir)
         lender = Lender.configured(settings, urls.__getitem__)

@@ -37,10 +37,11 @@ class EmbeddedServers:
     async def start(self, nursery: trio.Nursery, settings: Settings, inventory: Inventory) -> None:
         """Start those that an enabled plugin needs and that do not run yet, and wait until they answer.
 
-        The data folder then records which Postgres the plugins use, embedded or not.
+        The data folder then records which Postgres the plugins use, embedded or not. It also gets a dump of the
+        embedded database if a plugin is about to apply a breaking migration.
 
         Raises:
-            HostError: (or a group of them) one cannot be started, or the folder for their data cannot be made.
+            HostError: (or a group of them) one cannot be started, or the folder or the dump cannot be made.
         """
         used = [service for service in ("postgres", "redis") if users_of(service, inventory)]
         needed: set[str] = {service for service in used if getattr(settings, service).url.is_embedded}
@@ -48,6 +49,12 @@ class EmbeddedServers:
         connections = connections_per_worker(inventory, settings) * (settings.server.worker_count + 1)
         data_dir = ensure_directory(settings.data.dir.absolute())
         await self.start_these(nursery, data_dir, needed, connections)
+        if "postgres" in needed:
+            # A host without Postgres need not import the driver.
+            from host.runtime.upgrade_dump import dump_before_breaking_migrations
+
+            users = users_of("postgres", inventory)
+            await dump_before_breaking_migrations(self.endpoints["postgres"].url, data_dir, users)
         if not self._has_marked_folder:
             await nursery.start(run_marking_use, data_dir)
             self._has_marked_folder = True
