@@ -154,7 +154,7 @@ class Boards(ABC):
             author: the name that the plugin's notes show. The same name is the same author on every server and after a
                 restart.
             create: if true, a missing board is created, also in place of such a board that has expired. It is a public
-                board, so every visitor can find and edit it.
+                board, so anybody who knows its address can edit it. It is in no list.
         """
 
     async def titles(self) -> dict[str, str]:

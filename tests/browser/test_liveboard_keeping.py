@@ -10,7 +10,7 @@ import pytest
 from PIL import Image
 from playwright.sync_api import Page, expect
 
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from tests.browser.conftest import Open
 from tests.browser.liveboard import (
     BOARD,
@@ -187,7 +187,7 @@ def test_open_page_keeps_a_board_that_the_host_has_deleted(
     draw(page, (300, 300), (400, 350))
     add_picture(page)
     before = marks(page, tmp_path)
-    httpx.delete(f"{host_url}/api/liveboard/storage/{room['room']}").raise_for_status()
+    httpx.delete(f"{host_url}/api/liveboard/storage/{room['room']}", headers=ADMIN_HEADERS).raise_for_status()
     expect(page.get_by_text("has emptied this board") if is_demo else page.locator("#ended")).to_be_visible()
     questions = []
     page.on("dialog", lambda dialog: (questions.append(dialog.type), dialog.dismiss()))

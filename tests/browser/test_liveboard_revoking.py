@@ -75,24 +75,9 @@ def test_revoked_editor_loses_the_view_link_too(open_page: Open, host_url: str) 
     assert working_links(host_url, room) == ["owner"]
 
 
-def test_owner_may_keep_the_weaker_links_and_both_sides_are_told(open_page: Open, host_url: str) -> None:
-    room = make_room(host_url)
-    owner, colleague = visit(open_page, room["owner_url"]), visit(open_page, room["owner_url"])
-    expect(colleague).to_have_url(host_url + room["edit_url"])
-    ask_to_revoke(owner, "owner")
-    owner.get_by_label("Also renew the edit link and the view link").uncheck()
-    expect(owner.locator("#renew-outcome")).to_contain_text("can still edit the board with the edit link")
-    owner.locator("#confirming-yes").click()
-    expect(colleague.locator("#say")).to_have_text("Your owner link was revoked. You can still edit this board.")
-    assert working_links(host_url, room) == ["edit", "view"]
-    owner.get_by_role("button", name="Delete board").click()
-    expect(owner.locator("#confirming-more")).to_be_empty()
-
-
 def test_dialog_says_that_a_public_board_stays_open(open_page: Open, host_url: str) -> None:
     owner = visit(open_page, make_room(host_url, access="open")["owner_url"])
     ask_to_revoke(owner, "view")
-    expect(owner.locator("#renew-weaker")).to_be_hidden()
     expect(owner.locator("#renew-outcome")).to_contain_text("anybody who knows its address can still edit it")
 
 

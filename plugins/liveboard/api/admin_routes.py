@@ -10,9 +10,15 @@ from plugins.liveboard.access import permissions
 from plugins.liveboard.api.owner_routes import delete_room
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.storage.quotas import Storage
+from plugins.liveboard.storage.store import LINKS
 
 _COUNTED_NAME: Final = re.compile(r"[0-9a-f]{20}|loopback|unix|")
 """A pseudonym, or a name that stands for no address. Administrators have the empty name."""
+_ALL_RENEWED: Final = (
+    "The old owner link, edit link and view link no longer work. "
+    "Send the new links to everybody who should keep their access, and give embedding sites the new view link."
+)
+_STILL_PUBLIC: Final = "This board is public, so anybody who knows its address and any password can still edit it."
 
 
 def _counted_name(visitor: str) -> str:
@@ -28,7 +34,7 @@ def _counted_name(visitor: str) -> str:
 
 
 class Administration:
-    """The handlers. None of them shows a board's content."""
+    """The handlers. None of them returns a board's content."""
 
     def __init__(self, rooms: Rooms, storage: Storage, require_admin: Callable[[Scope], None]) -> None:
         self._rooms = rooms
@@ -81,8 +87,12 @@ class Administration:
     @Operation(
         "POST",
         "/api/liveboard/storage/{room}/owner-link",
-        "Give any board a new owner link. Its owners so far lose their rights, and its other links stay.",
-        responses={200: "The new link.", 404: "No such room, or a demo board.", 409: "A link was renewed meanwhile."},
+        "Give any board a new owner link. Its owners so far know the edit and view links, so those are renewed too.",
+        responses={
+            200: "The new links, and a `note` that says who needs them.",
+            404: "No such room, or a demo board.",
+            409: "A link was renewed meanwhile.",
+        },
         admin=True,
     )
     async def renew_owner(self, request: Request) -> Response:
@@ -94,4 +104,5 @@ class Administration:
         if (renewed := await self._rooms.store.renew_link(row, "owner")) is None:
             raise HttpProblem(409, "somebody has just renewed a link of this board; try again")
         await self._rooms.changed(name)
-        return json_response({"owner_url": permissions.links_for(renewed, "owner")["owner_url"]})
+        note = _ALL_RENEWED if renewed.access == "link" else f"{_ALL_RENEWED} {_STILL_PUBLIC}"
+        return json_response({**permissions.links_for(renewed, "owner"), "renewed": LINKS, "note": note})

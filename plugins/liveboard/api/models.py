@@ -1,8 +1,8 @@
 """The bodies of Liveboard's HTTP API."""
 
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, Self
 
-from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator
+from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator, model_validator
 
 from plugins.liveboard.core.operations import COORDINATE_MAX
 
@@ -36,6 +36,13 @@ class RoomRequest(RequestBody):
     access: Literal["open", "link"] = Field("link", description="Who may enter: whoever has the address, or a link.")
     others: bool = Field(True, description="Whether people may edit each other's drawings.")
     password: str = Field("", max_length=128, description="The password for entering; empty for none.")
+    listed: bool = Field(False, description="Whether every visitor finds it in the list of rooms.")
+
+    @model_validator(mode="after")
+    def _listed_is_open(self) -> Self:
+        if self.listed and (self.access != "open" or self.password):
+            raise ValueError('listed: only a room with the access "open" and without a password can be listed')
+        return self
 
 
 class RoomAnswer(BaseModel):
@@ -50,7 +57,7 @@ class RoomAnswer(BaseModel):
     view_key: str
     owner_url: str
     owner_key: str
-    listed: bool = Field(False, description="Whether the list of rooms has it: it is open, and has no password.")
+    listed: bool = Field(False, description="Whether the list of rooms has it.")
 
 
 class RulesRequest(RequestBody):

@@ -12,7 +12,7 @@ from plugins.liveboard.rooms.purge import purge
 from plugins.liveboard.rooms.registry import NoRoom, Rooms
 from plugins.liveboard.rooms.room import Room
 from plugins.liveboard.settings import Settings
-from plugins.liveboard.storage.store import LINKS, LOAD_ROWS, RoomRow
+from plugins.liveboard.storage.store import LINKS, LOAD_ROWS, RoomRow, links_shown_by
 
 _CHOSEN_KEY: Final = re.compile(r"[0-9a-f]{32}")
 KEPT_SHARES: Final = 4
@@ -30,7 +30,7 @@ class OwnerRoutes:
     @Operation(
         "DELETE",
         "/api/liveboard/rooms/{room}",
-        "Delete a room with its history and images, and disconnect its clients. The admin token may replace the key.",
+        "Delete a room with its history and images, and disconnect its clients. An administrator needs no key.",
         responses={204: "Deleted.", **_OWNER},
     )
     async def delete(self, request: Request) -> Response:
@@ -40,7 +40,7 @@ class OwnerRoutes:
     @Operation(
         "DELETE",
         "/api/liveboard/rooms/{room}/history",
-        "Make space: drop a room's deleted objects and their images for good. The admin token may replace the key.",
+        "Make space: drop a room's deleted objects and their images for good. An administrator needs no key.",
         responses={204: "Deleted.", **_OWNER, 409: "The board kept changing."},
     )
     async def delete_history(self, request: Request) -> Response:
@@ -58,11 +58,10 @@ class OwnerRoutes:
         "/api/liveboard/rooms/{room}/links/{link}",
         "Revoke the edit, view or owner link, disconnect its clients, and get a new link. To stay the owner when the "
         "answer is lost, choose the next owner key: 32 random hex digits in the header x-liveboard-next-key. "
-        "An owner can see all links, and an editor the view link. To renew those in the same step, list them in the "
-        'header x-liveboard-also-renew, as in "edit, view".',
+        "An owner can see all links, and an editor the view link, so those are renewed in the same step.",
         responses={
-            200: "The room's links. `ignored` names the header if this link does not change the owner key.",
-            400: "The next key is not a new key of 32 hex digits, or a further link is not a weaker one.",
+            200: "The room's links, and which are `renewed`. `ignored` names the header if the owner key stays.",
+            400: "The next key is not a new key of 32 hex digits.",
             **_OWNER,
             409: "Somebody renewed a link at the same time.",
         },
@@ -75,12 +74,12 @@ class OwnerRoutes:
         chosen = request.headers.get("x-liveboard-next-key")
         if chosen is not None and (not _CHOSEN_KEY.fullmatch(chosen) or chosen == row.chosen_owner_key):
             raise HttpProblem(400, "the header x-liveboard-next-key must be a new key of 32 hex digits in lower case")
-        renewed = await self._rooms.store.renew_link(row, link, chosen, _further_links(request, link))
+        renewed = await self._rooms.store.renew_link(row, link, chosen)
         if renewed is None:
             raise HttpProblem(409, "somebody has just renewed a link of this board; look at its links again")
         await self._rooms.changed(row.id)
         await self._rooms.store.add_owner(renewed, request.person)
-        answer: dict[str, Any] = {**permissions.links_for(renewed, "owner")}
+        answer: dict[str, Any] = {**permissions.links_for(renewed, "owner"), "renewed": links_shown_by(link)}
         if chosen is not None and link not in ("owner", row.owned_by):
             answer["ignored"] = ["x-liveboard-next-key"]
         return json_response(answer)
@@ -180,8 +179,7 @@ class OwnerRoutes:
         return {"room": row.id, "state": "ok", "role": role, **title, **expiry_of(row, self._rooms.settings)}
 
     async def _check_may_delete(self, request: Request) -> None:
-        # The user of this machine is an administrator without a token, but a page of theirs must not delete by mistake.
-        if "authorization" not in request.headers or not self._rooms.visitors.is_admin(request.scope):
+        if not self._rooms.visitors.is_admin(request.scope):
             await self._owned(request)
 
     async def _owned(self, request: Request) -> RoomRow:
@@ -191,17 +189,6 @@ class OwnerRoutes:
         if permissions.role_name(row, request.headers.get("x-liveboard-key", "")) != "owner":
             raise HttpProblem(403, "this needs the owner key in the header x-liveboard-key")
         return row
-
-
-def _further_links(request: Request, link: str) -> list[str]:
-    """The links that a request renews together with `link`. Raises `HttpProblem` 400."""
-    named = request.headers.get("x-liveboard-also-renew", "").replace(",", " ").split()
-    weaker = LINKS[LINKS.index(link) + 1 :]
-    for each in named:
-        if each not in weaker:
-            allowed = " and ".join(weaker) or "no other link"
-            raise HttpProblem(400, f"with the {link} link, x-liveboard-also-renew may name {allowed}, not {each!r}")
-    return named
 
 
 async def open_room(rooms: Rooms, request: Request) -> Room:

@@ -94,11 +94,11 @@ class RoomRoutes:
     @Operation(
         "GET",
         "/api/liveboard/rooms",
-        "Rooms that anybody may enter, the latest used first.",
+        "The rooms that their makers have listed, the latest used first.",
         responses={200: "Rooms."},
     )
     async def list_rooms(self, request: Request) -> Response:
-        listed = await self.rooms.store.open_rooms(ROOMS_LISTED_MAX)
+        listed = await self.rooms.store.listed_rooms(ROOMS_LISTED_MAX)
         here = {name: len(room.fanout.subscribers) for name, room in self.rooms.open.items()}
         rooms = [
             {"room": room, "title": title, "operations": rev, "used_at": used_at, "clients": here.get(room, 0)}
@@ -133,14 +133,14 @@ class RoomRoutes:
                 self.rooms.settings.rooms_max,
                 "owner",
                 visitor,
+                listed=wish.listed,
             )
         if row is None:
             raise HttpProblem(503, "the host has reached its limit of rooms")
         await self.rooms.store.add_owner(row, request.person)
         keys = {f"{link}_key": permissions.key_of(row, link) for link in LINKS}
         answer = {"room": name, "title": row.title, "access": row.access, **keys, **permissions.links_for(row, "owner")}
-        is_listed = row.access == "open" and row.password is None
-        return json_response({**answer, "listed": is_listed}, status=201)
+        return json_response({**answer, "listed": row.listed}, status=201)
 
     @Operation(
         "GET",
@@ -169,6 +169,7 @@ class RoomRoutes:
                 "room": room.id,
                 "title": row.title,
                 "access": room.row.access,
+                "listed": row.listed,
                 "has_password": row.password is not None,
                 "others": room.row.others,
                 "frozen": room.row.frozen,

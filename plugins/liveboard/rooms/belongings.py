@@ -8,10 +8,6 @@ from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.storage.owners import Owner, Owners
 
 _NAMED_MAX: Final = 10
-_STILL_VALID: Final = (
-    "The boards' edit links, view links and passwords stay valid, and the person may know them. "
-    "An owner can renew the links under Share."
-)
 
 
 class OwnedBoards(Belongings):
@@ -30,13 +26,15 @@ class OwnedBoards(Belongings):
             return ()
         for room in handover.rooms:
             await self._rooms.changed(room)
-        sentences = [f"Revoked the owner link of {_boards(len(handover.rooms))}."]
+        sentences = [f"Renewed the owner link, the edit link and the view link of {_boards(len(handover.rooms))}."]
         if successor is not None:
             sentences.append(f"{successor.name} is the new owner, and finds the new links under My boards.")
         if handover.shared:
             shared = _boards(len(handover.shared))
             sentences.append(f"The other signed-in owners keep {shared}, and find the new links under My boards.")
-        sentences.append(_STILL_VALID)
+        sentences.append("Everybody who should keep their access needs a new link from an owner.")
+        if handover.public:
+            sentences.append(f"These boards are public, so the person can still edit them: {_named(handover.public)}.")
         if handover.vacant:
             request = f"Name a new owner. These boards have no owner now: {_named(handover.vacant)}."
             raise HttpProblem(409, " ".join([request, *sentences]))

@@ -224,7 +224,10 @@ class Rooms:
             secret, rooms_max = secrets.token_bytes(32), self.settings.rooms_max
             demo = wants_demo(name, scope or {}, self.settings)
             title = "Demo" if is_landing(name) else name
-            row = await self.store.create_room(name, title, "open", True, secret, None, rooms_max, None, visitor, demo)
+            # Nobody has asked to list this board, and its address may be a secret. Everybody knows the lobby's.
+            row = await self.store.create_room(
+                name, title, "open", True, secret, None, rooms_max, None, visitor, demo, listed=name == LOBBY
+            )
         if row is None:
             raise RoomsFull(name)
         self._check_running()

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from host.api import Person, Postgres
-from plugins.liveboard.storage.store import next_renewals
+from plugins.liveboard.storage.store import LINKS, next_renewals, renew
 
 _COUNT: Final = """
 SELECT person, max(name), count(*) FILTER (WHERE renewals = owner_renewals),
@@ -19,8 +19,8 @@ SELECT id FROM liveboard.rooms JOIN liveboard.owners ON room = id
  WHERE person = %s AND owner_renewals IN (renewals, vacant_renewals) ORDER BY id FOR NO KEY UPDATE OF rooms
 """
 _RENEW: Final = f"""
-UPDATE liveboard.rooms SET owner_renewals = {next_renewals("owner")}, chosen_owner_key = NULL, version = version + 1
- WHERE id = ANY(%(rooms)s)
+UPDATE liveboard.rooms SET {renew(LINKS)}, chosen_owner_key = NULL, version = version + 1
+ WHERE id = ANY(%(rooms)s) RETURNING id, access
 """
 _KEEP_OTHERS: Final = f"""
 UPDATE liveboard.owners SET renewals = {next_renewals("owner")} FROM liveboard.rooms
@@ -50,11 +50,12 @@ class Owner:
 
 @dataclass(frozen=True, slots=True)
 class Handover:
-    """The rooms that have a new owner link. Of these, `shared` keep other owners, and `vacant` have none."""
+    """The rooms with new links. `shared` have other owners, `vacant` have none, and `public` need no link."""
 
     rooms: Sequence[str]
     shared: Sequence[str]
     vacant: Sequence[str]
+    public: Sequence[str]
 
 
 class Owners:
@@ -72,7 +73,7 @@ class Owners:
         await self._postgres.execute(_RENAME, {"person": person.id, "name": person.name})
 
     async def hand_over(self, person_id: str, successor: Person | None) -> Handover:
-        """Renew the owner link of the person's boards. The other signed-in owners and the successor get the new one.
+        """Renew all links of the person's boards. The other signed-in owners and the successor get the new ones.
 
         A board that nobody gets stays listed under the person, so that a later call can give it a successor.
         """
@@ -82,7 +83,8 @@ class Owners:
             # `now()` stands still within a transaction, so both statements compute the same number.
             cursor = await connection.execute(_KEEP_OTHERS, {"rooms": rooms, "person": person_id})
             shared = {room for (room,) in await cursor.fetchall()}
-            await connection.execute(_RENEW, {"rooms": rooms})
+            cursor = await connection.execute(_RENEW, {"rooms": rooms})
+            public = [room for room, access in await cursor.fetchall() if access == "open"]
             vacant: list[str] = []
             if successor is None:
                 vacant = [room for room in rooms if room not in shared]
@@ -90,4 +92,4 @@ class Owners:
             else:
                 await connection.execute(_ADD_SUCCESSOR, (successor.id, successor.name, rooms))
             await connection.execute(_FORGET, (person_id, vacant))
-        return Handover(rooms, sorted(shared), vacant)
+        return Handover(rooms, sorted(shared), vacant, sorted(public))

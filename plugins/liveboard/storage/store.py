@@ -32,6 +32,16 @@ def next_renewals(link: str) -> str:
     return f"greatest({link}_renewals + 1, extract(epoch FROM now() - timestamptz '2026-01-01 UTC')::int)"
 
 
+def renew(links: Sequence[str]) -> str:
+    """SQL that sets the next number of each of these links."""
+    return ", ".join(f"{link}_renewals = {next_renewals(link)}" for link in links)
+
+
+def links_shown_by(link: str) -> list[str]:
+    """One of `LINKS` and the weaker ones. Its holder can see them all, so they are renewed together."""
+    return list(LINKS[LINKS.index(link) :])
+
+
 @dataclass(frozen=True, slots=True)
 class RoomRow:
     """A room as the table has it."""
@@ -60,6 +70,7 @@ class RoomRow:
     gatherings: int = 0
     gathered_view: Sequence[int] = field(default=(0, 0, 0, 0), hash=False)
     idle_since: float = 0.0
+    listed: bool = False
 
     def renewals(self, link: str) -> int:
         """The number from which the key of one of `LINKS` is derived. It is 0 until the link is renewed."""
@@ -68,7 +79,7 @@ class RoomRow:
 
 _ROOM_COLUMNS: Final = f"""id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
     edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes,
-    purges, frozen, gatherings, gathered_view, extract(epoch FROM {IDLE_SINCE})::float8"""
+    purges, frozen, gatherings, gathered_view, extract(epoch FROM {IDLE_SINCE})::float8, listed"""
 
 
 class Store:
@@ -101,6 +112,7 @@ class Store:
         owned_by: str | None = None,
         made_by: str = "",
         demo: bool = False,
+        listed: bool = False,
     ) -> RoomRow | None:
         """Make a room, or find the one of that name; None when there are too many.
 
@@ -108,11 +120,12 @@ class Store:
         """
         same_kind = (LANDING, demo, room, LANDING)
         row = await self._postgres.fetch_one(
-            f"""INSERT INTO liveboard.rooms AS r (id, title, access, others, secret, password, owned_by, made_by, demo)
-                SELECT %s, %s, %s, %s, %s, %s, %s, liveboard.pseudonym(%s), %s
+            f"""INSERT INTO liveboard.rooms AS r
+                       (id, title, access, others, secret, password, owned_by, made_by, demo, listed)
+                SELECT %s, %s, %s, %s, %s, %s, %s, liveboard.pseudonym(%s), %s, %s
                 WHERE (SELECT count(*) FROM liveboard.rooms WHERE (demo AND id ~ %s) = (%s AND %s ~ %s)) < %s
                 ON CONFLICT (id) DO UPDATE SET used_at = now() RETURNING {_ROOM_COLUMNS}""",
-            (room, title, access, others, secret, password, owned_by, made_by, demo, *same_kind, rooms_max),
+            (room, title, access, others, secret, password, owned_by, made_by, demo, listed, *same_kind, rooms_max),
         )
         return None if row is None else RoomRow(*row)
 
@@ -181,18 +194,15 @@ class Store:
             (ttl_s, LOBBY, life_s),
         )
 
-    async def renew_link(
-        self, row: RoomRow, link: str, owner_key: str | None = None, also: Sequence[str] = ()
-    ) -> RoomRow | None:
-        """Give one of `LINKS`, and `also` others, a new key; None when the room's owner has changed since `row`.
+    async def renew_link(self, row: RoomRow, link: str, owner_key: str | None = None) -> RoomRow | None:
+        """Give the links that `link` shows a new key; None when the room's owner has changed since `row`.
 
         Where the edit key owns the room, a new edit or owner key ends that: the owner key owns it from then on.
         If the owner key changes, it becomes `owner_key`, or else a derived one.
         """
-        links = [each for each in LINKS if each == link or each in also]
-        renewals = ", ".join(f"{each}_renewals = {next_renewals(each)}" for each in links)
+        links = links_shown_by(link)
         found = await self._postgres.fetch_one(
-            f"""UPDATE liveboard.rooms SET version = version + 1, {renewals},
+            f"""UPDATE liveboard.rooms SET version = version + 1, {renew(links)},
                     chosen_owner_key = CASE WHEN 'owner' = ANY(%(links)s) OR owned_by = ANY(%(links)s) THEN %(key)s
                         ELSE chosen_owner_key END,
                     owned_by = CASE WHEN 'view' = ALL(%(links)s) THEN owned_by ELSE 'owner' END
@@ -258,14 +268,12 @@ class Store:
             )
         return title
 
-    async def open_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
-        """The rooms that anybody may enter, the latest used first: id, title, operations, Unix seconds of the last
-        use."""
+    async def listed_rooms(self, limit: int) -> list[tuple[str, str, int, float]]:
+        """The rooms that every visitor may find, the latest used first: id, title, operations, time of the last use."""
         return await self._postgres.fetch_all(
             """SELECT id, title, rev, extract(epoch FROM used_at)::float8 FROM liveboard.rooms
-               WHERE access = 'open' AND password IS NULL AND (NOT demo OR id = %s) AND id !~ %s
-               ORDER BY used_at DESC LIMIT %s""",
-            (LOBBY, LANDING, limit),
+               WHERE listed ORDER BY used_at DESC LIMIT %s""",
+            (limit,),
         )
 
     async def revs(self, rooms: Sequence[str]) -> dict[str, int]:

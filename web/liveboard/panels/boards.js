@@ -21,7 +21,9 @@ export async function showRooms({ place: { room: here }, leave }) {
   form.onsubmit = (event) => {
     event.preventDefault();
     const access = new FormData(form).get("access");
-    const wish = { title: fieldById("room-title").value.trim(), access, others: fieldById("room-others").checked, password: fieldById("room-password").value };
+    const password = fieldById("room-password").value;
+    const listing = access === "open" && !password ? { listed: true } : {};
+    const wish = { title: fieldById("room-title").value.trim(), access, others: fieldById("room-others").checked, password, ...listing };
     leave(() => createRoom(wish).then(enterRoom, (error) => (byId("rooms-note").textContent = inWords(error))), wish);
   };
   try {

@@ -1,4 +1,4 @@
-// Asks the owner which links to revoke, and says who must get a new one.
+// Asks the owner before links are revoked, and says who must get a new one.
 
 import { html } from "/assets/dom.js";
 import { LINKS } from "../client/my_boards.js";
@@ -14,25 +14,18 @@ const WHO_NEEDS = {
 const EMBEDDED = "Sites that embed the board need the new HTML.";
 
 /**
- * Whoever has a link has seen the weaker links too, so those are renewed with it unless the owner declines.
+ * Whoever has a link has seen the weaker links too, so those are renewed with it.
  * @param {any} about the room, as its route describes it @param {Link} link
  * @returns {Promise<Link[]>} the links to renew, the most powerful first; none if the owner cancels
  */
 export async function askToRevoke(about, link) {
-  const weaker = LINKS.slice(LINKS.indexOf(link) + 1);
-  const box = html("input", { type: "checkbox", id: "renew-weaker", checked: true });
-  const choice = html("label", { class: "check", hidden: !weaker.length }, box, ` Also renew ${named(weaker)}`);
-  const outcome = html("p", { class: "small", id: "renew-outcome", "aria-live": "polite" });
-  const chosen = () => (box.checked ? [link, ...weaker] : [link]);
-  const showOutcome = () => {
-    outcome.textContent = consequences(about, chosen());
-  };
-  box.onchange = showOutcome;
-  showOutcome();
-  const seen = weaker.length ? ` Whoever has it could also see ${named(weaker)}.` : "";
+  const links = LINKS.slice(LINKS.indexOf(link));
+  const weaker = links.slice(1);
+  const outcome = html("p", { class: "small", id: "renew-outcome" }, consequences(about, links));
+  const seen = weaker.length ? ` Whoever has it could also see ${named(weaker)}, which Liveboard renews too.` : "";
   const words = `The current ${link} link stops working at once, for everybody who uses it.${seen}`;
-  const isConfirmed = await confirmed(`Revoke the ${link} link?`, words, "Revoke and renew", [choice, outcome]);
-  return isConfirmed ? chosen() : [];
+  const isConfirmed = await confirmed(`Revoke the ${link} link?`, words, "Revoke and renew", [outcome]);
+  return isConfirmed ? links : [];
 }
 
 /** @param {any} about @param {Link[]} links that were renewed */
@@ -44,13 +37,10 @@ export function afterRevoking(about, links) {
 /** Who needs a new link, and what the holders of the old one can still do. @param {any} about @param {Link[]} links */
 function consequences(about, links) {
   const sentences = links.map((link) => WHO_NEEDS[link]);
-  if (links.includes("view") && document.querySelector("[data-embeddable]")) sentences.push(EMBEDDED);
+  if (document.querySelector("[data-embeddable]")) sentences.push(EMBEDDED);
   if (about.access === "open") {
     const known = about.has_password ? "its address and its password" : "its address";
     sentences.push(`This board is public, so anybody who knows ${known} can still edit it without a link.`);
-  } else if (!links.includes("view")) {
-    const left = links.includes("edit") ? "view the board with the view link" : "edit the board with the edit link";
-    sentences.push(`Whoever had the old link can still ${left}.`);
   }
   return sentences.join(" ");
 }

@@ -81,13 +81,12 @@ function hideLinks() {
 /** @param {any} about */
 function accessOf(about) {
   if (about.shared) return "This board is public. Visitors of Liveboard’s page draw on it together.";
-  if (about.demo && about.room !== "lobby")
-    return "This board is in no list. Anybody who knows its address can edit it.";
+  if (about.listed) return "This board is public. Anybody can find and edit it.";
   if (about.has_password && about.access === "open")
     return "This board has a password, so it is in no list. Anybody who knows its address and the password can edit it.";
   if (about.has_password) return "Only people with a link and the password can open this board.";
   return about.access === "open"
-    ? "This board is public. Anybody can find and edit it."
+    ? "This board is in no list. Anybody who knows its address can edit it."
     : "Only people with a link can open this board.";
 }
 
@@ -174,7 +173,7 @@ function ownedRow(board, about, link) {
 async function renew(board, about, [link, ...weaker]) {
   const isOwnKey = link === "owner" || link === about.owned_by;
   /** @type {Record<string, string>} */
-  const headers = weaker.length ? { "x-liveboard-also-renew": weaker.join(", ") } : {};
+  const headers = {};
   if (isOwnKey) {
     // The page chooses its next key, and tries that when the old one is refused. So the answer may get lost.
     const next = keyIn(recallBoard(board.room).next ?? "") || randomKey();
@@ -193,7 +192,7 @@ async function renew(board, about, [link, ...weaker]) {
   } finally {
     if (isOwnKey) board.link.connect();
   }
-  // A host of 0.3.0 renews only the link in the path.
+  // An older host renews only the link in the path.
   const left = weaker.filter((each) => renewed[`${each}_url`] === about[`${each}_url`]);
   if (left.length) await renew(board, renewed, left);
 }

@@ -21,7 +21,8 @@ async def make(host, **wish) -> dict[str, str]:
 
 
 async def ask(host, method: str, room: str, key: str, path: str = "", password: str = ""):
-    headers = {"x-liveboard-key": key, "x-liveboard-password": password}
+    """Ask as a visitor who has this key."""
+    headers = {"x-liveboard-key": key, "x-liveboard-password": password, "x-admin-token": ""}
     return await host.http.request(method, f"{ROOMS}/{room}{path}", headers=headers)
 
 

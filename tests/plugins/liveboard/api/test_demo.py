@@ -129,7 +129,7 @@ async def test_demo_boards_expire_and_boards_that_somebody_took_for_real_do_not(
         for room in ("named", "lobby"):
             assert (await host.http.patch(f"{API}/rooms/{room}", json={"title": "Plans"})).status_code == 200
         listed = (await host.http.get(f"{API}/rooms")).json()["rooms"]
-        assert {each["room"] for each in listed} == {"lobby", "adopted", "named", "typed"}
+        assert {each["room"] for each in listed} == {"lobby"}
     sql(postgres_url, "UPDATE liveboard.rooms SET used_at = now() - interval '2 hours'")
     async with public_host() as host:
         await service_of(host).expiry.expire()

@@ -17,13 +17,6 @@ async def test_password_opens_in_both_spellings_of_its_accents(host) -> None:
         assert answer.status_code == status
 
 
-async def test_answer_says_whether_a_new_board_is_listed(host) -> None:
-    boards = [await make(host, access="open"), await make(host, access="open", password="tea"), await make(host)]
-    listed = [each["room"] for each in (await host.http.get(ROOMS)).json()["rooms"]]
-    assert [board["listed"] for board in boards] == [board["room"] in listed for board in boards]
-    assert boards[0]["listed"]
-
-
 async def test_title_of_spaces_is_treated_like_an_empty_one(host) -> None:
     made = await make(host, title="  ")
     assert made["title"] == "Untitled"

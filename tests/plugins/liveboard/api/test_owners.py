@@ -1,11 +1,13 @@
 """What a board's owner can do, and that it takes effect on every host."""
 
+import httpx
 import pytest
 
 from host.testing import running_host
 from plugins.liveboard.api import session
 from plugins.liveboard.core import frames as f
 from plugins.liveboard.storage.store import LINKS
+from tests.admin import session_cookie
 from tests.plugins.liveboard.api.kit import NEVER, ROOMS, ask, goodbye, key_in, look_up, make, sql
 from tests.plugins.liveboard.conftest import Client
 from tests.plugins.liveboard.open_rooms import host, open_host
@@ -50,19 +52,19 @@ async def test_renewed_link_stops_on_another_host_and_the_others_go_on(
     ):
         made = await make(one, access=access)
         room, old = made["room"], made[f"{link}_key"]
-        other = made["view_key" if link == "edit" else "edit_key"]
+        renewed = LINKS[LINKS.index(link) :]
         async with (
             Client().connected(two.url, room, key=old) as revoked,
-            Client().connected(two.url, room, key=other) as staying,
+            Client().connected(two.url, room, key=made["owner_key"]) as first_owner,
         ):
             links = (await ask(one, "POST", room, made["owner_key"], f"/links/{link}")).json()
-            assert [name for name in links if links[name] != made[name]] == [f"{link}_url"]
+            assert tuple(each for each in LINKS if links[f"{each}_url"] != made[f"{each}_url"]) == renewed
             assert (await ask(two, "GET", room, old)).status_code == 403
             for bye in (await revoked.expect(f.Bye), await goodbye(two, room, old)):
                 assert (bye.reason, bye.retry_ms, "revoked" in bye.text) == (f.ByeReason.NO_ACCESS, 0, True)
             async with Client().connected(two.url, room, key=key_in(links["owner_url"])) as owner:
                 await owner.draw()
-                await staying.has(1)
+                await (first_owner.expect(f.Bye) if link == "owner" else first_owner.has(1))
         assert (await look_up(two, room, old))["state"] == "refused"
         assert (await look_up(two, room, key_in(links[f"{link}_url"])))["role"] == link
 
@@ -107,8 +109,17 @@ async def test_edit_key_owns_a_released_board_until_it_is_renewed(host, postgres
         assert not editor.welcome.others
     assert (await ask(host, "POST", room, edit, "/links/view")).json()["owner_url"] == made["edit_url"]
     links = (await ask(host, "POST", room, edit, "/links/edit")).json()
-    roles = [(await look_up(host, room, key_in(link))).get("role") for link in (made["edit_url"], *links.values())]
+    urls = (made["edit_url"], *(links[f"{link}_url"] for link in LINKS))
+    roles = [(await look_up(host, room, key_in(url))).get("role") for url in urls]
     assert roles == [None, "owner", "edit", "view"]
+
+
+@pytest.mark.parametrize("path", ["", "/history"])
+async def test_a_signed_in_administrator_deletes_without_a_key_from_the_sites_own_pages(host, path) -> None:
+    url = f"{ROOMS}/{(await make(host))['room']}{path}"
+    async with httpx.AsyncClient(base_url=host.url, cookies=dict([session_cookie()])) as browser:
+        answers = [await browser.delete(url, headers={"origin": each}) for each in ("http://127.0.0.1:1", host.url)]
+    assert [each.status_code for each in answers] == [403, 204]
 
 
 async def test_kept_boards_are_limited(postgres_url, redis_url, tmp_path) -> None:
@@ -119,22 +130,11 @@ async def test_kept_boards_are_limited(postgres_url, redis_url, tmp_path) -> Non
         assert statuses == [200, 200, 409, 200, 200]
 
 
-@pytest.mark.parametrize(
-    ("link", "also", "renewed"),
-    [
-        ("owner", "edit, view", ["owner", "edit", "view"]),
-        ("owner", "view", ["owner", "view"]),
-        ("edit", "view", ["edit", "view"]),
-        ("owner", "", ["owner"]),
-        ("edit", "owner", []),
-        ("owner", "edit, veiw", []),
-    ],
-)
-async def test_weaker_links_are_renewed_in_the_same_step(host, link, also, renewed) -> None:
+@pytest.mark.parametrize("renewed", [["owner", "edit", "view"], ["edit", "view"], ["view"]])
+async def test_weaker_links_are_renewed_in_the_same_step(host, renewed) -> None:
     made = await make(host)
-    headers = {"x-liveboard-key": made["owner_key"], "x-liveboard-also-renew": also}
-    answer = await host.http.post(f"{ROOMS}/{made['room']}/links/{link}", headers=headers)
-    assert answer.status_code == (200 if renewed else 400)
+    answer = await ask(host, "POST", made["room"], made["owner_key"], f"/links/{renewed[0]}")
+    assert answer.json()["renewed"] == renewed
     states = {each: (await look_up(host, made["room"], made[f"{each}_key"]))["state"] for each in LINKS}
     assert [each for each in LINKS if states[each] == "refused"] == renewed
 

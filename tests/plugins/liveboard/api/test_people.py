@@ -61,12 +61,16 @@ async def test_an_administrator_gives_any_board_a_new_owner(host):
         pass
     for room in (made["room"], "without-owner"):
         url = f"/api/liveboard/storage/{room}/owner-link"
-        assert (await host.http.post(url, headers=ada)).status_code == 403
-        key = (await host.http.post(url)).json()["owner_url"].partition("#key=")[2]
+        assert (await host.http.post(url, headers=ada)).status_code == 401
+        answer = (await host.http.post(url)).json()
+        assert "edit link and view link no longer work" in answer["note"]
+        assert ("can still edit it" in answer["note"]) == (room == "without-owner")
+        key = answer["owner_url"].partition("#key=")[2]
         assert (await ask(host, "GET", room, key)).json()["role"] == "owner"
     assert await owned(host, ada) == []
-    assert (await ask(host, "GET", made["room"], made["owner_key"])).status_code == 403
-    assert (await ask(host, "GET", made["room"], made["edit_key"])).json()["role"] == "edit"
+    for link in ("owner", "edit", "view"):
+        assert (await ask(host, "GET", made["room"], made[f"{link}_key"])).status_code == 403
+    assert (await host.http.get(ROOMS)).json()["rooms"] == []
     assert (await host.http.post("/api/liveboard/storage/missing/owner-link")).status_code == 404
 
 

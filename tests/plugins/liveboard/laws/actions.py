@@ -20,6 +20,7 @@ class Make:
 
     async def do(self, site):
         wish = {"access": self.access, "password": self.password}
+        wish["listed"] = self.access == "open" and not self.password
         made = await site.order("POST", ROOMS, signed_in(self.person), wish)
         site.known.boards[self.board] = Board(made["room"], self.password)
         site.known.boards[self.board].learn(made)
@@ -71,14 +72,11 @@ class Ask:
 class Renew:
     board: str
     link: str
-    with_weaker: bool = False
     chooses_key: bool = False
     person: str = ""
 
     async def do(self, site):
         headers = {}
-        if self.with_weaker:
-            headers["x-liveboard-also-renew"] = ",".join(LINKS[LINKS.index(self.link) + 1 :])
         if self.chooses_key:
             headers["x-liveboard-next-key"] = secrets.token_hex(16)
         return await Ask(self.board, "POST", f"/links/{self.link}", person=self.person).do(site, headers)
@@ -143,7 +141,7 @@ class _Dice(Random):
         return Ask(self.board(), "DELETE", self.choice(["", "/history"]), link=self.choice(["owner", "owner", "edit"]))
 
     def renew(self):
-        return Renew(self.board(), self.choice(LINKS), self.flag(), self.flag(), self.person())
+        return Renew(self.board(), self.choice(LINKS), self.flag(), self.person())
 
     def claim(self):
         return Ask(self.board(), "POST", "/owners", person=self.choice(PEOPLE))

@@ -199,6 +199,7 @@ class Site(ExitStack):
         site["postgres"] = {"url": self._postgres_url}
         site["admin"] = {"token": self._file("token", _TOKEN)}
         site["sign_in"] = {"proxy_secret": self._file("proxy", _PROXY_SECRET), "id_header": "X-Forwarded-User"}
+        site["sign_in"]["private_paths"] = []
         return write(self.folder, site)
 
     def _file(self, name, text):

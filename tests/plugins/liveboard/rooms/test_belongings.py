@@ -47,13 +47,22 @@ async def test_the_successor_and_the_present_co_owners_get_the_new_link(host):
     assert await holdings(host) == {"Ada": "1 board", "Ben": "1 board", "Cem": "1 board"}
 
     answer = (await remove(host, "ada", "ben")).raise_for_status()
-    assert "edit links, view links and passwords stay valid" in answer.text
+    assert "Renewed the owner link, the edit link and the view link of 1 board." in answer.text
     assert await holdings(host) == {"Ben": "2 boards", "Cem": "1 board"}
     new_key = (await owner_keys(host, "Cem"))[room]
     assert await owner_keys(host, "Ben") == {room: new_key, bens["room"]: bens["owner_key"]}
     assert (await ask(host, "GET", room, chosen)).status_code == 403
     assert (await ask(host, "GET", room, new_key)).json()["role"] == "owner"
-    assert (await ask(host, "GET", room, board["edit_key"])).json()["role"] == "edit"
+
+
+async def test_a_removed_owner_loses_every_link_and_the_answer_names_the_public_boards(host):
+    board = await board_of(host, "Ada")
+    public = (await host.http.post(ROOMS, json={"access": "open"}, headers=person(host, "Ada"))).json()
+    await board_of(host, "Ben")
+    answer = (await remove(host, "ada", "ben")).raise_for_status()
+    assert f"can still edit them: {public['room']}." in answer.text
+    for link in ("owner", "edit", "view"):
+        assert (await ask(host, "GET", board["room"], board[f"{link}_key"])).status_code == 403
 
 
 async def test_a_board_without_a_successor_loses_its_link_and_waits_for_an_owner(host):

@@ -35,7 +35,7 @@ async def test_room_that_is_asked_for_while_the_rooms_end_is_unavailable() -> No
             asked.set()
             await ended.wait()
 
-        async def create_room(self, *room: object) -> object:
+        async def create_room(self, *room: object, listed: bool) -> object:
             return object()
 
         async def rows(self, names: list[str]) -> dict[str, object]:
