@@ -476,7 +476,7 @@ CREATE TABLE frontrow.organiser (
     CONSTRAINT organiser_is_only_check CHECK (is_only)
 );
 
--- Migrations: 0004_orders.sql, 0037_relay_turn.sql, 0051_refused_events.sql
+-- Migrations: 0004_orders.sql, 0037_relay_turn.sql, 0051_refused_events.sql, 0067_stream_ids.sql
 CREATE TABLE frontrow.outbox (
     position bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     id uuid NOT NULL DEFAULT gen_random_uuid(),
@@ -488,6 +488,7 @@ CREATE TABLE frontrow.outbox (
     sent_at timestamp with time zone,
     batch bigint,
     refusal text,
+    stream_id text,
     CONSTRAINT outbox_pkey PRIMARY KEY (position),
     CONSTRAINT outbox_event_id_fkey FOREIGN KEY (event_id) REFERENCES frontrow.events(id) ON DELETE CASCADE
 );

@@ -8,19 +8,20 @@ have rising positions, for its row was locked whenever one was written, and so t
 A turn is a short lease, and every step is one statement. So a frozen relay holds no lock, and a slow sink holds no
 connection. Two relays that overlap only cause duplicates.
 
-Batches are numbered, and Redis keeps the number of its last one. If a failover sets that number back, the relay sends
-the later batches again.
+Batches are numbered, and Redis keeps the number of its last one. If a failover or a restart sets that number back, the
+relay sends the later batches again. Their entries keep their ids, so a reader goes on where it has stopped.
 
 While Redis or Kafka takes no events they wait in the outbox. Webhooks need neither, and go on.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final, Protocol
 
 import structlog
 import trio
+from psycopg.types.json import Jsonb
 from pydantic_core import to_json
 from redis.exceptions import RedisError
 
@@ -39,10 +40,6 @@ CHECK_INTERVAL_S: Final = 2.0
 """How often an idle relay checks that the stream has the last batch."""
 RESCAN_S: Final = 60.0
 """How often a relay whose sink fails reads all waiting events again, because one may have committed late."""
-RESENT_S: Final = 300.0
-"""A Redis that has lost everything gets the batches of the last five minutes of sending again."""
-RESENT_AGE_MAX_S: Final = 3600.0
-"""It gets no older ones: the embedded Redis is empty at every start, and consumers do not remember ids for ever."""
 
 # A lease that ends more than one turn from now was given before the database's clock went back.
 _TAKE_TURN: Final = f"""
@@ -57,21 +54,25 @@ _SET_TURN: Final = (
 )
 _END_TURN: Final = "UPDATE frontrow.relay_turn SET ends_at = clock_timestamp(), problem = %s WHERE batch = %s"
 _LAST_BATCH: Final = "SELECT coalesce(max(batch), 0) FROM frontrow.outbox"
-_LAST_OLD_BATCH: Final = """
-SELECT coalesce(max(batch), 0) FROM frontrow.outbox
- WHERE sent_at < greatest((SELECT sent_at FROM frontrow.outbox WHERE batch IS NOT NULL ORDER BY batch DESC LIMIT 1)
-                          - make_interval(secs => %s), now() - make_interval(secs => %s))
+_LAST_TRIMMED_BATCH: Final = """
+SELECT batch FROM frontrow.outbox WHERE batch IS NOT NULL ORDER BY batch DESC OFFSET %s LIMIT 1
 """
-_BATCH_AFTER: Final = """
-SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8, batch
-  FROM frontrow.outbox WHERE batch = (SELECT min(batch) FROM frontrow.outbox WHERE batch > %s) ORDER BY position
+# Whole batches. An event whose entry id is unknown was appended just before it was marked as sent.
+_BATCHES_AFTER: Final = f"""
+SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8, batch,
+       coalesce(stream_id, ceil(extract(epoch FROM sent_at) * 1000)::bigint || '-0', '0-0')
+  FROM frontrow.outbox
+ WHERE batch > %(after)s AND batch <= (
+       SELECT max(batch) FROM (SELECT batch FROM frontrow.outbox WHERE batch > %(after)s
+                                ORDER BY batch LIMIT {BATCH_MAX}) AS page)
+ ORDER BY batch, position
 """
 _UNSENT: Final = """
 SELECT position, id::text, booking_id::text, event_id, kind, payload, extract(epoch FROM created_at)::float8, %s
   FROM frontrow.outbox WHERE sent_at IS NULL ORDER BY position LIMIT %s
 """
 _SENT: Final = f"""
-UPDATE frontrow.outbox SET sent_at = clock_timestamp(), batch = %s
+UPDATE frontrow.outbox SET sent_at = clock_timestamp(), batch = %s, stream_id = %s::jsonb ->> position::text
  WHERE position = ANY(%s) AND sent_at IS NULL AND (SELECT true FROM pg_advisory_xact_lock({LOCK}))
 RETURNING position
 """
@@ -126,15 +127,16 @@ SELECT max(position) FROM told
 _MARK: Final = f"WITH sent AS ({_SENT}) {_OWED}"
 _MARK_WITH_MAILS: Final = f"WITH sent AS ({_SENT}), owed AS ({_OWED}) {_MAILS.format('IN (SELECT position FROM sent)')}"
 # KEYS: the stream, and the number of its last batch. ARGV: the batch that must be there, this batch, the stream's
-# length, and four values per event.
+# length, and five values per event. Returns the ids of the entries.
 _APPEND: Final = """
-if tonumber(redis.call('GET', KEYS[2]) or 0) < tonumber(ARGV[1]) then return 0 end
-for at = 4, #ARGV, 4 do
-  redis.call('XADD', KEYS[1], 'MAXLEN', '~', ARGV[3], '*',
-             'id', ARGV[at], 'kind', ARGV[at + 1], 'booking', ARGV[at + 2], 'body', ARGV[at + 3])
+if tonumber(redis.call('GET', KEYS[2]) or 0) < tonumber(ARGV[1]) then return false end
+local ids = {}
+for at = 4, #ARGV, 5 do
+  ids[#ids + 1] = redis.call('XADD', KEYS[1], 'MAXLEN', '~', ARGV[3], ARGV[at],
+                             'id', ARGV[at + 1], 'kind', ARGV[at + 2], 'booking', ARGV[at + 3], 'body', ARGV[at + 4])
 end
-if ARGV[2] ~= '0' then redis.call('SET', KEYS[2], ARGV[2]) end
-return 1
+redis.call('SET', KEYS[2], ARGV[2])
+return ids
 """
 _SET_ASIDE: Final = "UPDATE frontrow.outbox SET refusal = %s WHERE position = %s"
 _AWAY: Final = (ServiceError, RedisError)
@@ -154,6 +156,8 @@ class OutboxEvent:
     at: float
     batch: int = 0
     """The number of the batch in which it is sent."""
+    stream_id: str = "*"
+    """The id of its entry in the Redis stream. With "*", Redis chooses one."""
 
     def document(self) -> dict[str, Any]:
         """The payload for subscribers."""
@@ -185,25 +189,40 @@ class RedisStream:
         self._batch_key = f"frontrow:{{{key}}}:batch"
         self._append = redis.register_script(_APPEND)
         self._seen_batch = 0
+        self.appended_ids: dict[int, str] = {}
+        """The entry ids of the events that were appended last, by position."""
 
     async def append(self, events: Sequence[OutboxEvent]) -> None:
-        """Append one batch. Raises `ServiceUnavailable` if the stream has lost the batch that was last seen in it."""
-        values = [part for told in events for part in (told.id, told.kind, told.booking_id, to_json(told.document()))]
-        await self._write(events[0].batch if events else 0, values)
-
-    async def begin_after(self, batch: int) -> None:
-        """Note that an empty stream does without the batches up to this one."""
-        await self._write(batch, [])
-
-    async def _write(self, batch: int, values: Sequence[str | bytes]) -> None:
-        if not await self._append((self.key, self._batch_key), (self._seen_batch, batch, STREAM_EVENTS_MAX, *values)):
+        """Append whole batches. Raises `ServiceUnavailable` if the stream has lost the batch that it had last."""
+        batch = events[-1].batch
+        values: list[int | str | bytes] = [self._seen_batch, batch, STREAM_EVENTS_MAX]
+        for told in events:
+            values += (told.stream_id, told.id, told.kind, told.booking_id, to_json(told.document()))
+        ids = await self._append((self.key, self._batch_key), values)
+        if not ids:
             raise ServiceUnavailable("Redis has lost events; they are sent again first")
         self._seen_batch = batch
+        self.appended_ids = {told.position: each.decode() for told, each in zip(events, ids, strict=True)}
+
+    async def append_again(self, events: Sequence[OutboxEvent]) -> None:
+        """Append lost batches under their former entry ids. Ids must rise, so one that does not gets the next id."""
+        newest: Any = await self._redis.xrevrange(self.key, count=1)
+        milliseconds, sequence = _parse_id(newest[0][0].decode()) if newest else (0, 0)
+        rising = []
+        for told in events:
+            milliseconds, sequence = max(_parse_id(told.stream_id), (milliseconds, sequence + 1))
+            rising.append(replace(told, stream_id=f"{milliseconds}-{sequence}"))
+        await self.append(rising)
 
     async def last_batch(self) -> int:
         """The number of the last batch in the stream, or 0."""
         self._seen_batch = int(await self._redis.get(self._batch_key) or 0)
         return self._seen_batch
+
+
+def _parse_id(stream_id: str) -> tuple[int, int]:
+    milliseconds, _, sequence = stream_id.partition("-")
+    return int(milliseconds), int(sequence)
 
 
 class Relay:
@@ -328,7 +347,8 @@ class Relay:
         if events:
             await self._before_marking()
             positions = [told.position for told in events]
-            await self._postgres.execute(_MARK_WITH_MAILS if self._has_mail else _MARK, [batch, positions])
+            stream_ids = Jsonb(self._streams[0].appended_ids if self._streams else {})
+            await self._postgres.execute(_MARK_WITH_MAILS if self._has_mail else _MARK, [batch, stream_ids, positions])
             self.sent_total += len(events)
         return len(events)
 
@@ -347,14 +367,14 @@ class Relay:
         return False
 
     async def _resend_lost(self, stream: RedisStream) -> None:
-        """Send the batches that the stream has lost."""
+        """Send the batches that the stream has lost. An empty stream gets as many as it keeps."""
         last = await stream.last_batch()
-        if not last and (last := await self._postgres.fetch_value(_LAST_OLD_BATCH, [RESENT_S, RESENT_AGE_MAX_S])):
-            await stream.begin_after(last)
+        if not last:
+            last = await self._postgres.fetch_value(_LAST_TRIMMED_BATCH, [STREAM_EVENTS_MAX]) or 0
         resent = 0
-        while events := [OutboxEvent(*row) for row in await self._postgres.fetch_all(_BATCH_AFTER, [last])]:
-            await stream.append(events)
-            last = events[0].batch
+        while events := [OutboxEvent(*row) for row in await self._postgres.fetch_all(_BATCHES_AFTER, {"after": last})]:
+            await stream.append_again(events)
+            last = events[-1].batch
             resent += len(events)
         if resent:
-            self._log.warning("Redis had lost events, which were sent again", events=resent)
+            self._log.info("Redis lacked events, which were sent again", events=resent)

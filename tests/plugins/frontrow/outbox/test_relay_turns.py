@@ -12,7 +12,7 @@ __all__ = ["outbox"]
 
 STREAM = "test-stream"
 TURN_VERSION = "SELECT xmin::text FROM frontrow.relay_turn"
-AGE = "UPDATE frontrow.outbox SET sent_at = sent_at - %s::interval"
+AGE = "UPDATE frontrow.outbox SET sent_at = sent_at - interval '30 days'"
 
 
 @pytest.fixture(autouse=True)
@@ -52,20 +52,47 @@ async def test_sent_batch_is_marked_although_a_busy_pool_let_the_lease_end(outbo
     assert await redis.xlen(STREAM) == 20
 
 
-@pytest.mark.parametrize(("age", "resent"), [("0", 20), ("30 minutes", 20), ("1 day", 0)])
-async def test_empty_redis_gets_only_recent_events_again_and_the_relay_comes_to_rest(outbox, age, resent):
-    postgres, redis = outbox
+async def relay_batches(postgres, redis, count):
     relay = Relay(postgres, [RedisStream(redis, STREAM)], LOG)
-    for older_by in ("10 minutes", age):
+    for _ in range(count):
         await postgres.execute(WRITE)
         assert await relay.relay_some() == 20
-        await postgres.execute(AGE, [older_by])
+    return relay
+
+
+async def test_empty_redis_gets_the_same_stream_again_and_the_relay_comes_to_rest(outbox):
+    postgres, redis = outbox
+    relay = await relay_batches(postgres, redis, 3)
+    before = await redis.xrange(STREAM)
+    await postgres.execute(AGE)
     await redis.flushall()
     await relay.relay_some()
     version = await postgres.fetch_value(TURN_VERSION)
     await relay.relay_some()
-    assert await redis.xlen(STREAM) == resent
+    assert await redis.xrange(STREAM) == before
     assert await postgres.fetch_value(TURN_VERSION) == version, "an idle relay writes nothing"
     await postgres.execute(WRITE)
     assert await relay.relay_some() == 20
-    assert await redis.xlen(STREAM) == resent + 20
+    assert await redis.xlen(STREAM) == 80
+
+
+async def test_empty_redis_gets_no_more_events_than_the_stream_keeps(outbox, monkeypatch):
+    postgres, redis = outbox
+    relay = await relay_batches(postgres, redis, 3)
+    before = await redis.xrange(STREAM)
+    monkeypatch.setattr(relay_module, "STREAM_EVENTS_MAX", 40)
+    await redis.flushall()
+    await relay.relay_some()
+    assert await redis.xrange(STREAM) == before[20:]
+
+
+async def test_reader_misses_no_event_whose_entry_id_was_not_stored(outbox):
+    postgres, redis = outbox
+    relay = await relay_batches(postgres, redis, 3)
+    before = await redis.xrange(STREAM)
+    await postgres.execute("UPDATE frontrow.outbox SET stream_id = NULL")
+    await redis.flushall()
+    await relay.relay_some()
+    last_read, _ = before[29]
+    unread = await redis.xrange(STREAM, min=b"(" + last_read)
+    assert [fields for _, fields in unread[-30:]] == [fields for _, fields in before[30:]]
