@@ -15,6 +15,8 @@ PAID_LATER: Final = ("cash", "terminal", "transfer")
 """How a reservation can be paid."""
 IMPORTED: Final = "imported"
 """The method of tickets whose money another system has."""
+OLD_DOOR: Final = "Import"
+"""The door of the check-ins that another system has made."""
 WITHOUT_PROVIDER: Final = (*DESK_METHODS, "transfer", RESERVED, EXCHANGE, IMPORTED)
 EXCHANGED: Final = "exchanged for other tickets"
 """The reason of an order or a refund whose money pays for a new order."""

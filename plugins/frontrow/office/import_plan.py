@@ -35,6 +35,7 @@ class OldTicket(NamedTuple):
     holder: str
     place: str
     row: Mapping[str, str]
+    is_checked_in: bool = False
 
 
 class EarlierTicket(NamedTuple):
@@ -209,11 +210,14 @@ class ImportPlan:
             self._take_standing_places(place.area, len(digests))
         else:
             self._take_seat(place.seat)
-        self.ready += [OldTicket(place.seat, place.area, digest, holder, place.name, row) for digest in digests]
+        tickets = [OldTicket(place.seat, place.area, digest, holder, place.name, row) for digest in digests]
         if row["language"] and _language_code(row) not in LANGUAGES:
             self.other_languages.add(row["language"])
         if _is_yes(row["checkedin"]):
             self.checked_in += 1
+            # The row's code has let one guest in.
+            tickets[0] = tickets[0]._replace(is_checked_in=True)
+        self.ready += tickets
         if quantity_of(row) > 1:
             self.groups += 1
 

@@ -11,7 +11,8 @@ from psycopg.errors import UniqueViolation
 
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
-from plugins.frontrow.core.desk import BUYER, IMPORTED
+from plugins.frontrow.core.desk import BUYER, IMPORTED, OLD_DOOR
+from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places
 from plugins.frontrow.office.import_plan import EarlierPerson, ImportPlan, OldTicket, language_of
@@ -23,7 +24,9 @@ from plugins.frontrow.orders.store import NewOrder, Transition, insert_order, ma
 from plugins.frontrow.sale.hold_service import SeatSelection
 from plugins.frontrow.sale.performances import Performance
 from plugins.frontrow.sale.service import Sale
+from plugins.frontrow.tickets.check_in import admit
 from plugins.frontrow.tickets.mail_queue import SKIP_MAILS
+from plugins.frontrow.tickets.used_places import lock_admissions
 from plugins.frontrow.trail import log_action
 
 _RUN_S: Final = 40.0  # The page then offers the rest, before the host ends the request.
@@ -131,6 +134,8 @@ async def _book(
     seats = tuple(each.seat for each in tickets if each.seat)
     wanted = SeatSelection(event.event_id, "", seats, area, len(tickets) - len(seats))
     async with holding(sale.hold_service, wanted) as hold, postgres.transaction() as connection:
+        if any(each.is_checked_in for each in tickets):
+            await lock_admissions(connection, event.event_id)
         await lock_places(connection, hold)
         new = NewOrder(order_id, hold, f"{BUYER} {order_id}", event.currency or "EUR", 0, IMPORTED, CLAIM_S, buyer)
         await claim_in(connection, made_or_found(await insert_order(connection, new)))
@@ -139,5 +144,7 @@ async def _book(
             note = " · ".join(filter(None, (each.row[name] for name in ("order", "product", "price"))))
             place = (area, nth) if area else (each.seat, 0)
             await connection.execute(_KEEP, [each.digest, event.event_id, order_id, *place, note])
+            if each.is_checked_in:
+                await admit(connection, event.event_id, TicketPlace(uuid.UUID(order_id).bytes, *place), OLD_DOOR)
         await connection.execute(SKIP_MAILS, [order_id])
         await log_action(connection, actor, "import", event.event_id, {"order": order_id, "run": run})

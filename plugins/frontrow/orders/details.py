@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from host.api import Postgres
-from plugins.frontrow.core.desk import BY_OFFICE
+from plugins.frontrow.core.desk import BY_OFFICE, OLD_DOOR
 from plugins.frontrow.orders.buyers import COLUMNS, ERASED, NAMES, with_arranged_holders
 from plugins.frontrow.orders.purchases import ORDERS_OF
 
@@ -39,7 +39,8 @@ DISOWN_IMPORTED: Final = f"""
 UPDATE frontrow.orders AS known SET {ERASED} WHERE id = %s AND erased_at IS NULL
    AND NOT EXISTS (SELECT FROM frontrow.exchanges WHERE source_id = known.id)
    AND (state <> 'confirmed' OR NOT EXISTS (
-        SELECT FROM frontrow.admissions WHERE booking_id = known.id AND state <> 'withdrawn' UNION ALL
+        SELECT FROM frontrow.admissions WHERE booking_id = known.id AND state <> 'withdrawn'
+                                          AND (door <> '{OLD_DOOR}' OR scan IS NOT NULL) UNION ALL
         SELECT FROM frontrow.mails WHERE booking_id = known.id AND state <> 'given_up' UNION ALL
         SELECT FROM frontrow.outbox WHERE booking_id = known.id AND kind = 'booking.changed')) RETURNING true
 """

@@ -315,3 +315,11 @@ def test_workbook_gives_codes_as_it_shows_them_and_marks_a_rounded_one():
     assert {number: row["code"] for number, row in rows.items()} == {4: "4012345678901", 5: "1.234568E+16", 6: "000417"}
     with pytest.raises(UnreadableTable, match="damaged"):
         read_tickets(file.getvalue()[:-200])
+
+
+async def test_a_ticket_that_the_old_system_has_scanned_is_used_and_its_import_can_be_undone(organiser, shop):
+    table = "section,row,seat,code,checked in\nMain,A,1,old-1,yes\nMain,A,2,old-2,no\nFloor,,,old-3,yes\n"
+    await imported(organiser, shop.event_id, table)
+    assert [await scan(organiser, shop.event_id, code) for code in ("old-1", "old-3")] == ["used", "used"]
+    assert "not completely undone" not in await undo_newest(organiser, shop.event_id)
+    assert await shop.owner(0) is None
