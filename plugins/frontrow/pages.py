@@ -16,6 +16,7 @@ from cachetools import LRUCache
 from host.api import HttpProblem, Request, ServiceError, ServiceUnavailable
 from plugins.frontrow import problems
 from plugins.frontrow.core.demo_ids import is_demo
+from plugins.frontrow.office.audit import without_counts
 from plugins.frontrow.office.receipt import receipt_of
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.store import Order
@@ -86,6 +87,8 @@ class SalePages:
             audits = await self._front_row.office.auditor.latest(1)
         except ServiceUnavailable:
             events, has_more, audits = [], False, []
+        if not self._plugin.ctx.is_admin(request.scope):
+            audits = [without_counts(each) for each in audits]
         return document | {
             "events": [_listed(each, "en") for each in events],
             "more_events": has_more,
@@ -137,18 +140,22 @@ class SalePages:
         data = await self._front_row.sale.page_data.events.ask(event.event_id)
         is_demo_sale = event.is_sample and not self._plugin.ctx.is_admin(request.scope)
         mode = self._front_row.orders.checkout.mode
-        is_rehearsal = not is_demo_sale and await mode.is_rehearsing()
+        may_pay = event.is_sample or await self._front_row.sale.payers.may_pay(request.scope)
+        is_rehearsal = may_pay and not is_demo_sale and await mode.is_rehearsing()
         language, now = language_of(request), datetime.now(UTC)
         self._last_shop = data.shop
         # These are all that `_event_context` reads and that can change.
         of_event = event.name, event.currency, event.places_per_buyer_max, event.tiers, event.reductions, event.areas
         sale = data.performance.sale_state(now), data.performance.is_sale_over(now)
         facts = of_event, event.revision, event.reduction_limits, data, sale, is_rehearsal
-        key = event.event_id, language, is_demo_sale
+        key = event.event_id, language, is_demo_sale, may_pay
         known, context = self._event_contexts.get(key, (None, {}))
         if known != facts:
             context = self._event_context(event, data, language, now, is_demo_sale=is_demo_sale)
-            context["is_rehearsal"] = is_rehearsal and _has_priced_places(event)
+            prices = _prices_of_places(event)
+            context["is_rehearsal"] = is_rehearsal and any(prices)
+            context["sends_to_box_office"] = not may_pay and any(prices)
+            context["sells_nothing"] = not may_pay and all(prices)
             context["is_simulated"] = is_demo_sale or (is_rehearsal and mode.kind == "simulated")
         self._event_contexts[key] = facts, context
         return context
@@ -256,9 +263,9 @@ class SalePages:
         return page_texts(language) | {"shop": document, "has_mail": bool(settings.mail_server)}
 
 
-def _has_priced_places(event: SeatMap) -> bool:
+def _prices_of_places(event: SeatMap) -> set[int]:
     tiers = {*event.seating.by_tier, *(area.tier for area in event.areas)}
-    return any(event.prices.get(tier) for tier in tiers)
+    return {event.prices.get(tier, 0) for tier in tiers}
 
 
 def _tier(event: SeatMap, code: str, name: str, price: int, language: Language) -> dict[str, Any]:

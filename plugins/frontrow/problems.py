@@ -52,6 +52,24 @@ def not_on_sale(state: str, **extra: Any) -> HttpProblem:
     return HttpProblem(409, f"the sale is {state}", type="not-on-sale", title="Not on sale", state=state, **extra)
 
 
+def box_office_only() -> HttpProblem:
+    """The shop has no real payment provider, and the buyer may not rehearse."""
+    text = (
+        "this shop takes no payments online, so buy these places at the box office. "
+        "To rehearse, sign in to the office or send the admin token; see /-/manual/operating/upgrades#frontrow"
+    )
+    return HttpProblem(403, text, type="box-office-only", title="Box office only")
+
+
+def no_tax_rate() -> HttpProblem:
+    """Nobody has chosen the tax rate of a price."""
+    text = (
+        "the performance has no tax rate yet. Enter it under Prices in the office, or create the performance with "
+        "tax_rate (--tax-rate in a command); see /-/manual/operating/upgrades#frontrow"
+    )
+    return HttpProblem(409, text, type="no-tax-rate", title="No tax rate")
+
+
 def limit(most: int, owned: int) -> HttpProblem:
     """One buyer may not have so much of one event."""
     text = f"one buyer may have {most} places of this event"

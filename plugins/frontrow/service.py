@@ -7,6 +7,7 @@ from dataclasses import dataclass
 import trio
 
 from host.api import Figure, OutcomeUnknown, PluginContext, Router, ServiceUnavailable, operations_of
+from plugins.frontrow.accounts.accounts import Accounts
 from plugins.frontrow.door.routes import DoorRoutes
 from plugins.frontrow.door.service import open_door
 from plugins.frontrow.extension import Hooks
@@ -58,7 +59,8 @@ async def open_front_row(ctx: PluginContext, router: Router) -> AsyncIterator[Fr
         raise ServiceUnavailable(str(error)) from error
     async with trio.open_nursery() as nursery:
         seats = await open_seats(nursery, ctx, inventory, installation)
-        sale = await open_sale(nursery, ctx, router, seats)
+        accounts = Accounts(ctx.postgres, ctx.config.roles)
+        sale = await open_sale(nursery, ctx, router, seats, accounts.signed_in)
         orders = await open_orders(nursery, ctx, router, seats, sale)
         tickets = open_tickets(nursery, ctx, router, seats, sale, orders, print_in_thread)
         door = open_door(ctx, router, seats, tickets)

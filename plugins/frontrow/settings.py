@@ -136,6 +136,13 @@ class Settings(BaseModel):
         0.5, gt=0, description="How often FrontRow tries again to verify an undecided run."
     )
 
+    @property
+    def takes_real_money(self) -> bool:
+        """Whether online payments go to a provider that is neither simulated nor Stripe in its test mode."""
+        if self.stripe_key is not None:
+            return "_test_" not in self.stripe_key.reveal()
+        return bool(self.payment_url or self.payment_plugin)
+
     @model_validator(mode="after")
     def _stripe_can_answer(self) -> Self:
         if self.stripe_key is not None and not (self.stripe_webhook_secret is not None and self.public_url):

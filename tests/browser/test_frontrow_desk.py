@@ -7,6 +7,7 @@ import httpx
 import pytest
 from playwright.sync_api import Page, Route, expect
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.axe import Axe
 from tests.browser.conftest import Open
 from tests.browser.frontrow_kit import press
@@ -23,8 +24,9 @@ PHONE = {"width": 360, "height": 740, "has_touch": True}
 def open_desk(open_page: Open, host_url: str):
     """Opens the desk of a new performance."""
     name = f"Matinée {uuid.uuid4().hex[:6]}"
-    venue = httpx.post(f"{host_url}/api/frontrow/venues", json=PLAN | {"name": name}).json()["id"]
-    event_id = httpx.post(f"{host_url}/api/frontrow/events", json={"name": name, "venue_id": venue}).json()["id"]
+    with httpx.Client(base_url=f"{host_url}/api/frontrow", headers=ADMIN_HEADERS) as api:
+        venue = api.post("/venues", json=PLAN | {"name": name}).json()["id"]
+        event_id = api.post("/events", json={"name": name, "venue_id": venue, "tax_rate": 0}).json()["id"]
 
     def open_it(**options: object) -> Page:
         page = open_page(f"{OFFICE}/sign-in", allowed=("422", "ERR_FAILED"), **options).page

@@ -14,6 +14,7 @@ import zxingcpp
 from PIL import Image, ImageChops, ImageFilter, ImageOps
 from playwright.sync_api import Browser, BrowserContext, Page, Route, expect
 
+from host.testing import ADMIN_HEADERS
 from plugins.frontrow.door.pictures import code_in
 from plugins.frontrow.tickets.qr import runs
 from tests.browser.conftest import KEEPING, TIMEOUT_MS, Open
@@ -28,8 +29,10 @@ TOKEN = re.compile(r'name="form_token" value="([^"]+)"')
 
 def buy(url: str, count: int) -> tuple[int, list[dict[str, str]]]:
     """An event of its own, and the tickets of an order there."""
-    with httpx.Client(base_url=f"{url}/api/frontrow", timeout=30) as client:
-        event = client.post("/events", json={"name": "A night at the door", "sample": "theatre"}).json()["id"]
+    with httpx.Client(base_url=f"{url}/api/frontrow", headers=ADMIN_HEADERS, timeout=30) as client:
+        event = client.post("/events", json={"name": "A night at the door", "sample": "theatre", "tax_rate": 0}).json()[
+            "id"
+        ]
         seats = [seat["id"] for seat in client.get(f"/events/{event}/seats").json()["seats"][:count]]
         token = client.post("/holds", json={"event_id": event, "seats": seats}).json()["token"]
         order = client.post("/orders", json={"token": token, "name": "Zoë Ångström"}).json()["id"]
@@ -42,7 +45,7 @@ def sign_in(context: BrowserContext, url: str) -> None:
     for path in ("first-account", "sign-in"):
         page = context.request.get(f"{url}/frontrow/office/{path}").text()
         form = {"form_token": TOKEN.search(page)[1], **ACCOUNT}  # type: ignore[index]
-        context.request.post(f"{url}/frontrow/office/{path}", form=form)
+        context.request.post(f"{url}/frontrow/office/{path}", form=form, headers=dict(ADMIN_HEADERS))
 
 
 READS_ITSELF = """
@@ -140,7 +143,9 @@ def test_two_phones_go_on_while_one_is_offline_and_the_office_sees_the_double(br
 
         # The keeper asks the host, although its own list still has the ticket.
         front.route("**/tickets", lambda route: route.abort())
-        httpx.post(f"{host_url}/api/frontrow/orders/{tickets[0]['booking_id']}/refund", json={}).raise_for_status()
+        httpx.post(
+            f"{host_url}/api/frontrow/orders/{tickets[0]['booking_id']}/refund", json={}, headers=ADMIN_HEADERS
+        ).raise_for_status()
         let_in(front, tickets[2]["number"], "This ticket was given back")
 
 
@@ -167,7 +172,7 @@ def test_list_stays_current_when_the_phones_time_jumps(open_page: Open, host_url
     if jump_ms < 0:
         page.evaluate("(jump_ms) => { const now = Date.now; Date.now = () => now() + jump_ms; }", jump_ms)
 
-    with httpx.Client(base_url=f"{host_url}/api/frontrow", timeout=30) as client:
+    with httpx.Client(base_url=f"{host_url}/api/frontrow", headers=ADMIN_HEADERS, timeout=30) as client:
         seat = client.get(f"/events/{event}/seats").json()["seats"][1]["id"]
         token = client.post("/holds", json={"event_id": event, "seats": [seat]}).json()["token"]
         order = client.post("/orders", json={"token": token}).json()["id"]

@@ -6,6 +6,7 @@ import httpx
 import pytest
 from playwright.sync_api import FilePayload, expect
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.conftest import Open
 from tests.browser.tour import OFFICE, sign_in
 from tests.plugins.frontrow.small_venue import PLAN
@@ -21,8 +22,9 @@ SOLD = """Show date,First Name,Last Name,Ticket Type,Quantity,Barcode #,Attendee
 
 def test_organiser_answers_the_questions_and_imports(open_page: Open, host_url: str) -> None:
     name = uuid.uuid4().hex
-    venue = httpx.post(f"{host_url}/api/frontrow/venues", json=PLAN | {"name": name}).json()["id"]
-    event_id = httpx.post(f"{host_url}/api/frontrow/events", json={"name": name, "venue_id": venue}).json()["id"]
+    with httpx.Client(base_url=f"{host_url}/api/frontrow", headers=ADMIN_HEADERS) as api:
+        venue = api.post("/venues", json=PLAN | {"name": name}).json()["id"]
+        event_id = api.post("/events", json={"name": name, "venue_id": venue, "tax_rate": 0}).json()["id"]
     page = open_page(f"{OFFICE}/sign-in", width=360, height=740).page
     sign_in(page)
     page.goto(f"{OFFICE}/performances/{event_id}/import")

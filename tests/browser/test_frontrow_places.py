@@ -7,6 +7,7 @@ import httpx
 import pytest
 from playwright.sync_api import expect
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.conftest import Open
 from tests.browser.frontrow_kit import press, ready, said
 from tests.browser.tour import OFFICE, sign_in
@@ -16,9 +17,9 @@ pytestmark = pytest.mark.browser
 
 
 def test_open_pages_follow_more_places_and_new_seats(open_page: Open, host_url: str) -> None:
-    with httpx.Client(base_url=f"{host_url}/api/frontrow", timeout=30) as api:
+    with httpx.Client(base_url=f"{host_url}/api/frontrow", headers=ADMIN_HEADERS, timeout=30) as api:
         venue = api.post("/venues", json=PLAN | {"name": uuid.uuid4().hex}).json()["id"]
-        event = api.post("/events", json={"name": "More chairs", "venue_id": venue}).json()["id"]
+        event = api.post("/events", json={"name": "More chairs", "venue_id": venue, "tax_rate": 0}).json()["id"]
     looking = open_page(f"/frontrow/events/{event}").page
     paying = open_page(f"/frontrow/events/{event}", width=360).page
     ready(looking)

@@ -6,6 +6,7 @@ import httpx
 import pytest
 from playwright.sync_api import Locator, expect
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.conftest import Open
 from tests.browser.frontrow_kit import press
 from tests.browser.tour import OFFICE, sign_in
@@ -62,6 +63,6 @@ def test_editor_saves_what_was_typed_or_nothing(open_page: Open, host_url: str) 
     enter(page.get_by_label("Currency"), "KWD")
     press(page, "Save")
     expect(page.get_by_text("Saved.", exact=True)).to_be_visible()
-    plan = httpx.get(f"{host_url}/api/frontrow/venues/{page.url.rpartition('/')[2]}").json()
+    plan = httpx.get(f"{host_url}/api/frontrow/venues/{page.url.rpartition('/')[2]}", headers=ADMIN_HEADERS).json()
     assert (plan["currency"], plan["tiers"][0]["price"], plan["areas"][0]["capacity"]) == ("KWD", 25500, 1200)
     assert [seat["number"] for seat in plan["sections"][0]["rows"][0]["seats"]] == ["1", "3", "4", "5"]

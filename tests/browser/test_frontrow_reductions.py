@@ -8,6 +8,7 @@ import httpx
 import pytest
 from playwright.sync_api import Page, Route, expect
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.conftest import Open
 from tests.browser.frontrow_kit import ready, said
 from tests.browser.tour import OFFICE, sign_in
@@ -29,8 +30,9 @@ def office(open_page: Open) -> Page:
 def event_id(office: Page, host_url: str) -> int:
     """A performance with a price for children in each category."""
     name = f"Matinée {uuid.uuid4().hex[:6]}"
-    venue = httpx.post(f"{host_url}/api/frontrow/venues", json=PLAN | {"name": name}).json()["id"]
-    found = httpx.post(f"{host_url}/api/frontrow/events", json={"name": name, "venue_id": venue}).json()["id"]
+    with httpx.Client(base_url=f"{host_url}/api/frontrow", headers=ADMIN_HEADERS) as api:
+        venue = api.post("/venues", json=PLAN | {"name": name}).json()["id"]
+        found = api.post("/events", json={"name": name, "venue_id": venue, "tax_rate": 0}).json()["id"]
     office.goto(f"{OFFICE}/performances/{found}/prices")
     form = office.get_by_role("form", name="Add a reduction")
     for label, text in (("New reduction", "Child"), ("Gold", "20"), ("Tin", "6"), ("Floor", "0"), ("At most", "1")):
@@ -92,7 +94,9 @@ def test_buyer_agrees_to_a_price_that_rose_and_hears_that_the_sale_ended(
     page.locator("#pay-now").click()
     expect(said(page)).to_contain_text("The price has changed to €120.00.")
     expect(page.locator("#held-list .figure")).to_have_text(["€60.00", "€60.00", "€120.00"])
-    httpx.put(f"{host_url}/api/frontrow/events/{event_id}/sale", json={"state": "closed"}).raise_for_status()
+    httpx.put(
+        f"{host_url}/api/frontrow/events/{event_id}/sale", json={"state": "closed"}, headers=ADMIN_HEADERS
+    ).raise_for_status()
     late = open_page(page.url).page
     ready(late)
     expect(said(late)).to_contain_text("ended")

@@ -13,6 +13,7 @@ import pytest
 from playwright.sync_api import expect
 
 from host.testing import host_process
+from tests.admin import sign_in_browser
 from tests.browser.frontrow_kit import draw_rows, press
 from tests.browser.frontrow_kit import stripe as stripe
 from tests.browser.tour import OFFICE, sign_in
@@ -42,6 +43,7 @@ def page_with(browser, stripe, postgres_url, redis_server_url, tmp_path, monkeyp
             host_process({"frontrow": settings}, data_dir=tmp_path, **servers) as host,
             browser.new_context(base_url=host.url, reduced_motion="reduce", service_workers="block") as context,
         ):
+            sign_in_browser(context, host.url)
 
             def pay_at_stripe(route):
                 session = route.request.url.rpartition("/")[2]

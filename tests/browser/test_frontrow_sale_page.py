@@ -9,6 +9,7 @@ import httpx
 import pytest
 from playwright.sync_api import Page, Route, expect
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.conftest import Open
 from tests.browser.frontrow_kit import ready, said
 from tests.browser.tour import ARENA, THEATRE, event
@@ -23,8 +24,10 @@ def event_path(url: str, name: str) -> str:
 
 
 def new_event(url: str, sample: str = "theatre") -> int:
-    body = {"name": "A night of its own", "sample": sample}
-    return int(httpx.post(f"{url}/api/frontrow/events", json=body).raise_for_status().json()["id"])
+    body = {"name": "A night of its own", "sample": sample, "tax_rate": 0}
+    return int(
+        httpx.post(f"{url}/api/frontrow/events", json=body, headers=ADMIN_HEADERS).raise_for_status().json()["id"]
+    )
 
 
 def visit(open_page: Open, path: str, **options: Any) -> Page:
@@ -189,7 +192,7 @@ def test_hold_that_has_an_order_with_other_terms_is_paid_after_a_notice(open_pag
 
     def order_first(route: Route) -> None:
         earlier = json.loads(route.request.post_data or "") | {"method": "instant"}
-        httpx.post(route.request.url, json=earlier).raise_for_status()
+        httpx.post(route.request.url, json=earlier, headers=ADMIN_HEADERS).raise_for_status()
         route.continue_()
 
     page.route("**/api/frontrow/orders", order_first)
@@ -352,7 +355,7 @@ def test_box_office_fits_a_phone(open_page: Open, host_url: str, name: str) -> N
 
 
 def make_room(url: str, event_id: int, **room: float) -> None:
-    httpx.put(f"{url}/api/frontrow/events/{event_id}/queue", json=room).raise_for_status()
+    httpx.put(f"{url}/api/frontrow/events/{event_id}/queue", json=room, headers=ADMIN_HEADERS).raise_for_status()
 
 
 def test_waiting_room_keeps_a_place_over_a_reload_and_lets_in_when_it_is_ones_turn(
@@ -370,7 +373,7 @@ def test_waiting_room_keeps_a_place_over_a_reload_and_lets_in_when_it_is_ones_tu
     page.reload()
     ready(page)
     expect(page.locator(".room-place")).to_have_text("1 before you")
-    httpx.patch(queue, json={"per_s": 1000}).raise_for_status()
+    httpx.patch(queue, json={"per_s": 1000}, headers=ADMIN_HEADERS).raise_for_status()
     expect(page.locator(".room-place")).to_have_text("Your turn")
     hold(page)
     pay(page, "ok")

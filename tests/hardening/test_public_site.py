@@ -113,7 +113,7 @@ class RealWork:
 
     async def begin(self, stack):
         venues = (await call(self._admin, "GET", "/api/frontrow/venues"))["venues"]
-        wish = {"name": "A real concert", "venue_id": venues[0]["id"]}
+        wish = {"name": "A real concert", "venue_id": venues[0]["id"], "tax_rate": 0}
         self.event = await call(self._admin, "POST", "/api/frontrow/events", json=wish)
         self.order = await buy(self._customer, self.event["id"], "customer")
         assert self.order["state"] == "confirmed"

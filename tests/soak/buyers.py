@@ -35,7 +35,9 @@ class Sold:
 
 async def open_sale(house: Site) -> Sold:
     """Put an arena on sale."""
-    answer = await house.http.post(f"{API}/events", json={"name": "Soak", "sample": "arena", "state": "open"})
+    answer = await house.http.post(
+        f"{API}/events", json={"name": "Soak", "sample": "arena", "state": "open", "tax_rate": 0}
+    )
     assert answer.status_code == 201, answer.text
     event_id = answer.json()["id"]
     seats = (await house.http.get(f"{API}/events/{event_id}/seats")).json()["seats"]

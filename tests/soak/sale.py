@@ -205,7 +205,7 @@ async def sell(folder: Path, seconds: float, seed: int) -> dict[str, Any]:
 
 async def open_event(house: House, most: int | None) -> Event:
     venue = await house.http.post(f"{API}/venues", json=PLAN | {"name": f"Small, {most}"})
-    body = {"name": "By lot", "venue_id": venue.json()["id"], "places_per_buyer_max": most}
+    body = {"name": "By lot", "venue_id": venue.json()["id"], "places_per_buyer_max": most, "tax_rate": 0}
     made = await house.http.post(f"{API}/events", json=body)
     assert made.status_code == 201, made.text
     event_id = made.json()["id"]

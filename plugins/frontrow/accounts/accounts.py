@@ -19,7 +19,9 @@ from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX, PasswordHash
 from plugins.frontrow.core.cookies import read_cookie
 
 COOKIE: Final = "frontrow_session"
-COOKIE_PATH: Final = "/frontrow"
+API_COOKIE: Final = "frontrow_api_session"
+"""The same session for the shop's API, in which staff may rehearse."""
+COOKIE_PATHS: Final = {COOKIE: "/frontrow", API_COOKIE: "/api/frontrow"}
 SESSION_S: Final = 7 * 86_400
 """How long somebody stays signed in without coming back."""
 _RENEWED_AFTER_S: Final = 3600
@@ -163,7 +165,7 @@ class Accounts:
 
     async def signed_in(self, scope: Scope) -> Account | None:
         """The account of the request's cookie, else the highest role of its person's groups, else None."""
-        cookie = cookie_of(scope)
+        cookie = cookie_of(scope) or cookie_of(scope, API_COOKIE)
         row = await self._postgres.fetch_one(_SIGNED_IN, [_digest(cookie)]) if cookie else None
         if row is None or cookie.partition(".")[2] != _person_tag(scope):
             person = person_of(scope)

@@ -12,6 +12,7 @@ import trio
 
 from host.api import Postgres, SideJob
 from plugins.frontrow.office.service import Office
+from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.shared_service import UNSUBSCRIBE
 from plugins.frontrow.tickets.mail_queue import IS_LOST
@@ -90,6 +91,11 @@ _KINDS: Final[dict[Area, dict[str, str]]] = {
         "subscriber_gone": _DELIVERIES.format("known.state = 'disabled'"),
     },
     "books": {
+        "no_tax_rate": f"""
+            SELECT 1, '', event.name, event.id::text
+              FROM frontrow.events AS event JOIN frontrow.sales AS sale ON sale.event_id = event.id
+             WHERE sale.state IN ('open', 'paused') AND NOT event.is_sample AND event.id IN (
+                   SELECT event_id FROM frontrow.tiers AS tier WHERE price > 0 AND {LACKS_RATE}) ORDER BY event.id""",
         "audit": """
             SELECT count(*), string_agg(finding->>'name', ', ')
               FROM jsonb_array_elements((SELECT findings FROM frontrow.audits ORDER BY id DESC LIMIT 1)) AS finding

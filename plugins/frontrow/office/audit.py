@@ -38,6 +38,11 @@ SELECT id, extract(epoch FROM checked_at)::float8, cause, verdict, elapsed_ms, f
 _FIELDS: Final = ("id", "checked_at", "cause", "verdict", "elapsed_ms", "invariants")
 
 
+def without_counts(audit: dict[str, Any]) -> dict[str, Any]:
+    """An audit for a visitor. It says which invariants are broken, but not by how many real orders or seats."""
+    return audit | {"invariants": [each if each["holds"] else each | {"found": None} for each in audit["invariants"]]}
+
+
 class Auditor:
     """Counts, judges and keeps. Any number of tasks may ask at once."""
 

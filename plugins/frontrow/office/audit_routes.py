@@ -7,7 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from host.api import Operation, PluginContext, Request, Response, Turns, json_response
 from plugins.frontrow import problems
-from plugins.frontrow.office.audit import VISITOR, Auditor
+from plugins.frontrow.office.audit import VISITOR, Auditor, without_counts
 
 INVARIANTS: Final = "/api/frontrow/invariants"
 FRESH_S: Final = 5.0
@@ -25,8 +25,7 @@ class _Query(BaseModel):
 class AuditRoutes:
     """The handlers."""
 
-    def __init__(self, auditor: Auditor, ctx: PluginContext | None = None) -> None:
-        """Without `ctx`, every request counts as an administrator's."""
+    def __init__(self, auditor: Auditor, ctx: PluginContext) -> None:
         self._ctx = ctx
         self._turns = Turns("audits", lambda scope: False)
         self._auditor = auditor
@@ -34,12 +33,14 @@ class AuditRoutes:
     @Operation(
         "GET",
         INVARIANTS,
-        "The invariants across all events, newest count first",
+        "The invariants across all events, newest count first. Only administrators get `found` of a broken one",
         parameters=({"name": "limit", "in": "query", "schema": _LIMIT},),
         responses={200: "Audits", 422: "Not a number of audits", 503: _AWAY},
     )
     async def latest(self, request: Request) -> Response:
         audits: list[dict[str, Any]] = await self._auditor.latest(request.query_as(_Query).limit)
+        if not self._ctx.is_admin(request.scope):
+            audits = [without_counts(each) for each in audits]
         return json_response({"audits": audits}, 200, {"cache-control": "no-store"})
 
     @Operation(
@@ -49,10 +50,11 @@ class AuditRoutes:
         responses={200: "The audit", 429: "This address has used up its share", 503: _AWAY},
     )
     async def check(self, request: Request) -> Response:
-        if self._ctx is None or self._ctx.is_admin(request.scope):
+        if self._ctx.is_admin(request.scope):
             return json_response(await self._auditor.check("request"))
         if not self._ctx.config.demo:
             raise problems.no_demo()
         async with self._turns.take(request.scope):
             fresh = [each for each in await self._auditor.latest(1) if time.time() - each["checked_at"] < FRESH_S]
-            return json_response(fresh[0] if fresh else await self._auditor.check(VISITOR))
+            audit = fresh[0] if fresh else await self._auditor.check(VISITOR)
+        return json_response(without_counts(audit))

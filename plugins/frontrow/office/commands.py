@@ -1,6 +1,7 @@
 """The operators' commands: `quartet frontrow sale`, `block`, `refund`, `audit` and others."""
 
 import getpass
+import re
 import sys
 import uuid
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
@@ -13,12 +14,14 @@ from typing import Any, Final
 import httpx
 
 from host.api import Command, HostError, HttpProblem, OutcomeUnknown, PluginContext, print_result
+from plugins.frontrow import problems
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.samples import SAMPLES
 from plugins.frontrow.office.operator_routes import OPERATIONS_LOG, RECONCILIATION, RECONCILIATION_S
 from plugins.frontrow.office.operators import SALE_STATES
 from plugins.frontrow.office.plan_files import read_plan_file
 from plugins.frontrow.office.service import Office
+from plugins.frontrow.office.tax_guard import RateUndecided
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.sale.samples import sample_venue
 from plugins.frontrow.sale.venues import VenueExists
@@ -79,6 +82,13 @@ def _places(text: str) -> int:
     return int(text)
 
 
+def _tax_rate(text: str) -> float:
+    """Raises `ArgumentTypeError`."""
+    if not re.fullmatch(r"[0-9]{1,2}(\.[0-9]{1,3})?", text):
+        raise ArgumentTypeError(f"{text!r} is not a percentage such as 19 or 5.5")
+    return float(text)
+
+
 def _event_name(text: str) -> str:
     """Raises `ArgumentTypeError`."""
     if not text.strip():
@@ -114,6 +124,12 @@ async def _import(office: Office, given: Namespace) -> int:
 def _put_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("venue", help=f"the id of a venue, or a sample: {', '.join(SAMPLES)}")
     parser.add_argument("name", type=_event_name, help="what the event is called")
+    parser.add_argument(
+        "--tax-rate",
+        type=_tax_rate,
+        metavar="PERCENT",
+        help="the tax that all prices include, such as 7 or 0; a sale of places with a price opens only with it",
+    )
     parser.add_argument("--draft", action="store_true", help="do not open the sale yet")
     parser.add_argument(
         "--places-per-buyer", type=_places, default=None, help=f"how many places one buyer may own, 1 to {PLACES_MAX}"
@@ -129,8 +145,17 @@ async def _put_on_sale(office: Office, given: Namespace) -> int:
             return _complain(f"there is no venue {given.venue!r}")
         venue_id, plan = int(given.venue), found
     state = "draft" if given.draft else "open"
-    most = given.places_per_buyer
-    event_id = await office.sale.venues.create_event(venue_id, plan, given.name, state=state, places_per_buyer_max=most)
+    try:
+        event_id = await office.sale.venues.create_event(
+            venue_id,
+            plan,
+            given.name,
+            state=state,
+            places_per_buyer_max=given.places_per_buyer,
+            tax_rate=given.tax_rate,
+        )
+    except HttpProblem as problem:
+        return _complain(problem.detail)
     print_result({"id": event_id, "name": given.name, "state": state})
     return 0
 
@@ -145,6 +170,8 @@ async def _sale(office: Office, given: Namespace) -> int:
         before = await office.operators.set_sale(given.event, given.state, getpass.getuser())
     except HttpProblem as problem:
         return _complain(problem.detail)
+    except RateUndecided:
+        return _complain(problems.no_tax_rate().detail)
     if before is None:
         return _complain(f"there is no event {given.event}")
     obstacles = await office.operators.obstacles(given.event)
@@ -296,7 +323,11 @@ _COMMANDS: Final = (
         "A CSV table has no prices, so its categories cost 0. Its plan gets the name of the file.",
     ),
     _OfficeCommand(
-        "put-on-sale", "Create an event in a venue.", _put_on_sale, _put_arguments, 'put-on-sale arena "Closing night"'
+        "put-on-sale",
+        "Create an event in a venue.",
+        _put_on_sale,
+        _put_arguments,
+        'put-on-sale arena "Closing night" --tax-rate 7',
     ),
     _OfficeCommand(
         "sale",

@@ -161,7 +161,7 @@ class DateChanges:
         full_prices = [place.price for place in new]
         # FrontRow does not know what was paid for imported tickets, and the guest must not pay twice.
         price = 0 if order.method == IMPORTED else order_price(full_prices, discount, unit)
-        await check_order(connection, event.event_id, max(paid, price), order.currency)
+        await check_order(connection, order, event.event_id, max(paid, price))
         names = dict(await (await connection.execute(_HOLDERS, [order.id])).fetchall())
         return Quote(
             order,

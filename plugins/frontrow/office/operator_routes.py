@@ -9,6 +9,7 @@ from host.api import HttpProblem, Operation, OutcomeUnknown, PluginContext, Requ
 from plugins.frontrow import problems
 from plugins.frontrow.models import StrictBody
 from plugins.frontrow.office.operators import SEATS_MAX, Operators
+from plugins.frontrow.office.tax_guard import RateUndecided
 from plugins.frontrow.orders.document import order_document
 from plugins.frontrow.orders.models import OrderAnswer
 from plugins.frontrow.orders.routes import ORDERS
@@ -87,7 +88,7 @@ class OperatorRoutes:
         responses={
             200: "The states before and now. Nothing is sold online with `is_over`, or before `sale_starts_at`",
             404: "No such event",
-            409: "Type “cancelled”: the sale of a cancelled performance stays closed",
+            409: "Type “cancelled”: the sale of a cancelled performance stays closed. Or type “no-tax-rate”",
             422: "Not a state",
             503: _AWAY,
         },
@@ -97,7 +98,10 @@ class OperatorRoutes:
         self._ctx.require_admin(request.scope)
         wanted = await request.json(SaleRequest)
         event_id = id_of(request, "event_id")
-        before = await self._operators.set_sale(event_id, wanted.state, wanted.by(request))
+        try:
+            before = await self._operators.set_sale(event_id, wanted.state, wanted.by(request))
+        except RateUndecided:
+            raise problems.no_tax_rate() from None
         if before is None:
             raise problems.no_event(event_id)
         obstacles = await self._operators.obstacles(event_id)

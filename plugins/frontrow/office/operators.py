@@ -12,6 +12,8 @@ from typing import Any, Final
 from host.api import HttpProblem, Postgres
 from plugins.frontrow.core.desk import BY_OFFICE
 from plugins.frontrow.core.seating import BLOCKED, FREE
+from plugins.frontrow.office.locked import EVENT, locked
+from plugins.frontrow.office.tax_guard import guarding_rates
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.orders.reconciliation import Reconciliation, reconcile
@@ -107,20 +109,20 @@ class Operators:
 
         Raises:
             HttpProblem: 409 "cancelled": the sale of a cancelled performance stays closed.
+            RateUndecided: a price has no tax rate yet.
         """
         assert state in SALE_STATES, state
-        async with self._postgres.transaction() as connection:
-            row = await (await connection.execute(_SET_STATE, {"event": event_id, "state": state})).fetchone()
-            if row is None:
+        async with locked(self._postgres, EVENT, event_id) as postgres, guarding_rates(postgres, event_id):
+            before = await postgres.fetch_value(_SET_STATE, {"event": event_id, "state": state})
+            if before is None:
                 return None
             # A statement of its own sees a cancellation that ended while the row lock was awaited.
-            if state != "closed" and await (await connection.execute(_CANCELLED, [event_id])).fetchone():
+            if state != "closed" and await postgres.fetch_one(_CANCELLED, [event_id]):
                 text = "the performance is cancelled, so its sale stays closed"
                 raise HttpProblem(409, text, type="cancelled", title="Cancelled")
-            detail = {"from": row[0], "to": state}
-            await log_action(connection, actor, "sale", event_id, detail)
+            await log_action(postgres, actor, "sale", event_id, {"from": before, "to": state})
         self._drafts.forget(event_id)
-        return str(row[0])
+        return str(before)
 
     async def has_event(self, event_id: int) -> bool:
         """Whether there is such an event, public or not."""

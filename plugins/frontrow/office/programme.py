@@ -5,7 +5,7 @@ renamed or called off, the same transaction leaves an outbox event for each book
 """
 
 from collections.abc import AsyncIterator, Callable, Sequence
-from contextlib import asynccontextmanager, nullcontext
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, Final
@@ -239,19 +239,19 @@ class Programme:
             return await edit.correct(details, actor, action=action)
 
     @asynccontextmanager
-    async def editing(self, event_id: int, *, needs_rates: bool = False) -> AsyncIterator[PerformanceEdit]:
+    async def editing(self, event_id: int) -> AsyncIterator[PerformanceEdit]:
         """Lock a performance with its prices. All changes of the block are one transaction.
 
         Raises:
             InvalidProgramme: there is no such performance.
-            RateUndecided: it `needs_rates`, and the block would sell a price without a tax rate. Nothing is changed.
+            RateUndecided: the block would sell a price without a tax rate. Nothing is changed.
         """
         async with locked(self.postgres, EVENT, event_id) as postgres:
             performances = Performances(postgres)
             before = await performances.find(event_id)
             if before is None:
                 raise InvalidProgramme("there is no such performance")
-            async with guarding_rates(postgres, event_id) if needs_rates else nullcontext():
+            async with guarding_rates(postgres, event_id):
                 yield PerformanceEdit(postgres, before, Prices(postgres, self._venues))
             after = await performances.find(event_id) or before
         self._venues.forget(event_id)

@@ -120,7 +120,7 @@ class Reservations:
     async def invoice(self, order_id: str, terms: str, actor: str) -> None:
         """Issue an invoice that is due at the deadline. It replaces an earlier one."""
         async with self._changing(order_id, actor, "invoice reservation") as (connection, order):
-            await check_order(connection, order.event_id, order.price, order.currency)
+            await check_order(connection, order, order.event_id, order.price)
             await prepare_change(connection, order_id)
             (due_by,) = await (await connection.execute(_TERMS, [terms, order_id])).fetchone()
             await issue_unpaid(connection, order_id, due_by or datetime.fromtimestamp(order.pay_by, UTC), terms)
@@ -134,7 +134,7 @@ class Reservations:
         async with self._changing(order_id, actor, "pay reservation", late_too=True) as (connection, order):
             if amount != order.price:
                 raise HttpProblem(409, "the price has changed", type="price-changed")
-            await check_order(connection, order.event_id, order.price, order.currency)
+            await check_order(connection, order, order.event_id, order.price)
             if has_expired := order.state == "expired":
                 await _close(connection, order_id)
                 await lock_places(connection, order.hold)

@@ -33,7 +33,7 @@ class RateUndecided(HostError):
 async def guarding_rates(postgres: Postgres, event_id: int) -> AsyncIterator[None]:
     """Compare a locked performance before and after the block, in the block's transaction. Raises `RateUndecided`.
 
-    A sale that a script has started without a rate can still be changed, paused and ended.
+    A stored sale without a rate takes no orders, but it can still be changed, paused and ended.
     """
     before = {code: stage for code, _, stage in await postgres.fetch_all(_UNDECIDED, [event_id])}
     yield

@@ -1,7 +1,7 @@
 """Deletes old demo sales with all their rows, and puts their places back on sale.
 
-Only ids in `demo_sales` are deleted, so a real order on a sample event stays. A sample that an organiser has taken
-over is left as it is. Each sale is one transaction that skips locked rows, so any number of hosts may reset at once.
+Only ids in `demo_sales` are deleted, so a real order on a sample event stays. Demo sales also leave a sample that an
+organiser has taken over. Each sale is one transaction that skips locked rows, so any number of hosts may reset at once.
 """
 
 from contextlib import suppress
@@ -21,12 +21,12 @@ INTERVAL_S: Final = 10.0
 QUIET_S: Final = 300.0
 """How long an order must be unchanged. Until then the provider may still be reporting its payment."""
 
-# The event's lock makes an organiser who takes the sample over wait for this transaction.
+# The event's lock keeps an organiser from changing its places during this transaction.
 # An order that is under way ends by itself, and is deleted then. Rows are locked as in a refund: the order first.
 # A host of an earlier release knows no demo sales, and may have sent one to the real provider. That order stays.
 _NEXT: Final = """
 SELECT sale.id::text, sale.event_id, sale.hold_nonce
-  FROM frontrow.demo_sales AS sale JOIN frontrow.events AS event ON event.id = sale.event_id AND event.is_sample
+  FROM frontrow.demo_sales AS sale JOIN frontrow.events AS event ON event.id = sale.event_id
  WHERE sale.created_at < clock_timestamp() - make_interval(secs => %s)
    AND NOT EXISTS (SELECT FROM frontrow.orders WHERE id = sale.id
                       AND (state <> ALL(%s) OR changed_at > clock_timestamp() - make_interval(secs => %s)

@@ -33,6 +33,7 @@ from plugins.frontrow.orders.repeated_orders import details_of, repeat_order
 from plugins.frontrow.orders.store import NoOrder, Order
 from plugins.frontrow.sale.booking_routes import (
     BOOKINGS,
+    BOX_OFFICE_ONLY,
     KEY_HEADER,
     hold_of,
     kept_answer,
@@ -40,10 +41,10 @@ from plugins.frontrow.sale.booking_routes import (
     try_to_keep,
     uuid_of,
 )
-from plugins.frontrow.sale.sample_shares import SampleShares
+from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.seats import box_office
-from plugins.frontrow.seats.idempotency import IdempotencyKeys, Key
-from plugins.frontrow.seats.wall_clock import WallClock
+from plugins.frontrow.seats.idempotency import Key
+from plugins.frontrow.seats.service import Seats
 
 ORDERS: Final = "/api/frontrow/orders"
 QUOTES: Final = "/api/frontrow/quotes"
@@ -89,21 +90,20 @@ class OrderRoutes:
         self,
         checkout: Checkout,
         free_bookings: FreeBookings,
-        keys: IdempotencyKeys,
-        secret: bytes,
+        seats: Seats,
+        sale: Sale,
         payment_secret: bytes,
-        clock: WallClock,
-        shares: SampleShares | None = None,
-        is_admin: Callable[[Scope], bool] = lambda scope: False,
+        is_admin: Callable[[Scope], bool],
     ) -> None:
         self._is_admin = is_admin
-        self._shares = shares
+        self._shares = sale.shares
+        self._payers = sale.payers
         self._checkout = checkout
         self._free_bookings = free_bookings
-        self._keys = keys
-        self._secret = secret
+        self._keys = seats.keys
+        self._secret = seats.installation.secret
         self._payment_secret = payment_secret
-        self._clock = clock
+        self._clock = seats.clock
 
     @Operation(
         "POST",
@@ -130,6 +130,7 @@ class OrderRoutes:
         responses=_KEYED
         | {
             201: OrderAnswer,
+            403: BOX_OFFICE_ONLY,
             404: "Not a token of this box office",
             409: "Type “hold-lost”, “not-on-sale”, “order-exists”, or “in-flight” while this key’s first request runs",
             422: "Not an order, too little to pay, a refused voucher, reduction or return_url, or another’s key",
@@ -155,6 +156,8 @@ class OrderRoutes:
         new_id = await self._shares.begin_sale(request.scope, hold) if self._shares else str(uuid.uuid4())
         if wanted.voucher and is_demo(new_id):
             raise HttpProblem(422, "vouchers are for real events, and this is a sample", type="voucher-unknown")
+        if not is_demo(new_id):
+            await self._payers.check(request.scope, hold)
         return await self._once(Key(wanted.buyer, ORDERS, key), asked, new_id, work, details_of(wanted))
 
     @Operation(
@@ -227,6 +230,7 @@ class OrderRoutes:
             200: OrderAnswer,
             202: "Not decided yet: ask at Location",
             402: "Type “payment-declined”: another card may be tried",
+            403: BOX_OFFICE_ONLY,
             404: "No such order",
             409: "Type “seats-gone” (the money goes back), “expired”, “cancelled” or “in-flight”",
             422: "Not a payment, an address or amount that the provider refuses, or another request’s key",
@@ -238,6 +242,11 @@ class OrderRoutes:
         order_id = uuid_of(request, "order_id")
         wanted = await request.json(PaymentRequest)
         details = wanted.details.model_dump(exclude_unset=True) if wanted.details else {}
+        if not is_demo(order_id) and not await self._payers.may_pay(request.scope):
+            # The order may be from a time with a real provider.
+            order = await self._known(self._checkout.store.find(order_id))
+            if order.state in ("held", "unpaid") and not order.is_reserved:
+                await self._payers.check(request.scope, order.hold)
 
         async def work(_: str) -> Response:
             ignored = await self._checkout.correct(order_id, details) if details else []

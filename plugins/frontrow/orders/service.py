@@ -71,7 +71,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     if settings.stripe_key is not None:
         key = settings.stripe_key.reveal()
         webhook_secret = settings.stripe_webhook_secret.reveal() if settings.stripe_webhook_secret else ""
-        status = status_of("stripe", is_test_mode="_test_" in key, webhook_secret=webhook_secret)
+        status = status_of("stripe", is_test_mode=not settings.takes_real_money, webhook_secret=webhook_secret)
         api = StripeApi(ctx.http, settings.stripe_url, key, settings.payment_timeout, status.note_refusal)
         online = stripe = StripeProvider(api, ctx.postgres, settings.public_url, status.pages)
         status.probe, status.page_probe = stripe.check_key, stripe.check_page
@@ -105,9 +105,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     reset, outage = DemoReset(ctx.postgres, sale.hold_service), SideJob(ctx.log, "samples are not reset now")
     nursery.start_soon(run_polling, reset.delete_due, demo_reset.INTERVAL_S, outage, demo_reset.AT_ONCE_MAX)
     free_bookings = FreeBookings(ctx.postgres, sale.hold_service)
-    routes = OrderRoutes(
-        checkout, free_bookings, seats.keys, seats.installation.secret, secret, seats.clock, sale.shares, ctx.is_admin
-    )
+    routes = OrderRoutes(checkout, free_bookings, seats, sale, secret, ctx.is_admin)
     router.include(routes)
     stripe_secret = settings.stripe_webhook_secret.reveal().encode() if settings.stripe_webhook_secret else None
     router.include(StripeWebhooks(checkout, ctx.postgres, stripe_secret, seats.clock, ctx.log, status))

@@ -158,7 +158,7 @@ class OrderStore:
         """Make an order, or find the one that this hold has already. Raises as `check_order` and `made_or_found` do."""
         if (order := await self._makes.ask(new)) is None:
             async with self._postgres.transaction() as connection:
-                await check_order(connection, new.hold.event_id, new.price, new.currency)
+                await check_order(connection, new, new.hold.event_id, new.price)
         return made_or_found(order)
 
     async def find(self, order_id: str) -> Order:
@@ -244,7 +244,7 @@ async def insert_order(connection: Any, new: NewOrder) -> Order | None:
     """Create an order in the caller's transaction. Returns None if its hold has one. Raises as `check_order` does."""
     row = await (await connection.execute(NEW_MANY, [records([_columns_of_new(new)])])).fetchone()
     if row is None:
-        await check_order(connection, new.hold.event_id, new.price, new.currency)
+        await check_order(connection, new, new.hold.event_id, new.price)
     return None if row is None else _order(row)
 
 

@@ -32,6 +32,7 @@ from plugins.frontrow.sale.models import (
     HoldRequest,
     ListQuery,
 )
+from plugins.frontrow.sale.payers import Payers
 from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.venues import SeatMap, Venues
@@ -58,6 +59,8 @@ KEY_HEADER: Final = {
     "schema": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[\\x21-\\x7e]+$"},
 }
 _AWAY: Final = "The database is unavailable; nothing was done"
+BOX_OFFICE_ONLY: Final = "Type “box-office-only”: the places have a price, and the shop has no real payment provider"
+HOLD_FORBIDDEN: Final = f"Type “waiting-room”: it is not this buyer's turn. {BOX_OFFICE_ONLY}"
 SHARE_USED_UP: Final = "This address has used up its share of a sample event"
 
 
@@ -73,12 +76,14 @@ class BookingRoutes:
         venues: Venues,
         hold_service: HoldService,
         drafts: Drafts,
+        payers: Payers,
         shares: SampleShares | None = None,
         performances: Performances | None = None,
     ) -> None:
         self._performances = performances
         self._shares = shares
         self._drafts = drafts
+        self._payers = payers
         self._office = office
         self._inventory = inventory
         self._keys = keys
@@ -131,7 +136,7 @@ class BookingRoutes:
         responses={
             201: HoldAnswer,
             400: "Malformed JSON or Idempotency-Key",
-            403: "Type “waiting-room”: it is not this buyer's turn",
+            403: HOLD_FORBIDDEN,
             404: "No such event, or no such area",
             409: "Type “sold”, “blocked” and “limit” are final; “held” may be tried again after Retry-After, "
             "“not-on-sale” when the sale is open",
@@ -148,6 +153,8 @@ class BookingRoutes:
         await self._drafts.check(request.scope, wanted.event_id)
         _check_seats(event, wanted, seats)
         area = wanted.area or 0
+        if not event.is_sample:
+            await self._payers.check(request.scope, Hold(wanted.event_id, seats, "", area, wanted.quantity))
         selection = SeatSelection(
             wanted.event_id, wanted.buyer, seats, area, wanted.quantity, key=key, ticket=wanted.ticket
         )

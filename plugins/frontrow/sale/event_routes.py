@@ -20,13 +20,14 @@ from plugins.frontrow import problems
 from plugins.frontrow.core.best_available import Found, best_available, why_none
 from plugins.frontrow.core.seating import HELD
 from plugins.frontrow.sale.booking_routes import EVENTS as EVENTS
-from plugins.frontrow.sale.booking_routes import held_response, id_of, key_of
+from plugins.frontrow.sale.booking_routes import HOLD_FORBIDDEN, held_response, id_of, key_of
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.live_seats import LiveSeats, LiveSeatsCache
 from plugins.frontrow.sale.map_document import map_document
 from plugins.frontrow.sale.map_stream import WATCHERS_MAX, MapStreams
 from plugins.frontrow.sale.models import LIST_PARAMETERS, BestRequest, EventRequest, HoldAnswer, ListQuery
+from plugins.frontrow.sale.payers import Payers
 from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.plan_warnings import plan_warnings
 from plugins.frontrow.sale.sample_shares import SampleShares
@@ -62,12 +63,14 @@ class EventRoutes:
         hold_service: HoldService,
         secret: bytes,
         drafts: Drafts,
+        payers: Payers,
         performances: Performances,
         shares: SampleShares | None = None,
     ) -> None:
         self._shares = shares
         self._watcher_places = WatcherPlaces(WATCHERS_MAX)
         self._drafts = drafts
+        self._payers = payers
         self._performances = performances
         self._live_maps = maps
         self._ctx = ctx
@@ -155,6 +158,7 @@ class EventRoutes:
             201: "The event",
             403: "Wrong admin token",
             404: "No such venue",
+            409: "Type “no-tax-rate”: an open sale of places with a price needs `tax_rate`",
             422: "Not an event",
             503: _AWAY,
         },
@@ -173,7 +177,7 @@ class EventRoutes:
                 raise HttpProblem(404, f"there is no venue {wanted.venue_id}")
         most = wanted.places_per_buyer_max
         event_id = await self._venues.create_event(
-            venue_id, plan, wanted.name, state=wanted.state, places_per_buyer_max=most
+            venue_id, plan, wanted.name, state=wanted.state, places_per_buyer_max=most, tax_rate=wanted.tax_rate
         )
         sections = list(plan.sections)
         del plan
@@ -284,7 +288,7 @@ class EventRoutes:
         responses={
             201: HoldAnswer,
             400: "Malformed JSON or Idempotency-Key",
-            403: "Type “waiting-room”: it is not this buyer's turn",
+            403: HOLD_FORBIDDEN,
             404: "No such event or tier",
             409: "Type “none-together”: no such seats are free; “busy”: others are faster; or as for a hold",
             422: "Not a search, or the Idempotency-Key belongs to another request",
@@ -298,6 +302,8 @@ class EventRoutes:
         event = live.event
         if wanted.tier not in event.seating.by_tier:
             raise HttpProblem(404, f"event {event.event_id} has no seats in the tier {wanted.tier!r}")
+        if not event.is_sample and event.prices.get(wanted.tier) and not await self._payers.may_pay(request.scope):
+            raise problems.box_office_only()
         if self._shares:
             self._shares.ask(request.scope, event)
         asked = {"event": event.event_id, "key": key, **wanted.model_dump(exclude={"ticket"})}

@@ -71,6 +71,13 @@ class EventRequest(StrictBody):
     sample: Literal["theatre", "arena"] | None = None
     state: Literal["draft", "open"] = "open"
     places_per_buyer_max: int | None = Field(None, ge=1, le=1000)
+    tax_rate: float | None = Field(
+        None,
+        ge=0,
+        le=99.999,
+        multiple_of=0.001,
+        description="The tax that all prices include, in per cent. An open sale needs it.",
+    )
 
     @model_validator(mode="after")
     def _one_venue(self) -> Self:

@@ -14,6 +14,7 @@ from plugins.frontrow.sale.live_seats import LiveSeatsCache
 from plugins.frontrow.sale.map_feed import MapFeed
 from plugins.frontrow.sale.map_stream import MapStreams
 from plugins.frontrow.sale.page_data import PageData
+from plugins.frontrow.sale.payers import Payers, SignedIn
 from plugins.frontrow.sale.performances import Performances
 from plugins.frontrow.sale.sample_shares import SampleShares
 from plugins.frontrow.sale.samples import put_samples_on_sale
@@ -45,10 +46,13 @@ class Sale:
     live_seats: LiveSeatsCache
     maps: MapStreams
     page_data: PageData
+    payers: Payers
     shares: SampleShares | None = None
 
 
-async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats) -> Sale:
+async def open_sale(
+    nursery: trio.Nursery, ctx: PluginContext, router: Router, seats: Seats, signed_in: SignedIn
+) -> Sale:
     """Start the tasks of the public sale, and add its routes."""
     settings: Settings = ctx.config
     postgres, holds, installation = ctx.postgres, seats.box_office.holds, seats.installation
@@ -71,15 +75,28 @@ async def open_sale(nursery: trio.Nursery, ctx: PluginContext, router: Router, s
     shares = SampleShares(Visitors(ctx, secret), postgres, venues, hold_service)
     router.include(WaitingRoomRoutes(ctx, rooms, venues, drafts, shares))
     performances = Performances(postgres)
+    payers = Payers(ctx, venues, signed_in)
     bookings = BookingRoutes(
-        box_office, seats.inventory, seats.keys, installation, venues, hold_service, drafts, shares, performances
+        box_office,
+        seats.inventory,
+        seats.keys,
+        installation,
+        venues,
+        hold_service,
+        drafts,
+        payers,
+        shares,
+        performances,
     )
     router.include(bookings)
-    router.include(EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, performances, shares))
+    events = EventRoutes(ctx, venues, live_seats, maps, hold_service, secret, drafts, payers, performances, shares)
+    router.include(events)
     router.include(ShopRoutes(postgres))
     page_data = PageData(postgres, seats.inventory, rooms, drafts.hidden_samples)
     nursery.start_soon(page_data.run)
-    return Sale(box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps, page_data, shares)
+    return Sale(
+        box_office, venues, performances, drafts, rooms, hold_service, live_seats, maps, page_data, payers, shares
+    )
 
 
 async def _put_samples_on_sale(ctx: PluginContext, venues: Venues) -> None:

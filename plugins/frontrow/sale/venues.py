@@ -43,8 +43,9 @@ VALUES (%s, %s, %s, %s, %s, %s, %s, %s, %s)
 RETURNING id
 """
 _NEW_TIERS: Final = """
-INSERT INTO frontrow.tiers (event_id, code, name, price)
-SELECT %s, code, name, price FROM unnest(%s::text[], %s::text[], %s::bigint[]) AS tier (code, name, price)
+INSERT INTO frontrow.tiers (event_id, tax_rate, has_tax_rate, code, name, price)
+SELECT %s, %s::numeric, %s, code, name, price
+  FROM unnest(%s::text[], %s::text[], %s::bigint[]) AS tier (code, name, price)
 """
 _NEW_AREAS: Final = """
 INSERT INTO frontrow.areas (event_id, name, tier, x, y, capacity)
@@ -251,8 +252,15 @@ class Venues:
         state: str = "draft",
         places_per_buyer_max: int | None = None,
         sample: str = "",
+        tax_rate: float | None = None,
     ) -> int:
-        """Make an event with all of the venue's seats free; its id. Cancelled or failed, nothing of it is left."""
+        """Make an event with all of the venue's seats free; its id. Cancelled or failed, nothing of it is left.
+
+        Raises:
+            HttpProblem: 409, it would sell prices without `tax_rate`, in per cent. A sample needs none.
+        """
+        if state != "draft" and not sample and tax_rate is None and any(tier.price for tier in plan.tiers):
+            raise problems.no_tax_rate()
         batches = await trio.to_thread.run_sync(seat_batches, plan)
         async with self._postgres.transaction() as connection:
             stage, tiers, areas = plan.stage, plan.tiers, plan.areas
@@ -261,7 +269,7 @@ class Venues:
             assert row is not None
             event_id = int(row[0])
             tier_columns = ([t.code for t in tiers], [t.name for t in tiers], [t.price for t in tiers])
-            await connection.execute(_NEW_TIERS, [event_id, *tier_columns])
+            await connection.execute(_NEW_TIERS, [event_id, tax_rate or 0, tax_rate is not None, *tier_columns])
             area_columns = ([getattr(a, column) for a in areas] for column in ("name", "tier", "x", "y", "capacity"))
             await connection.execute(_NEW_AREAS, [event_id, *area_columns])
             for number, seats in enumerate(batches):

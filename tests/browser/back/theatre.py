@@ -8,6 +8,7 @@ from typing import Any
 import httpx
 import psycopg
 
+from host.testing import ADMIN_HEADERS
 from tests.browser.tour import ACCOUNT, OFFICE
 from tests.plugins.frontrow.small_venue import PLAN
 from tests.waiting import wait_until
@@ -26,7 +27,7 @@ class Show:
 
 class Theatre:
     def __init__(self, site_url: str, postgres_url: str | None = None) -> None:
-        self.http = httpx.Client(base_url=site_url, timeout=60, follow_redirects=True)
+        self.http = httpx.Client(base_url=site_url, headers=ADMIN_HEADERS, timeout=60, follow_redirects=True)
         self._postgres_url = postgres_url
         first = self.http.get(f"{OFFICE}/sign-in")
         self._token = _token_in(first)

@@ -18,7 +18,9 @@ def put_on_sale(page, site):
     venue = page.request.post(f"{site}/api/frontrow/venues", data=PLAN, headers=origin)
     assert venue.ok, venue.text()
     event = page.request.post(
-        f"{site}/api/frontrow/events", data={"name": "Gala", "venue_id": venue.json()["id"]}, headers=origin
+        f"{site}/api/frontrow/events",
+        data={"name": "Gala", "venue_id": venue.json()["id"], "tax_rate": 0},
+        headers=origin,
     )
     return event.json()["id"]
 

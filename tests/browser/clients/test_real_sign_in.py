@@ -139,7 +139,9 @@ def test_a_board_follows_its_owner_and_its_link_survives_the_sign_in(site, visit
 def test_the_desk_sells_through_a_new_sign_in_and_an_usher_has_only_the_door(site, visit):
     root = visit("root", f"{site}/frontrow/office/")
     venue = root.request.post(f"{site}/api/frontrow/venues", data=PLAN).json()["id"]
-    event = root.request.post(f"{site}/api/frontrow/events", data={"name": "Gala", "venue_id": venue}).json()["id"]
+    event = root.request.post(
+        f"{site}/api/frontrow/events", data={"name": "Gala", "venue_id": venue, "tax_rate": 0}
+    ).json()["id"]
     ada = visit("ada", f"{site}/frontrow/office/performances/{event}/sell")
     ada.locator("[name=seat]").first.check()
     sell = ada.get_by_role("button", name="Sell", exact=True)

@@ -32,11 +32,11 @@ PLAN = {
 }
 
 
-async def open_house(client, *, most=None, name="Gala", plan=PLAN):
+async def open_house(client, *, most=None, name="Gala", plan=PLAN, tax_rate=0):
     """Import the house and open its sale; the event's id, its seats' ids and its area's id."""
     venue = await client.post("/api/frontrow/venues", json=plan | {"name": name})
     assert venue.status_code == 201, venue.text
-    body = {"name": name, "venue_id": venue.json()["id"], "places_per_buyer_max": most}
+    body = {"name": name, "venue_id": venue.json()["id"], "places_per_buyer_max": most, "tax_rate": tax_rate}
     event = await client.post("/api/frontrow/events", json=body)
     assert event.status_code == 201, event.text
     event_id = event.json()["id"]

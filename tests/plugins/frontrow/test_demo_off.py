@@ -7,6 +7,7 @@ import httpx
 import psycopg
 
 from host.testing import running_host
+from tests.admin import TOKEN
 from tests.plugins.frontrow.office.app.visitor import OFFICE, PASSWORD, Visitor
 from tests.plugins.frontrow.shop import Shop
 from tests.plugins.frontrow.small_venue import open_house
@@ -59,7 +60,7 @@ async def walk(url):
     organiser.http.base_url = url
     async with organiser.http:
         await organiser.see("/")
-        await organiser.send("/first-account", name="Ada", password=PASSWORD)
+        await organiser.send("/first-account", name="Ada", password=PASSWORD, token=TOKEN)
         links = [f"{OFFICE}/", "/frontrow", "/frontrow/programme", "/frontrow/door", "/frontrow/lost-tickets"]
         while links:
             link = links.pop(0)

@@ -47,7 +47,7 @@ async def site(stripe, postgres_url, redis_url, tmp_path):
                 when = {"starts_at": f"2091-03-{day}T20:00", "time_zone": "Europe/Paris"}
                 await organiser.send("/performances/new", name="Gala", venue=venue, **when)
                 event = organiser.page.url.path.rpartition("/")[2]
-                await host.http.put(f"/api/frontrow/events/{event}/sale", json={"state": "open"}, headers=ADMIN)
+                await organiser.send(f"/performances/{event}/sale", state="open", tax="7")
             await organiser.send(f"/performances/{event}/cancel", reason="Ill", sure="yes")
         yield host.http
 

@@ -67,7 +67,7 @@ class Probes:
         """Make a gateway key with a budget, and put one event on sale per Redis primary."""
         http, redis, owners = self._front.http, self._front.deployment.redis, set()
         while len(owners) < len(redis.primaries):
-            event = {"name": "Probe", "sample": "theatre", "state": "open"}
+            event = {"name": "Probe", "sample": "theatre", "state": "open", "tax_rate": 0}
             event_id = _document(await http.post(f"{API}/events", json=event), 201)["id"]
             # An event's id is the hash tag of its holds.
             if (owner := redis.owner(str(event_id))) not in owners:

@@ -75,5 +75,5 @@ export class Audits {
 /** @param {any} invariant */
 function item({ holds, statement, found, expected }) {
   const mark = html("verdict-mark", { verdict: holds === null ? "unknown" : holds ? "holds" : "broke" });
-  return html("li", { "data-holds": String(holds) }, mark, html("p", {}, statement), html("p", { class: "found" }, `found ${found}, expected ${expected}`));
+  return html("li", { "data-holds": String(holds) }, mark, html("p", {}, statement), html("p", { class: "found" }, `found ${found ?? "some"}, expected ${expected}`));
 }

@@ -60,6 +60,8 @@ const REFUSALS = /** @type {Record<string, string>} */ ({
   held: say("Somebody else holds one of these. It becomes free again if they do not pay."),
   blocked: say("One of these is not for sale. Choose others."),
   "sample-share": say("You have your share of this sample’s places. Release some, or try again later."),
+  "box-office-only": say("This shop takes no payments online. Places with a price are sold at the box office."),
+  "no-tax-rate": say("This sale is not open now."),
   busy: say("Many people are buying right now. Try again."),
   "waiting-room": say("It is not your turn yet."),
   "voucher-unknown": say("This voucher code is not valid for this performance."),

@@ -22,6 +22,7 @@ from plugins.frontrow.office.app.invoice_pages import InvoicePages
 from plugins.frontrow.office.app.money_pages import MoneyPages
 from plugins.frontrow.office.app.order_page import OrderPage
 from plugins.frontrow.office.app.order_pages import OrderPages
+from plugins.frontrow.office.app.performance_fields import rate_refusal
 from plugins.frontrow.office.app.performance_pages import PerformancePages
 from plugins.frontrow.office.app.place_pages import PlacePages
 from plugins.frontrow.office.app.plan_pages import PlanPages
@@ -39,6 +40,7 @@ from plugins.frontrow.office.app.texts import say
 from plugins.frontrow.office.app.ticket_pages import TicketPages
 from plugins.frontrow.office.app.voucher_pages import VoucherPages
 from plugins.frontrow.office.sent_forms import SentForms
+from plugins.frontrow.office.tax_guard import RateUndecided
 from plugins.frontrow.orders.store import NoOrder
 
 OFFICE: Final = "/frontrow/office"
@@ -99,6 +101,10 @@ def build_app(ctx: PluginContext, office: OfficeOf) -> QuartTrio:
     @app.errorhandler(HttpProblem)
     async def refuse(problem: HttpProblem) -> ResponseReturnValue:
         return await refusal(problem.status, problem.detail)
+
+    @app.errorhandler(RateUndecided)
+    async def ask_for_rate(error: RateUndecided) -> ResponseReturnValue:
+        return await refusal(422, rate_refusal(error))
 
     @app.errorhandler(NoOrder)
     @app.errorhandler(404)

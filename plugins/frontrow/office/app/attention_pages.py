@@ -21,7 +21,7 @@ def sentence_of(entry: Entry) -> str:
             "This shop has taken real money, but no payment provider is set. Nobody can pay online, and refunds wait."
         ),
         "test_key": say(
-            "This shop has taken real money, but Stripe is in test mode. Buyers pay nothing, and real refunds wait."
+            "This shop has taken real money, but Stripe is in test mode. Visitors cannot pay, and real refunds wait."
         ),
         "rehearsals": say("Payments are real now. Test orders that are left from rehearsals: {count}."),
         "test_payments": say("Test payments that still count as real money: {count}."),
@@ -45,6 +45,7 @@ def sentence_of(entry: Entry) -> str:
         "reader_waiting": say("Events that wait for a plugin: {count}. Tell whoever runs the host."),
         "reader_lost": say("Events that a plugin did not take for a day: {count}."),
         "job": say("A background job fails. Sales go on, and FrontRow keeps trying. Tell whoever runs the host."),
+        "no_tax_rate": say("A published performance has no tax rate, so nobody can buy its tickets."),
         "audit": say("The recount of seats and money found a fault. Tell whoever runs the host."),
     }[entry.kind].format(count=entry.count)
 

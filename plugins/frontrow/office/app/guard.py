@@ -13,7 +13,7 @@ from quart.typing import ResponseReturnValue
 from quart_trio import QuartTrio
 
 from host.api import person_of
-from plugins.frontrow.accounts.accounts import COOKIE, COOKIE_PATH, SESSION_S, Account, Role, cookie_of
+from plugins.frontrow.accounts.accounts import COOKIE_PATHS, SESSION_S, Account, Role, cookie_of
 from plugins.frontrow.office.app.edits import shown_text
 from plugins.frontrow.office.app.once import REPEAT_COOKIE, act_once, form_id
 from plugins.frontrow.office.app.texts import method_of, money, number, plain, say, when
@@ -142,15 +142,16 @@ def account() -> Account:
 
 def remember(response: Response, cookie: str) -> None:
     """Let the browser keep a session's cookie; an empty one makes it forget."""
-    response.set_cookie(
-        COOKIE,
-        cookie,
-        max_age=SESSION_S if cookie else 0,
-        path=COOKIE_PATH,
-        secure=request.scheme == "https",
-        httponly=True,
-        samesite="Lax",
-    )
+    for name, path in COOKIE_PATHS.items():
+        response.set_cookie(
+            name,
+            cookie,
+            max_age=SESSION_S if cookie else 0,
+            path=path,
+            secure=request.scheme == "https",
+            httponly=True,
+            samesite="Lax",
+        )
 
 
 def _cookie(name: str) -> str:

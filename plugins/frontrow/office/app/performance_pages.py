@@ -11,6 +11,7 @@ from quart import Response, abort, redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext, read_flag
+from plugins.frontrow import problems
 from plugins.frontrow.office.app.edits import SHOWN_FIELD, is_from_page, merge
 from plugins.frontrow.office.app.forms import Form, page_number
 from plugins.frontrow.office.app.guard import Guard, account
@@ -125,7 +126,7 @@ class PerformancePages:
         await self._office().orders.invoices.issue_due()
         has_buyers = await self._office().programme.bookings(event_id) > 0
         try:
-            async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
+            async with self._office().programme.editing(event_id) as edit:
                 merge(form, detail_fields(edit.stored), replaces)
                 details = _read_details(form, edit.stored)
                 # A wrong year would end the sale, and send every buyer an e-mail that nobody can take back.
@@ -185,15 +186,15 @@ class PerformancePages:
             form.refuse("state", say("Somebody has ordered already. Pause the sale instead."))
         merge(form, sale_fields(found, tiers), {"state": state})
         is_offered = state == "open" or (state == "paused" and found.state == "draft")
-        # Scripts for earlier releases send no rate, and publish without one.
-        needs_rate = is_offered and "tax" in form.values
         untaxed = lacking_rates(tiers)
-        if untaxed and (needs_rate or (is_from_page(form) and form.values.get("tax"))):
+        if untaxed and is_offered and "tax" not in form.values and not form.errors:
+            raise problems.no_tax_rate()
+        if untaxed and (is_offered or (is_from_page(form) and form.values.get("tax"))):
             rate = form.per_cent("tax")
             taxed = [replace(tier, tax_rate=rate, has_tax_rate=True) for tier in untaxed]
             if not form.errors:
                 await edit.prices.save(found.event_id, found.currency or "EUR", taxed, account().name)
-        elif needs_rate and not is_from_page(form):
+        elif is_offered and "tax" in form.values and not is_from_page(form):
             form.per_cent("tax")
         if form.errors:
             return []
@@ -270,7 +271,7 @@ class PerformancePages:
         if form.errors:
             return await self._refuse(event_id, form.errors["archived"])
         try:
-            async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
+            async with self._office().programme.editing(event_id) as edit:
                 await edit.archive(account().name, is_archived=is_archived)
         except RateUndecided as error:
             return await self._refuse(event_id, rate_refusal(error))

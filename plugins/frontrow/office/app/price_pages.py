@@ -89,7 +89,7 @@ class PricePages:
         before = await self._performance(event_id)
         form = Form(await request.form)
         try:
-            async with self._office().programme.editing(event_id, needs_rates=is_from_page(form)) as edit:
+            async with self._office().programme.editing(event_id) as edit:
                 await change(edit, form)
         except RateUndecided as error:
             form.refuse(_WHOLE_FORM, rate_refusal(error))

@@ -91,8 +91,8 @@ class SignInPages:
         """Whether a request that shows this admin token does not come from an administrator."""
         scope: dict[str, Any] = dict(request.scope)
         if token:
-            others = [(name, value) for name, value in scope["headers"] if name != b"authorization"]
-            scope["headers"] = [*others, (b"authorization", b"Bearer " + token.encode())]
+            others = [(name, value) for name, value in scope["headers"] if name != b"x-admin-token"]
+            scope["headers"] = [*others, (b"x-admin-token", token.encode())]
         return not self._ctx.is_admin(scope)
 
 

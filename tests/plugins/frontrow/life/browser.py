@@ -10,6 +10,8 @@ from typing import Any, Literal
 import httpx
 from bs4 import BeautifulSoup, Tag
 
+from host.testing import ADMIN_HEADERS
+
 API, OFFICE, DOOR = "/api/frontrow", "/frontrow/office", "/frontrow/door/api"
 ANSWER_TIMEOUT_S = 120.0
 RESTART_TIMEOUT_S = 240.0
@@ -32,7 +34,9 @@ class Browser:
     """Sends a request again when a kill cuts it off, and counts that in `cuts`."""
 
     def __init__(self, url: str) -> None:
-        self.http = httpx.Client(base_url=url, timeout=ANSWER_TIMEOUT_S, trust_env=False, verify=False)
+        self.http = httpx.Client(
+            base_url=url, headers=ADMIN_HEADERS, timeout=ANSWER_TIMEOUT_S, trust_env=False, verify=False
+        )
         self.cuts = 0
         self.crashes: list[str] = []
         """The requests that were answered with 500."""

@@ -19,6 +19,7 @@ from anyio.from_thread import start_blocking_portal
 
 from host.services.embedded.binaries import find_postgres, find_redis
 from host.services.embedded.owner import server_user
+from tests.admin import TOKEN
 from tests.plugins.frontrow.life.clock import Clock, find_library, remove_shared_memory
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
 from tests.ports import free_port
@@ -104,6 +105,7 @@ class Servers:
         config.write_text(self._config())
         environment = {name: value for name, value in os.environ.items() if not name.startswith("QUARTET_")}
         environment |= {"PYTHONPATH": str(self.checkout), "STRIPE_KEY": KEY, "STRIPE_WEBHOOK_SECRET": WEBHOOK_SECRET}
+        environment["ADMIN_TOKEN"] = TOKEN
         command = [sys.executable, "-P", "-m", "quartet", "run", "--config", config]
         self._host = self._spawn(command, self.log, environment, os.geteuid(), os.getegid())
         self.until_serving()
@@ -181,6 +183,7 @@ class Servers:
         values = {
             "server.port": self.port,
             "server.workers": self.workers,
+            "admin.token.env": "ADMIN_TOKEN",
             "overview.prove_at_start": False,
             "data.dir": str(self.folder / "data"),
             "postgres.url": f"postgresql://judge@/postgres?host={self._sockets}",

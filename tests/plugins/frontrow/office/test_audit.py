@@ -14,6 +14,7 @@ from plugins.frontrow.office.audit import Auditor
 from plugins.frontrow.seats.wall_clock import WallClock
 from tests.plugins.frontrow.conftest import open_front_row
 from tests.plugins.frontrow.shop import opened
+from tests.plugins.frontrow.visitors import client_of, only_loopback
 from tests.waiting import eventually
 
 pytestmark = pytest.mark.usefixtures("real_money")
@@ -35,6 +36,18 @@ async def shop(front_row):
 
 def broken(audit):
     return {finding["name"] for finding in audit["invariants"] if not finding["holds"]}
+
+
+async def test_a_visitor_learns_which_invariant_is_broken_but_not_by_how_many_orders(postgres_url, redis_url, tmp_path):
+    async with open_front_row(postgres_url, redis_url, tmp_path, authorize=only_loopback) as front_row:
+        shop = await opened(front_row)
+        await shop.pay(await shop.order(0))
+        await front_row.ctx.postgres.execute("UPDATE frontrow.orders SET price = price + 1")
+        admin, visitor = client_of(front_row), client_of(front_row, 1)
+        audits = [(await client.post("/invariants")).json() for client in (admin, visitor)]
+        audits += (await visitor.get("/invariants?limit=1")).json()["audits"]
+    found = [each["found"] for audit in audits for each in audit["invariants"] if each["name"] == "money_balances"]
+    assert found == [1, None, None]
 
 
 async def test_all_hold_after_everything_that_may_happen_and_are_kept(shop):

@@ -142,7 +142,11 @@ async def test_commands_do_what_their_routes_do(shop, front_row, capsys, tmp_pat
     plan.write_text(json.dumps(PLAN | {"name": "Shed"}))
     code, out = await run(front_row, capsys, "import", str(plan))
     assert code == 0
-    code, out = await run(front_row, capsys, "put-on-sale", str(json.loads(out)["id"]), "Matinee", "--draft")
+    put_on_sale = "put-on-sale", str(json.loads(out)["id"]), "Matinee"
+    assert (await run(front_row, capsys, *put_on_sale))[0] == 1
+    code, out = await run(front_row, capsys, *put_on_sale, "--draft")
+    assert (await run(front_row, capsys, "sale", str(json.loads(out)["id"]), "open"))[0] == 1
+    code, out = await run(front_row, capsys, *put_on_sale, "--draft", "--tax-rate", "7")
     event_id = json.loads(out)["id"]
     assert (await run(front_row, capsys, "sale", str(event_id), "open"))[0] == 0
     code, out = await run(front_row, capsys, "events")

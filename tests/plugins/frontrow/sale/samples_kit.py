@@ -46,7 +46,7 @@ async def site(postgres_url, redis_url, tmp_path, monkeypatch):
 async def theatre(site, sample="theatre"):
     venue_id, plan, _ = await sample_venue(site.sale.venues, "theatre")
     return await site.sale.venues.create_event(
-        venue_id, plan, "Show", state="open", places_per_buyer_max=8, sample=sample
+        venue_id, plan, "Show", state="open", places_per_buyer_max=8, sample=sample, tax_rate=0
     )
 
 

@@ -45,7 +45,7 @@ async def open_event(postgres, most=None):
     venues = Venues(postgres)
     plan = VenuePlan.model_validate(PLAN)
     venue_id = await venues.import_plan(plan)
-    event_id = await venues.create_event(venue_id, plan, "Gala", state="open", places_per_buyer_max=most)
+    event_id = await venues.create_event(venue_id, plan, "Gala", state="open", places_per_buyer_max=most, tax_rate=0)
     return await venues.seat_map(event_id)
 
 

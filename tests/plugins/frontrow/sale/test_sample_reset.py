@@ -54,9 +54,11 @@ async def test_two_workers_reset_changed_demo_sales_and_leave_every_other_row_as
 ):
     admin, visitor, postgres = client_of(site), client_of(site, 1), site.ctx.postgres
     sample = await theatre(site)
-    made = await admin.post("/events", json={"name": "The Late Show", "sample": "theatre", "state": "open"})
+    made = await admin.post(
+        "/events", json={"name": "The Late Show", "sample": "theatre", "state": "open", "tax_rate": 0}
+    )
     # One of these buyers also makes a demo sale below, so both sales share a count of places.
-    real = [await buy(site, admin, sample, 0), await buy(site, visitor, made.json()["id"], 1)]
+    real = [await buy(site, admin, sample, 0), await buy(site, admin, made.json()["id"], 1)]
     real.append((await book(admin, await hold(site, admin, OPENING_NIGHT, 0))).json()["id"])
     assert not any(map(is_demo, real))
     await eventually(lambda: postgres.fetch_value(ALL_REPORTED))
@@ -109,10 +111,11 @@ async def test_reset_keeps_a_demo_sale_that_reached_the_real_provider(site, real
 
 async def test_sale_is_real_as_soon_as_another_worker_has_taken_the_sample_over(site, monkeypatch):
     sample, visitor = await theatre(site), client_of(site, 1)
-    await site.sale.venues.seat_map(sample)
+    held = await hold(site, visitor, sample, 0)
     monkeypatch.setattr(site.sale.venues, "forget", lambda event_id: None)
     await site.ctx.postgres.execute("UPDATE frontrow.events SET revision = 1 WHERE id = %s", [sample])
-    assert not is_demo(await buy(site, visitor, sample, 0))
+    refused = await visitor.post("/orders", json={"token": held.json()["token"], "buyer": "buyer0"})
+    assert refused.json()["type"] == "box-office-only"
 
 
 async def test_demo_sale_is_still_simulated_after_the_demo_is_turned_off(

@@ -80,7 +80,9 @@ async def test_visitor_who_collects_tokens_books_only_a_share(site):
 
 
 async def test_real_events_and_administrators_have_no_share(site):
-    for client, event_id in ((client_of(site, 1), await theatre(site, "")), (client_of(site), OPENING_NIGHT)):
+    real = await theatre(site, "")
+    await site.ctx.postgres.execute("UPDATE frontrow.tiers SET price = 0 WHERE event_id = %s", [real])
+    for client, event_id in ((client_of(site, 1), real), (client_of(site), OPENING_NIGHT)):
         for start in range(0, 40, 8):
             assert (await hold(site, client, event_id, *range(start, start + 8))).status_code == 201
 
@@ -143,18 +145,16 @@ async def test_reset_removes_every_row_of_demo_sales_and_frees_their_seats(site)
     assert (await book(visitor, await hold(site, visitor, OPENING_NIGHT, 1))).status_code == 201
 
 
-async def test_reset_leaves_real_orders_and_a_sample_that_was_taken_over(site):
+async def test_reset_leaves_real_orders_and_clears_a_sample_that_was_taken_over(site):
     sample, taken_over, real = await theatre(site), await theatre(site), await theatre(site, "")
-    visitor = client_of(site, 1)
-    kept = [await buy(site, client_of(site), sample, 0), await buy(site, visitor, real, 1)]
-    kept.append(await buy(site, visitor, taken_over, 2))
+    admin, visitor = client_of(site), client_of(site, 1)
+    kept = [await buy(site, admin, sample, 0), await buy(site, admin, real, 1)]
+    gone = [await buy(site, visitor, taken_over, 2), await buy(site, visitor, sample, 4)]
     await site.ctx.postgres.execute("UPDATE frontrow.events SET revision = 1 WHERE id = %s", [taken_over])
     site.sale.venues.forget(taken_over)
-    kept.append(await buy(site, visitor, taken_over, 3))
-    assert [is_demo(each) for each in kept] == [False, False, True, False]
-    gone = await buy(site, visitor, sample, 4)
+    kept.append(await buy(site, admin, taken_over, 3))
     await reset(site)
-    assert [(await visitor.get(f"/orders/{each}")).status_code for each in (*kept, gone)] == [200] * 4 + [404]
+    assert [(await visitor.get(f"/orders/{each}")).status_code for each in (*kept, *gone)] == [200] * 3 + [404] * 2
 
 
 async def test_opening_night_is_hidden_without_samples(postgres_url, redis_url, tmp_path, monkeypatch):

@@ -90,7 +90,7 @@ async def test_three_hosts_sell_one_arena_and_one_is_killed_half_way(hosts, post
     async with open_client() as client, Postgres(postgres_url, name="test") as postgres:
         operator = {"base_url": hosts[1].url, "timeout": 60}
         async with httpx.AsyncClient(**operator, transport=client._transport) as office:
-            made = await office.post("/api/frontrow/events", json={"name": "Gala", "sample": "arena"})
+            made = await office.post("/api/frontrow/events", json={"name": "Gala", "sample": "arena", "tax_rate": 0})
             event = made.json()["id"]
             seats = (await office.get(f"/api/frontrow/events/{event}/seats")).json()["seats"]
             assert len(seats) == 20_000

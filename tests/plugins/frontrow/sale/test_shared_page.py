@@ -102,9 +102,16 @@ async def test_corrected_seat_map_shows_in_the_next_answer(shop, see, change):
 
 async def test_start_of_the_sale_shows_without_a_change_in_the_database(shop, see, monkeypatch):
     await shop.front_row.ctx.postgres.execute("UPDATE frontrow.events SET sale_starts_at = now() + interval '1 hour'")
-    assert 'data-state="scheduled"' in (await see()).text
+    assert 'data-state="scheduled"' in (await see(**ADMIN)).text
     monkeypatch.setattr(pages, "datetime", SimpleNamespace(now=lambda zone: datetime.now(UTC) + timedelta(hours=2)))
-    assert 'data-state="open"' in (await see()).text
+    assert 'data-state="open"' in (await see(**ADMIN)).text
+
+
+async def test_page_sends_a_visitor_to_the_box_office_while_an_administrator_rehearses(see):
+    for _ in range(2):
+        theirs, ours = (await see()).text, (await see(**ADMIN)).text
+        assert ("sold at the box office" in theirs, "Rehearsal" in theirs) == (True, False)
+        assert ("sold at the box office" in ours, "Rehearsal" in ours) == (False, True)
 
 
 async def test_rendered_page_of_a_draft_stays_the_administrators(shop, see):

@@ -12,7 +12,8 @@ from tests.plugins.frontrow.shop import opened
 
 
 def only_with_the_token(scope):
-    if dict(scope["headers"]).get(b"authorization") != b"Bearer " + TOKEN.encode():
+    headers = dict(scope["headers"])
+    if headers.get(b"x-admin-token", headers.get(b"authorization", b"").removeprefix(b"Bearer ")) != TOKEN.encode():
         raise HttpProblem(401, "this needs the admin token")
 
 

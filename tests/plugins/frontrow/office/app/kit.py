@@ -10,6 +10,9 @@ from plugins.frontrow.office.money import journal
 from tests.plugins.frontrow.office.app.visitor import ADMIN
 from tests.plugins.frontrow.small_venue import PLAN
 
+FORGET_RATES = "UPDATE frontrow.tiers SET tax_rate = 0, has_tax_rate = false"
+"""Only stored performances can be on sale without a tax rate."""
+
 
 async def sell(organiser, shop, *places, **fields):
     """Sell seats by their places in the plan; the order's number."""

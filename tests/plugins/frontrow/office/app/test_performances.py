@@ -16,7 +16,7 @@ async def test_new_performance_is_a_private_draft_until_it_is_published(organise
     assert "Wed 15 Jan 2031, 20:00 · Test house Draft" in organiser.text
     address = f"/api/frontrow/events/{event_id}"
     assert (await organiser.http.get(address)).status_code == 404
-    await organiser.send(f"/performances/{event_id}/sale", state="open")
+    await organiser.send(f"/performances/{event_id}/sale", state="open", tax="0")
     assert (await organiser.http.get(address)).status_code == 200
     assert "Gala" in await organiser.see("/")
     assert "0 of 17 sold On sale" in organiser.text
@@ -166,7 +166,9 @@ async def test_row_with_a_comma_in_its_label_moves_to_a_category(organiser, shop
         "sections": [{"name": "Main", "tier": "old", "rows": rows}],
     }
     venue = (await shop.client.post("/api/frontrow/venues", json=plan)).json()
-    event = (await shop.client.post("/api/frontrow/events", json={"name": "Gala", "venue_id": venue["id"]})).json()
+    event = (
+        await shop.client.post("/api/frontrow/events", json={"name": "Gala", "venue_id": venue["id"], "tax_rate": 0})
+    ).json()
     path = f"/performances/{event['id']}/prices"
     await organiser.see(path)
     await organiser.send(f"{path}/assign", place="section:Main", rows="Box, left, A", tier="new")
@@ -226,7 +228,7 @@ async def test_publishing_places_at_price_0_asks_first(organiser):
     await organiser.send(f"{path}/prices/add", name="Unused", price="0", tax="0")
     await organiser.send(f"{path}/prices", **{"name-tin": "Tin", "price-tin": "0", "tax-tin": "0"})
     for state in ("open", "paused"):
-        text = await organiser.send(f"{path}/sale", state=state)
+        text = await organiser.send(f"{path}/sale", state=state, tax="7")
         assert (organiser.page.status_code, "Tin (6 places)" in text, "Unused" in text) == (422, True, False)
         assert "Draft" in text
     assert "On sale" in await organiser.send(f"{path}/sale", **organiser.hidden | {"state": "open", "sure": "yes"})

@@ -8,7 +8,7 @@ import openpyxl
 
 from plugins.frontrow.office.overview import list_performances
 from plugins.frontrow.office.spreadsheet import MEDIA_TYPE
-from tests.plugins.frontrow.office.app.kit import address, exchange, holds_all, sell
+from tests.plugins.frontrow.office.app.kit import FORGET_RATES, address, exchange, holds_all, sell
 from tests.plugins.frontrow.office.app.rehearsal_kit import theatre as theatre
 from tests.plugins.frontrow.office.app.visitor import OFFICE
 from tests.plugins.frontrow.orders.stripe.conftest import stripe as stripe
@@ -49,7 +49,9 @@ async def money_figures(theatre):
     figures["cancellation"] = re.findall(r"get (\S+) EUR back. Paid orders: (\d+)", question)
     figures["comparison"] = AMOUNT.findall(await theatre.compare())
     figures["export"] = (await shop.client.get("/api/frontrow/orders.csv")).text.splitlines()
+    await shop.front_row.ctx.postgres.execute(FORGET_RATES)
     figures["doubtful invoices"] = await shop.front_row.orders.invoices.doubtful()
+    await shop.front_row.ctx.postgres.execute("UPDATE frontrow.tiers SET has_tax_rate = true")
     performances, _ = await list_performances(shop.front_row.ctx.postgres)
     figures["performances"] = [each.money for each in performances]
     return figures

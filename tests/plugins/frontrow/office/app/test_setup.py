@@ -38,7 +38,7 @@ async def test_steps_are_done_one_by_one(organiser):
     assert "Missing: Privacy notice." in organiser.text
     await organiser.send("/settings", name="Odéon", email="a@odeon.example", address="Paris")
     await organiser.send("/shop", terms="Terms", imprint="Imprint", privacy="Privacy")
-    await organiser.send(f"/performances/{event_id}/sale", state="open")
+    await organiser.send(f"/performances/{event_id}/sale", state="open", tax="0")
     assert await done(organiser) == ["seller", "texts", "hall", "performance"]
     assert "samples in your programme: Opening night." in organiser.text
     assert "5 of 8 steps" in await organiser.send("/setup/samples")

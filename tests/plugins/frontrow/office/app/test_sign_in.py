@@ -2,21 +2,42 @@
 
 from html import escape
 
+import httpx
 import pytest
 import trio
 
 from host.api import HttpProblem
 from host.testing import running_host
 from plugins.frontrow.accounts.accounts import COOKIE, Accounts
+from tests.admin import session_cookie
 from tests.plugins.frontrow.office.app.visitor import OFFICE, PASSWORD, TOKEN, Visitor
 
 
 async def test_first_visit_makes_the_first_account_with_the_admin_token(stranger):
     assert "no account yet" in await stranger.see("/")
     assert stranger.page.url.path == f"{OFFICE}/first-account"
+    assert "quartet admin link" in stranger.text
+    assert "quartet admin token" in stranger.text
     text = await stranger.send("/first-account", name="Ada", password=PASSWORD, token="wrong")
     assert (stranger.page.status_code, "not the admin token" in text) == (422, True)
     assert "Accounts" in await stranger.send("/first-account", name="Ada", password=PASSWORD, token=TOKEN)
+
+
+@pytest.mark.parametrize(("origin", "status"), [("own", 303), ("http://127.0.0.1:1", 403)])
+async def test_a_signed_in_browser_makes_the_first_account_without_the_token(
+    postgres_url, redis_url, tmp_path, origin, status
+):
+    where = {"postgres_url": postgres_url, "redis_url": redis_url, "data_dir": tmp_path}
+    async with running_host({"frontrow": {"samples": False}}, **where) as host:
+        browser = Visitor(httpx.AsyncHTTPTransport())
+        browser.http.base_url = host.url
+        browser.http.cookies.set(*session_cookie())
+        async with browser.http:
+            assert "quartet admin" not in await browser.see("/")
+            browser.http.headers["origin"] = host.url if origin == "own" else origin
+            browser.http.follow_redirects = False
+            await browser.send("/first-account", name="Ada", password=PASSWORD)
+            assert browser.page.status_code == status
 
 
 async def test_there_is_one_first_account(organiser, stranger):

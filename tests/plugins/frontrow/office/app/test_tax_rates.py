@@ -6,7 +6,7 @@ from io import BytesIO
 import openpyxl
 from pypdf import PdfReader
 
-from tests.plugins.frontrow.office.app.kit import address, holds_all, make, sell
+from tests.plugins.frontrow.office.app.kit import FORGET_RATES, address, holds_all, make, sell
 
 
 async def set_rate(organiser, shop, code, rate, name=None):
@@ -78,6 +78,7 @@ async def test_new_address_can_keep_the_rate_of_its_day(organiser, shop):
 async def test_no_way_sells_a_draft_until_it_has_a_rate_which_may_be_zero(organiser, shop):
     old = await sell(organiser, shop, 0)
     await shop.front_row.office.operators.set_sale(shop.event_id, "draft", "ada")
+    await shop.front_row.ctx.postgres.execute(FORGET_RATES)
     for fields in ({}, {"method": "reserved", "name": "School", "until": "2031-01-01T12:00"}):
         await sell(organiser, shop, 1, **fields)
         assert "no tax rate yet" in organiser.text
@@ -99,9 +100,11 @@ async def test_reservations_get_the_corrected_rate_and_the_audit_names_wrong_inv
     billed, unbilled = [await sell(organiser, shop, place, **fields) for place in (0, 1)]
     await organiser.send(f"/orders/{billed}/reservation/invoice", bill_to="School Lane", terms="IBAN 1")
     doubts = [{"event": shop.event_id, "invoices": [(await invoices.of_order(billed))[0].number]}]
+    await shop.front_row.ctx.postgres.execute(FORGET_RATES)
     assert await invoices.doubtful() == doubts
     assert "earlier tax rate: 1" in await set_rate(organiser, shop, "gold", "7")
     assert await invoices.doubtful() == doubts
+    await shop.front_row.ctx.postgres.execute("UPDATE frontrow.tiers SET has_tax_rate = true")
     await organiser.send(f"/performances/{shop.event_id}/prices/invoices")
     assert "IBAN 1" in (await printed(shop, billed))[-1]
     for order in (billed, unbilled):

@@ -1,7 +1,7 @@
-"""No page of the office starts to sell a price whose tax rate is undecided. Scripts still may, as they always did."""
+"""No page of the office starts to sell a price whose tax rate is undecided."""
 
 from tests.plugins.frontrow.office.app.forms_kit import form_here, has_acted, open_form
-from tests.plugins.frontrow.office.app.kit import details, make
+from tests.plugins.frontrow.office.app.kit import FORGET_RATES, details, make
 
 REFUSED = "would be sold without a tax rate"
 
@@ -15,7 +15,7 @@ async def state_of(front_row, path):
 async def test_every_button_that_starts_a_sale_needs_the_rate(organiser, front_row):
     path = f"/performances/{await make(organiser)}"
     for before in ("draft", "paused", "closed"):
-        await organiser.send(f"{path}/sale", state=before)
+        await front_row.ctx.postgres.execute("UPDATE frontrow.events SET state = %s", [before])
         form = await open_form(organiser, path, "[name=tax]")
         assert (await form.send(state="open")).status_code == 422
         assert await state_of(front_row, path) == before
@@ -28,11 +28,14 @@ async def test_every_button_that_starts_a_sale_needs_the_rate(organiser, front_r
 
 async def test_a_sale_does_not_come_back_through_its_times_or_the_archive(organiser, front_row):
     path = f"/performances/{await make(organiser)}"
-    await organiser.send(f"{path}/sale", state="open")
+    await organiser.send(f"{path}/sale", state="open", tax="0")
+    await front_row.ctx.postgres.execute(FORGET_RATES)
     assert await state_of(front_row, path) == "open"
     assert has_acted(await form_here(organiser, "[name=starts_at]").send(text="It is on sale already."))
     for name, time in (("sale_ends_at", "2020-01-01T10:00"), ("sale_starts_at", "2030-01-01T10:00")):
+        await front_row.ctx.postgres.execute("UPDATE frontrow.tiers SET has_tax_rate = true")
         await organiser.send(path, **details(**{name: time}))
+        await front_row.ctx.postgres.execute(FORGET_RATES)
         await form_here(organiser, "[name=starts_at]").send(**{name: ""})
         assert f"Gold, Tin, Floor {REFUSED}" in organiser.text
         assert (await open_form(organiser, path, "[name=starts_at]")).value(name) == time
@@ -58,6 +61,7 @@ async def test_a_free_category_gets_no_price_on_sale_without_a_rate(organiser, f
 
 
 async def test_a_sample_on_sale_is_taken_over_only_with_its_rates(organiser, shop):
+    await shop.front_row.ctx.postgres.execute(FORGET_RATES)
     await shop.value("UPDATE frontrow.events SET sample = 'theatre' WHERE id = %s RETURNING id", shop.event_id)
     path = f"/performances/{shop.event_id}"
     for page, selector, typed in (
