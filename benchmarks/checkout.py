@@ -7,7 +7,7 @@ would ask a real one, and so are Postgres and Redis. `--at-once` keep-alive clie
 buy one seat after another of an arena of 20,000. Whoever is told "not decided yet" asks again. Prints one JSON object:
 `journeys_per_s`, the milliseconds that a journey took, the processor time that each server and this client spent on it,
 and what the database says was sold. Each order has a name, an e-mail address and a ticket holder, unless `--unnamed`.
-No mail server is configured.
+No mail server is configured. The clients send the admin token, because simulated money buys nothing for visitors.
 
 The host takes turns with the release, which has its own servers. Each buys for `--seconds` in all. After a turn the
 buyers finish their purchases, and the host gets time for its webhooks, invoices and events. `cpu_ms` is the processor
@@ -35,11 +35,12 @@ from typing import Any, Final
 import httpx
 
 from benchmarks import release
+from benchmarks.frontrow_sale import put_on_sale
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect, end_of, post
 from benchmarks.pgbench import CLIENTS, find_pgbench, purchases_per_s
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers, tree_cpu_seconds
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from plugins.frontrow.core.history import percentile
 
 ASK_AGAIN_S: Final = 0.005
@@ -113,7 +114,7 @@ class Buyer:
         self.sock.send(GET.format(self._order).encode())
 
     def _send(self, path: str, body: dict[str, Any]) -> None:
-        self.sock.send(post(path, json.dumps(body).encode()))
+        self.sock.send(post(path, json.dumps(body).encode(), **ADMIN_HEADERS))
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,8 +152,7 @@ class _Floor:
 
 def new_arena(host: HostProcess) -> tuple[int, list[int]]:
     """Create an event with 20,000 seats. Returns its id and those of the seats."""
-    event = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Benchmark", "sample": "arena"}, timeout=60)
-    event_id = event.raise_for_status().json()["id"]
+    event_id = put_on_sale(host.url, "Benchmark", sample="arena")["id"]
     seats = httpx.get(f"{host.url}/api/frontrow/events/{event_id}/seats", timeout=60).json()["seats"]
     return event_id, [seat["id"] for seat in seats]
 

@@ -40,11 +40,12 @@ import httpx
 import psycopg
 
 from benchmarks import release
+from benchmarks.frontrow_sale import put_on_sale
 from benchmarks.liveboard import Writer, offer, rss_kb
 from benchmarks.liveboard_load import Crowd, Screen, handshake
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 
 ASK_EVERY_S: Final = 0.004
 READERS: Final = 8
@@ -183,15 +184,14 @@ def sell_a_stadium(steps: Steps, url: str, seats: int) -> None:
     """Import it, read it, and make an event of it."""
     plan, faulty = stadium(seats), stadium(seats).replace(b'"x": ', b'"x": 1e9, "z": ')
     json_type = {"content-type": "application/json"}
-    with httpx.Client(base_url=url, timeout=PATIENCE_S) as client:
+    with httpx.Client(base_url=url, headers=ADMIN_HEADERS, timeout=PATIENCE_S) as client:
         with steps.step("import"):
             answer = client.post("/api/frontrow/venues", content=plan, headers=json_type).raise_for_status().json()
         with steps.step("read"), ThreadPoolExecutor(READERS) as pool:
             for read in pool.map(client.get, [answer["url"]] * READERS):
                 read.raise_for_status()
         with steps.step("event"):
-            wanted = {"name": "Final", "venue_id": answer["id"], "state": "open"}
-            event = client.post("/api/frontrow/events", json=wanted).raise_for_status().json()
+            event = put_on_sale(url, "Final", PATIENCE_S, venue_id=answer["id"])
             client.get(f"{event['url']}/map").raise_for_status()
         with steps.step("refuse"):
             refused = client.post("/api/frontrow/venues", content=faulty, headers=json_type)

@@ -29,7 +29,7 @@ import psycopg
 
 from benchmarks import release
 from benchmarks.servers import servers, tree_cpu_seconds
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 
 OFFICE: Final = "/frontrow/office"
 API: Final = "/api/frontrow"
@@ -183,7 +183,7 @@ def _measure(part: Callable[[_Office], Requests], scale: int, arguments: argpars
         where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": Path(folder)}
         with (
             start({"frontrow": {"samples": False}}, **where) as host,
-            httpx.Client(base_url=host.url, timeout=300) as web,
+            httpx.Client(base_url=host.url, headers=ADMIN_HEADERS, timeout=300) as web,
         ):
             for name, send in part(_Office(web, urls["postgres_url"], scale)):
                 rounds = [_watch(host, urls["postgres_pid"], send) for _ in range(arguments.rounds)]

@@ -33,7 +33,7 @@ from benchmarks.http_lane import served
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect, end_of, post
 from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds, servers
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from plugins.frontrow.core.history import percentile
 
 HOLDS = "/api/frontrow/holds"
@@ -83,7 +83,9 @@ class Answers:
 def hold_requests(event_id: int, seat: int, clients: int) -> list[bytes]:
     """One request a client, each a buyer of its own."""
     return [
-        post(HOLDS, json.dumps({"event_id": event_id, "seats": [seat], "buyer": f"b{number}"}).encode())
+        post(
+            HOLDS, json.dumps({"event_id": event_id, "seats": [seat], "buyer": f"b{number}"}).encode(), **ADMIN_HEADERS
+        )
         for number in range(clients)
     ]
 
@@ -92,7 +94,7 @@ def booking_requests(holds: Answers) -> list[bytes]:
     """What each client that was given a hold sends next."""
     tokens = [json.loads(body.partition(b"\r\n\r\n")[2])["token"] for body in holds.bodies]
     return [
-        post(BOOKINGS, json.dumps({"token": token, "buyer": f"b{number}"}).encode())
+        post(BOOKINGS, json.dumps({"token": token, "buyer": f"b{number}"}).encode(), **ADMIN_HEADERS)
         for number, token in enumerate(tokens)
     ]
 

@@ -35,6 +35,7 @@ import httpx
 
 from benchmarks import release
 from benchmarks.checkout import ASK_AGAIN_S, Buyer
+from benchmarks.frontrow_sale import put_on_sale
 from benchmarks.http_load import READ_BYTES, WAIT_S, connect
 from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds, servers
@@ -220,8 +221,7 @@ def port_of(host: Any) -> int:
 @contextmanager
 def sale(host: Any, at_once: int) -> Iterator[tuple[int, list[HoldTimes]]]:
     """A new arena, which a round cannot sell out, and who buys there."""
-    made = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Benchmark", "sample": "arena"}, timeout=60)
-    event_id = made.raise_for_status().json()["id"]
+    event_id = put_on_sale(host.url, "Benchmark", sample="arena")["id"]
     seats = httpx.get(f"{host.url}/api/frontrow/events/{event_id}/seats", timeout=60).json()["seats"]
     ids, position_of = iter([seat["id"] for seat in seats]), {seat["id"]: seat["position"] for seat in seats}
     buyers = [HoldTimes(connect(port_of(host)), event_id, ids, position_of) for _ in range(at_once)]

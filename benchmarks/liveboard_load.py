@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
+from host.testing import ADMIN_HEADERS
 from plugins.liveboard.core.digests import add_hash, digest_bytes, leaf_hash
 
 COMMITTED, SYNCED, MOVES = 130, 131, 135
@@ -38,6 +39,8 @@ def handshake(port: int, path: str) -> socket.socket:
     sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     sock.sendall(
         f"GET {path} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+        # All clients have one address, and only an administrator may open so many connections from it.
+        f"Authorization: {ADMIN_HEADERS['authorization']}\r\n"
         "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n".encode()
     )
     answer = b""

@@ -33,7 +33,7 @@ from benchmarks.checkout import ASK_AGAIN_S, SETTLE_S
 from benchmarks.gateway_rivals import RivalMissing
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers, tree_cpu_seconds
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from host.testing_servers import fresh_database
 from plugins.frontrow.office.plan_files import from_pretix
 
@@ -109,7 +109,7 @@ class FrontRow(Shop):
         plan = converted[0]
         plan["tiers"][0]["price"] = 3000
         venue = self.call("/api/frontrow/venues", plan)
-        self._event = self.call("/api/frontrow/events", {"name": "Gala", "venue_id": venue["id"]})
+        self._event = self.call("/api/frontrow/events", {"name": "Gala", "venue_id": venue["id"], "tax_rate": 0})
         self.seats = [seat["id"] for seat in self.call(f"{self._event['url']}/seats", method="GET")["seats"]]
 
     def hold(self, seat: Any) -> tuple[str, dict[str, Any]]:
@@ -241,7 +241,8 @@ def main() -> None:
         ours, theirs = (Path(stack.enter_context(tempfile.TemporaryDirectory())) for _ in range(2))
         shared, where = [urls["postgres_pid"], urls["redis_pid"]], {n: urls[n] for n in ("postgres_url", "redis_url")}
         host = stack.enter_context(host_process({"frontrow": {"demo": False}}, data_dir=ours, **where))
-        shops: list[Shop] = [FrontRow(int(host.url.rpartition(":")[2]), [host.pid, *shared], urls["postgres_url"], {})]
+        port = int(host.url.rpartition(":")[2])
+        shops: list[Shop] = [FrontRow(port, [host.pid, *shared], urls["postgres_url"], dict(ADMIN_HEADERS))]
         about: object = {"version": pretix_site.VERSION}
         database = stack.enter_context(fresh_database(urls["postgres_url"]))
         try:

@@ -26,9 +26,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-import httpx
-
 from benchmarks import release
+from benchmarks.frontrow_sale import put_on_sale
 from benchmarks.http_load import READ_BYTES, WAIT_S, LoadError, connect, end_of
 from benchmarks.rounds import ROUNDS_KEY, Rounds
 from benchmarks.servers import servers, tree_cpu_seconds
@@ -128,8 +127,8 @@ def _host(prefix: str, start: Any, urls: dict[str, Any], data_dir: Path) -> Iter
     data_dir.mkdir()
     where = {"postgres_url": urls["postgres_url"], "redis_url": urls["redis_url"], "data_dir": data_dir}
     with start({"frontrow": {"samples": False}}, **where) as host:
-        event = httpx.post(f"{host.url}/api/frontrow/events", json={"name": "Gala", "sample": "theatre"}, timeout=60)
-        event_id, port = event.raise_for_status().json()["id"], int(host.url.rpartition(":")[2])
+        event_id = put_on_sale(host.url, "Gala", sample="theatre")["id"]
+        port = int(host.url.rpartition(":")[2])
         yield _Contestant(prefix, port, event_id, (host.pid, urls["postgres_pid"], urls["redis_pid"]))
 
 
