@@ -242,6 +242,8 @@ def _usefulness(failure: Failure, *, is_first: bool) -> int:
         return 6
     if failure.verdict == "retry":
         return 5 if failure.cause == "rate_limit" or failure.error.retry_after_s else 3
+    if failure.error.code == "compacted_elsewhere":
+        return 0
     if failure.is_about_request:
         return 4 if is_first else 2
     return 0 if failure.cause == "auth" else 1

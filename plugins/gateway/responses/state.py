@@ -106,12 +106,16 @@ class ResponseState:
         items: list[dict[str, Any]] = []
         for response in self.earlier:
             given = from_json(response.input)
+            output = response.output()
             if has_trigger(given):
                 # Its output stands for everything before it.
                 items.clear()
             else:
                 items += repeated(given)
-            items += repeated(response.output(), is_for_maker=response.provider == provider)
+                if provider not in (None, response.provider):
+                    # Another account cannot read what was compacted along the way, and gets those turns themselves.
+                    output = [item for item in output if item.get("type") != "compaction"]
+            items += repeated(output, is_for_maker=response.provider == provider)
         return items
 
 

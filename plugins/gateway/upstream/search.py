@@ -172,6 +172,9 @@ class Search:
         call, now = self._call, now_ms()
         step = self._retries.give_up(now)
         failure = step.failure
+        if failure is not None and failure.error.code == "compacted_elsewhere" and self._retries.eligible:
+            # The account that can read the conversation is only paused, so the client should try again.
+            failure = None
         if lost := next((each.error for _, each in call.failures if each.error.param == "thread"), None):
             return lost
         found = (self._targets[index].shortest_rest(now, call.caller()) for index in self._retries.eligible)

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, without
+from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, unreadable_compaction, without
 
 _MARKS: Final = (b'"signature"', b'"encrypted_', b'"server_tool_use"', b'"redacted_thinking"', b'"container"')
 _TOOL_SEARCH: Final = "tool_search_"
@@ -41,7 +41,7 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
             if type(block) is not dict or block.get("type") == "tool_use":
                 continue
             if value := _value_of(block):
-                carried.values.append(value)
+                carried.add(value, is_vital=_is_sealed_compaction(block))
             if "thinking" in block:
                 carried.members.add("reasoning_content")
     if "container" in body or "thread" in body:
@@ -51,7 +51,7 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
 
 
 def remove(body: dict[str, Any], removal: Removal) -> dict[str, Any]:
-    """A copy of the request without the values. Raises `ApiError` 400 for a thread, which has no other form."""
+    """A copy of the request without the values. Raises `ApiError` 400 for those that have no other form."""
     if text_at(body.get("thread"), "previous_message_id") in removal.values:
         complaint = "Another account stores this thread. Send the whole conversation."
         raise ApiError(400, "unsupported_parameter", complaint, param="thread")
@@ -98,6 +98,11 @@ def _value_of(block: dict[str, Any]) -> str:
     return ""
 
 
+def _is_sealed_compaction(block: dict[str, Any]) -> bool:
+    """Whether a block holds a summary only in encrypted form."""
+    return block.get("type") == "compaction" and not block.get("content")
+
+
 def _first_index(citations: Any) -> str:
     indexes = (text_at(citation, "encrypted_index") for citation in objects_in(citations))
     return next(filter(None, indexes), "")
@@ -111,7 +116,9 @@ def _rest_of(block: dict[str, Any], removal: Removal) -> dict[str, Any] | None:
     if kind == "text":
         removal.left_out.append("messages.citations")
         return without(block, "citations")
+    if _is_sealed_compaction(block):
+        raise unreadable_compaction("messages")
     removal.left_out.append("messages.thinking" if kind == "redacted_thinking" else f"messages.{kind}")
-    if kind == "compaction" and block.get("content"):
+    if kind == "compaction":
         return without(block, "encrypted_content")
     return None

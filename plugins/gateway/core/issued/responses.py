@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.compaction import is_summary
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, without
+from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, unreadable_compaction, without
 from plugins.gateway.core.response_items import REFERENCE, repeated
 
 _OF_GATEWAY: Final = re.compile(r"[a-z]+_[0-9a-f]{24}_\d+")
@@ -16,10 +16,6 @@ _OF_CLIENT: Final = re.compile(r"[a-z]+_[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12
 _ENCRYPTED_ARGUMENT: Final = re.compile(r"gAAAA[\w=-]+")
 """A model's message to a subagent. It comes back as a part of an `agent_message`."""
 _ENDS: Final = (b"event: response.completed", b"event: response.incomplete")
-_LOST: Final = (
-    "An earlier part of this conversation was replaced by a summary that you cannot read. "
-    "Ask for anything that you need from it."
-)
 
 
 def may_issue(data: bytes, request: Mapping[str, Any]) -> bool:
@@ -62,7 +58,7 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
 
 
 def remove(body: dict[str, Any], removal: Removal) -> dict[str, Any]:
-    """A copy of the request without the values. Raises `ApiError` 400 for a subagent's task."""
+    """A copy of the request without the values. Raises `ApiError` 400 for a subagent's task or a compaction item."""
     made = dict(body)
     if isinstance(body.get("input"), list):
         made["input"] = [own for item in body["input"] for own in _rest_of(item, removal)]
@@ -93,6 +89,8 @@ def _rest_of(item: dict[str, Any], removal: Removal) -> list[dict[str, Any]]:
     if kind == "agent_message":
         complaint = "Only the account that encrypted a subagent's task can read it."
         raise ApiError(400, "unsupported_content", complaint, param="input")
+    if kind == "compaction":
+        raise unreadable_compaction("input")
     if kind == "message" or item.get("call_id"):
         if removal.is_translated:
             return [item]
@@ -102,8 +100,6 @@ def _rest_of(item: dict[str, Any], removal: Removal) -> list[dict[str, Any]]:
     if kind == "reasoning" and not item.get("encrypted_content") and (readable := repeated([item])):
         return readable
     removal.left_out.append(f"input.{kind}")
-    if kind == "compaction":
-        return [{"type": "message", "role": "user", "content": _LOST}]
     # An encrypted thought, or the record of a tool that the provider ran. Its findings are in the words that follow.
     return []
 

@@ -4,6 +4,8 @@ from collections.abc import Container
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from plugins.gateway.core.errors import ApiError
+
 
 @dataclass(slots=True)
 class Carried:
@@ -37,6 +39,15 @@ class Removal:
     values: Container[str]
     is_translated: bool
     left_out: list[str] = field(default_factory=list)
+
+
+def unreadable_compaction(member: str) -> ApiError:
+    """The refusal that skips a target which would lack the compacted part of a conversation."""
+    message = (
+        "Only the account that compacted this conversation can read its compacted part. "
+        "Ask that account's model, or send the whole conversation."
+    )
+    return ApiError(400, "compacted_elsewhere", message, param=member)
 
 
 def objects_in(value: Any) -> list[dict[str, Any]]:

@@ -41,23 +41,42 @@ def message(name, *blocks, **more):
     }
 
 
-async def test_a_standby_continues_without_a_compaction_item_and_hands_the_conversation_back(tmp_path):
+async def test_a_standby_that_cannot_read_a_compaction_item_is_skipped(tmp_path):
     compacted = {"type": "compaction", "id": "cmp_secret", "encrypted_content": "secret"}
-    thought = {"type": "reasoning", "id": "rs_b", "summary": [], "encrypted_content": "of b"}
-    async with open_scripted(tmp_path, STATEFUL, models={"ba": ["b/m", "a/m"]}) as (house, scripted):
-        scripted.scripts = {"a": answering(response("a", compacted)), "b": answering(response("b", thought))}
+    async with open_scripted(tmp_path, STATEFUL, models={"bca": ["b/m", "c/m", "a/m"]}) as (house, scripted):
+        scripted.scripts["a"] = answering(response("a", compacted))
         await house.http.post("/v1/responses/compact", json={"model": "a/m", "input": HELLO})
-        body = {"model": "ba", "input": [*HELLO, compacted, THANKS], "store": False}
-        working, scripted.scripts["a"] = scripted.scripts["a"], unavailable
-        reply = await house.http.post("/v1/responses", json=body)
-        scripted.scripts["a"] = working
-        await house.http.post("/v1/responses", json=body | {"input": [*body["input"], thought, THANKS]})
-    assert scripted.names == ["a", "a", "b", "a"]
-    assert reply.headers["x-quartet-left-out"] == "input.compaction"
-    _, at_standby, at_issuer = (asked.body["input"] for asked in scripted.asked[1:])
-    assert "secret" not in json.dumps(at_standby)
-    assert "summary that you cannot read" in at_standby[1]["content"]
-    assert at_issuer == [*body["input"], THANKS]
+        body = {"input": [*HELLO, compacted, THANKS], "store": False}
+        assert (await house.http.post("/v1/responses", json=body | {"model": "bca"})).status_code == 200
+        assert (await house.http.post("/v1/responses", json=body | {"model": "b/m"})).status_code == 400
+        scripted.scripts["a"] = unavailable
+        # The breaker opens meanwhile. A 400 would keep the client from trying again.
+        for model in ("abc", "bca") * 3:
+            assert (await house.http.post("/v1/responses", json=body | {"model": model})).status_code == 503
+    assert set(scripted.names) == {"a"}
+
+
+async def test_a_standby_gets_the_stored_turns_in_place_of_their_compaction(tmp_path):
+    compacted = {"type": "compaction", "id": "cmp_secret", "encrypted_content": "secret"}
+    async with open_scripted(tmp_path, STATEFUL) as (house, scripted):
+        scripted.scripts = {"a": answering(response("a", compacted)), "b": answering(response("b"))}
+        await house.http.post("/v1/responses", json={"model": "ab", "input": HELLO})
+        scripted.scripts["a"] = unavailable
+        body = {"model": "ab", "input": [THANKS], "previous_response_id": "resp_a"}
+        assert (await house.http.post("/v1/responses", json=body)).status_code == 200
+    assert scripted.asked[-1].body["input"] == [*HELLO, THANKS]
+
+
+async def test_a_second_claude_is_skipped_if_a_summary_is_only_encrypted(tmp_path):
+    compacted = {"type": "compaction", "content": None, "encrypted_content": "secret"}
+    async with open_scripted(tmp_path, CLAUDES) as (house, scripted):
+        scripted.scripts["a"] = answering(message("a", compacted))
+        body = {"model": "abc", "max_tokens": 9, "messages": HELLO}
+        await house.http.post("/v1/messages", json=body)
+        scripted.scripts["a"] = unavailable
+        body["messages"] = [*HELLO, {"role": "assistant", "content": [compacted]}, THANKS]
+        assert (await house.http.post("/v1/messages", json=body)).status_code == 503
+    assert set(scripted.names) == {"a"}
 
 
 async def test_a_second_account_gets_the_words_without_ids_searches_and_containers(tmp_path):
