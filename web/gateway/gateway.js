@@ -115,6 +115,7 @@ function showStatus(status) {
   const made = status.demos || source === "demo" ? " Providers and prices are simulated." : "";
   write(element("#figures-source", HTMLElement), `${whose}, since the start.${isRecent ? " Latencies are of the last minute." : ""}${made}`);
   for (const id of ["#in-flight", "#error-rate"]) element(id, HTMLElement).hidden = in_flight === null;
+  element("#money-saved", HTMLElement).hidden = saved_usd === null;
   const figures = /** @type {[string, number | string | null][]} */ ([
     ["hit-rate", hit_rate === null ? null : hit_rate * 100],
     ["requests-per-s", pace.perSecond(status.at, total)],

@@ -56,7 +56,7 @@ class Visit:
         self.api = sandbox.current.api
         self.breakable = {name: provider for name, provider in providers.items() if not name.startswith("proof")}
         stats = Stats(sandbox.shared.telemetry, sandbox.shared.store, providers, lambda: sandbox.current)
-        self.dashboard = Dashboard(stats, PublicView(providers), Workers())
+        self.dashboard = Dashboard(stats, PublicView(providers, is_demo=True), Workers())
         self.users = self.viewers = 0
         self.used_at = trio.current_time()
         self.ended = trio.Event()

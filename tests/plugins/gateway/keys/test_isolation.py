@@ -68,7 +68,8 @@ async def test_visitors_see_neither_the_model_nor_the_cost_of_a_request(tmp_path
         stats, page = [await house.http.get(path, headers=STRANGER) for path in ("/api/gateway/stats", "/gateway")]
         assert '"tried"' in heard
         assert "private" not in heard + stats.text + page.text
-        assert stats.json()["latest"][0]["cost_nano_usd"] == 0 < stats.json()["cost_usd"]
+        assert stats.json()["latest"][0]["cost_nano_usd"] == stats.json()["latest"][0]["output_tokens"] == 0
+        assert stats.json()["cost_usd"] is stats.json()["saved_usd"] is stats.json()["tokens"] is None
         assert (await house.http.get("/api/gateway/stats")).json()["latest"][0]["model"] == "mine/private"
 
 
