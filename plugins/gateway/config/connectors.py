@@ -1,7 +1,9 @@
 """Finds the connector of a kind of provider, and the providers that the environment configures."""
 
 from collections.abc import Mapping
+from fnmatch import fnmatchcase
 from typing import Final
+from urllib.parse import urlsplit
 
 from host.api import Secret
 from plugins.gateway.config.access import Connector
@@ -22,6 +24,27 @@ _PLAIN: Final = Connector()
 
 def connector_of(kind: str) -> Connector:
     return CLOUDS.get(kind, _PLAIN)
+
+
+def diverting_variable(name: str, environment: Mapping[str, str]) -> str:
+    """The variable that sends a known provider's SDKs to another server, or "".
+
+    The key beside such a variable is that server's, for example a key of this gateway. The provider must not get it.
+    """
+    known = KNOWN[name]
+    own_host = _host_of(known.base_url).replace("{region}", "*")
+    for variable in (f"{name.upper()}_BASE_URL", f"{name.upper()}_API_BASE", *known.address_variables):
+        address = environment.get(variable, "").strip()
+        if address and not fnmatchcase(_host_of(address), own_host):
+            return variable
+    return ""
+
+
+def _host_of(address: str) -> str:
+    try:
+        return urlsplit(address).hostname or ""
+    except ValueError:
+        return ""
 
 
 def known_environment(environment: Mapping[str, str]) -> Mapping[str, Secret | None]:

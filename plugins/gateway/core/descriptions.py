@@ -156,6 +156,8 @@ class Description:
     """Its place in lists, and among the providers whose `prefixes` match a name. Equal ones go by their names."""
 
     # How to reach it.
+    address_variables: tuple[str, ...] = ()
+    """The variables in which SDKs read its address, besides `NAME_BASE_URL` and `NAME_API_BASE`."""
     key_header: bytes = b""
     """Without one, it takes its key as a bearer token."""
     wire_format: str = ""

@@ -13,6 +13,8 @@ from typing import Any, Final, Literal
 
 from plugins.gateway.core.provider_errors import is_transient, lacks_capacity, meaning_of
 
+UPGRADE_STEPS: Final = "/-/manual/operating/upgrades#the-gateway"
+"""For the refusals of what the last release allowed."""
 _TYPES: Final[Mapping[int, str]] = {
     401: "authentication_error",
     403: "permission_error",

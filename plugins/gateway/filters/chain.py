@@ -122,10 +122,6 @@ class Filters:
 
     def warn_of_gaps(self, admission: Admission) -> None:
         """Log the settings under which a request could go unfiltered by mistake."""
-        for name in self.calls.extensions.names:
-            if name not in self.required and self.calls.declares(name, "guards"):
-                remedy = f"add [plugins.gateway.filters.{name}]"
-                log.warning("requests would go unfiltered if this filter failed to load", filter=name, remedy=remedy)
         for name, each in self.required.items():
             unknown = {*each.keys} - admission.by_name.keys() | {*each.teams} - admission.teams.keys()
             if unknown and not admission.awaits_stored_keys:

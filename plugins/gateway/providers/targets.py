@@ -19,6 +19,7 @@ from typing import Any, Final, NamedTuple
 import httpx
 
 from host.api import RequestTemplate
+from plugins.gateway.config.connectors import diverting_variable
 from plugins.gateway.config.providers import OverrideSettings
 from plugins.gateway.config.settings import GroupSettings, ProviderSettings, Settings, known_environment
 from plugins.gateway.core.accepted import BOTH, Accepted, Trait, accepted_by, is_claude, traits_of
@@ -305,7 +306,14 @@ class Targets:
         self._routes: dict[str, Route] = {}
         self._hidden: dict[str, GroupSettings] = {}
         environment = os.environ if settings.providers_from_environment else {}
-        found = known_environment(environment)
+        found = dict(known_environment(environment))
+        self.diverted: dict[str, str] = {}
+        """The providers whose keys in the environment are left alone, each with the variable that is the reason."""
+        for name in list(found):
+            given = settings.providers.get(name, ProviderSettings())
+            if not given.base_url and (variable := diverting_variable(name, environment)):
+                self.diverted[name] = variable
+                del found[name]
         for name in {**settings.providers, **found}:
             given = settings.providers.get(name, ProviderSettings())
             if given.enabled:
@@ -388,6 +396,8 @@ class Targets:
             return "" if model and not _NO_MODEL.search(model) else "the model's name is invalid"
         if provider in self._settings.providers:
             return f"{provider} {SWITCHED_OFF}"
+        if provider in self.diverted:
+            return f"{provider} is off, because {self.diverted[provider]} names another address"
         known = described(provider)
         if known.has_default_credentials:
             return f"{provider} needs a section among the providers, or {known.key_variable}"

@@ -7,6 +7,7 @@ from typing import Final
 from host.api import Remark, Surroundings
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.settings import KeySettings, Settings
+from plugins.gateway.core.errors import UPGRADE_STEPS
 from plugins.gateway.keys.admission import TEAM
 from plugins.gateway.review.known_models import KnownModels, suggestion
 from plugins.gateway.review.limits import review_limits, unknown_models, unknown_tools
@@ -42,12 +43,13 @@ def review_accounts(settings: Settings, models: KnownModels, stored: Summary) ->
 
 
 def review_bare_keys(settings: Settings, around: Surroundings) -> Iterator[Remark]:
-    """Name each key that is only a variable without limits. That is what remains when its table is deleted."""
+    """Refuse each key that is only a variable without limits. That is what remains when its table is deleted."""
     for name, key in settings.virtual_keys.items():
         below = ("virtual_keys", name)
         if key == KeySettings(key=key.key) and all(source.is_variable for source in around.sources_of(below)):
             text = "only a variable defines this key, and it has no limits — to revoke the key, unset the variable"
-            yield Remark(below, f"{text} and restart; to keep it, give it a table in the file")
+            remedy = f"to keep it, give it a table in the file ({UPGRADE_STEPS})"
+            yield Remark(below, f"{text} and restart; {remedy}", refuses=True)
 
 
 def _placed(remarks: Iterable[Remark], below: tuple[str, ...]) -> Iterator[Remark]:

@@ -8,6 +8,7 @@ from importlib.util import find_spec
 from host.api import Remark, Surroundings, without_effect
 from plugins.gateway.cache.semantic import ENTRY_POINTS
 from plugins.gateway.config.settings import CacheSettings, ClockSettings, Settings
+from plugins.gateway.core.errors import UPGRADE_STEPS
 from plugins.gateway.review.known_models import suggestion
 from plugins.gateway.review.routing import review_headers
 
@@ -119,6 +120,11 @@ def _other_plugins(settings: Settings, around: Surroundings) -> Iterator[Remark]
         if name not in filters:
             text = "no enabled plugin of this name has a filter, so the keys that it guards get 503"
             yield Remark(("filters", name), text + suggestion(name, filters))
+    for name in filters:
+        if name not in settings.filters:
+            text = f"requests would go unfiltered if the plugin {name} failed to load"
+            remedy = f"add the section [plugins.gateway.filters.{name}], which may be empty ({UPGRADE_STEPS})"
+            yield Remark(("filters",), f"{text} — {remedy}", refuses=True)
     if not around.knows_groups:
         reason = "without sign_in.issuer or sign_in.groups_header"
         for name, team in settings.teams.items():

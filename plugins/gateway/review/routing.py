@@ -10,6 +10,7 @@ from plugins.gateway.config.connectors import CLOUDS
 from plugins.gateway.config.providers import GroupSettings, OverrideSettings, ProviderSettings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
+from plugins.gateway.core.errors import UPGRADE_STEPS
 from plugins.gateway.core.usage import nested
 from plugins.gateway.review.known_models import KnownModels, suggestion
 
@@ -23,6 +24,9 @@ def review_routing(settings: Settings, models: KnownModels, around: Surroundings
     proxy = proxy_of(os.environ)
     if proxy is not None and proxy.fault:
         yield Remark((), proxy.fault)
+    for name, variable in models.targets.diverted.items():
+        if name not in settings.providers:
+            yield _on_diverted(name, variable)
     for name, provider in settings.providers.items():
         if provider.enabled:
             yield from _provider(name, provider, models, around)
@@ -49,6 +53,12 @@ def review_header_value(value: Secret | None, key: tuple[str, ...]) -> Iterator[
     """A remark if no header can carry the secret."""
     if value is not None and re.search(r"[\r\n\0]", value.reveal()):
         yield Remark(key, "no request can carry it — remove its line break")
+
+
+def _on_diverted(name: str, variable: str) -> Remark:
+    text = f"{name} is off, because {variable} names another address, and the key beside it may be that server's"
+    remedy = f"unset {variable}, or give the provider a section with its api_key ({UPGRADE_STEPS})"
+    return Remark(("providers",), f"{text} — {remedy}")
 
 
 def _provider(name: str, given: ProviderSettings, models: KnownModels, around: Surroundings) -> Iterator[Remark]:

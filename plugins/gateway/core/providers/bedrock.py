@@ -35,6 +35,7 @@ DESCRIPTION: Final = Description(
     dialect="bedrock",
     base_url="https://bedrock-runtime.{region}.amazonaws.com",
     key_variable="AWS_BEARER_TOKEN_BEDROCK",
+    address_variables=("AWS_BEDROCK_BASE_URL", "ANTHROPIC_BEDROCK_BASE_URL"),
     # Makers of models, then where profiles may send a request.
     prefixes=(
         *("anthropic.", "amazon.", "meta.", "cohere.", "mistral.", "deepseek.", "qwen.", "openai.", "ai21."),

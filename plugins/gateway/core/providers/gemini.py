@@ -12,6 +12,7 @@ DESCRIPTION: Final = Description(
     key_variable="GEMINI_API_KEY",
     prefixes=("gemini-", "gemma-"),
     other_variable="GOOGLE_API_KEY",
+    address_variables=("GOOGLE_GEMINI_BASE_URL",),
     position=30,
     source='The package google-genai, and Gemini, "batchEmbedContents"',
     key_header=b"x-goog-api-key",

@@ -10,6 +10,7 @@ DESCRIPTION: Final = Description(
     dialect="vertex",
     base_url="https://aiplatform.googleapis.com",
     key_variable="GOOGLE_VERTEX_API_KEY",
+    address_variables=("GOOGLE_VERTEX_BASE_URL",),
     position=50,
     source="The packages google-genai and anthropic",
     key_header=b"x-goog-api-key",

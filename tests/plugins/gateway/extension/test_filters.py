@@ -236,7 +236,8 @@ async def test_a_stream_flows_and_drops_what_it_holds_when_it_breaks(tmp_path: P
 
 
 async def test_turns_that_were_stored_before_the_filter_pass_it(tmp_path: Path) -> None:
-    async with open_extended(tmp_path, filters={"personal_data": {"keys": ["bob"]}}) as (house, scripted, _):
+    filters = {"personal_data": {"keys": ["bob"]}, "probe": {}}
+    async with open_extended(tmp_path, filters=filters) as (house, scripted, _):
 
         async def post(path: str = "", **body: Any) -> Any:
             return (

@@ -122,7 +122,13 @@ async def test_a_star_in_a_group_is_refused_over_http_and_in_a_model_it_is_not(c
         assert (await http.patch(f"{API}/teams/search", json={"member_groups": ["a*"]})).status_code == 422
 
 
-async def test_a_key_that_is_only_a_variable_is_named_and_keeps_working(configure, monkeypatch):
+async def test_a_filter_without_its_section_is_refused(tmp_path):
+    verdict = await check(write(tmp_path, site_with(tmp_path, gateway={}, personal_data=BESIDE["personal_data"])))
+    assert verdict.is_refused
+    assert "[plugins.gateway.filters.personal_data]" in verdict.text
+
+
+async def test_a_key_that_is_only_a_variable_is_refused(configure, monkeypatch):
     monkeypatch.setenv(VARIABLE, SECRET)
     assert (await check(configure(virtual_keys={"web-site": {}}))).lines == []
     async with serving(configure(virtual_keys={"web-site": {"budget_usd": 5}})) as (application, http):
@@ -131,8 +137,8 @@ async def test_a_key_that_is_only_a_variable_is_named_and_keeps_working(configur
         assert VARIABLE in refusal
         configure()
         assert "only a variable defines this key" in (await reload(application)).text
-        assert await ask(http) == 200
-        assert "config.toml" not in (await http.delete(f"{API}/keys/web_site")).text
+        assert [key["budget_usd"] for key in (await http.get(f"{API}/keys")).json()["keys"]] == [5]
+    assert (await check(configure())).is_refused
     monkeypatch.setenv(VARIABLE.removesuffix("KEY") + "BUDGET_USD", "5")
     assert (await check(configure())).lines == []
 
