@@ -118,7 +118,9 @@ class Gateway:
         self._open_book = self._book(postgres)
         stored_mark = ctx.shared_dir / KEYS_MARK
         self._summary = SummaryWriter(ctx, self.admission)
-        self.keys = KeyManager(self.admission, self.limits, postgres, workers, self._open_book, stored_mark)
+        self.keys = KeyManager(
+            self.admission, self.limits, postgres, workers, self._open_book, stored_mark, settings.tool_servers
+        )
         self.keys.on_change = self._summary.write_as_leader
         self.owned_keys = OwnedKeys(self.admission, self.keys)
         # Several workers set `use_postgres` too. A gateway that would refuse its stored keys must not look ready.

@@ -16,6 +16,7 @@ API: Final = "/api/gateway"
 _LIMITS: Final = (
     "models",
     "tools",
+    "provider_objects",
     "requests_per_minute",
     "tokens_per_minute",
     "parallel_requests_max",
@@ -54,7 +55,14 @@ def _limits(parser: ArgumentParser) -> None:
         dest="tools",
         action="append",
         metavar="NAME",
-        help="an allowed MCP tool, such as github_*; repeat for several",
+        help="grant an MCP tool, such as github_*; repeat for several",
+    )
+    parser.add_argument(
+        "--provider-object",
+        dest="provider_objects",
+        action="append",
+        metavar="ID",
+        help="grant one of your own objects at a provider, such as vs_abc123 or gs://bucket/*; repeat for several",
     )
     parser.add_argument("--requests-per-minute", type=int, metavar="N", help="the limit on requests per minute")
     parser.add_argument("--tokens-per-minute", type=int, metavar="N", help="the limit on tokens per minute")

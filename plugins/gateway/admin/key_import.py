@@ -225,7 +225,7 @@ class _Import:
         if isinstance(checked, NewKey) and not current:
             is_written = await insert_key(self._connection, checked, bytes.fromhex(account.source), _MAKER)
         else:
-            text, weekly_text = stored(checked)
+            text, weekly_text, _ = stored(checked)
             statement = kind.update if current else _INSERT_TEAM
             cursor = await self._connection.execute(statement, {**identity, "limits": text, "weekly": weekly_text})
             is_written = cursor.rowcount > 0

@@ -22,7 +22,7 @@ from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
-from plugins.gateway.config.settings import LimitedSettings, Settings, TeamSettings
+from plugins.gateway.config.settings import GRANTS, LimitedSettings, Settings, TeamSettings
 from plugins.gateway.keys.manager import KeyLimits, KeyManager, NewKey
 from plugins.gateway.keys.people import make_own_key, maker_of
 from plugins.gateway.keys.teams import NAME
@@ -211,6 +211,7 @@ class AdminRoutes:
                 raise HttpProblem(422, "name: the gateway makes the keys that begin with sign-in-. Choose another name")
             elif viewer.person is not None and wanted.team in viewer.own_teams:
                 name, text = await make_own_key(self._keys, viewer.person, wanted)
+                warnings += self._grant_warnings(wanted)
             else:
                 raise HttpProblem(403, f"team: name one of your teams ({', '.join(viewer.own_teams) or 'none'})")
         document = {"name": name, "key": text} | _warning(*warnings, *self._storage_warnings("key"))
@@ -240,7 +241,13 @@ class AdminRoutes:
             wanted = changed(before, change)
             if wanted.team != before.team and not viewer.is_admin:
                 raise refusal
+            is_personal = any(self._keys.owner_of(name))
+            is_granting = any(getattr(wanted, grant) != getattr(before, grant) for grant in GRANTS)
+            if is_granting and not is_personal and not viewer.is_admin:
+                raise HttpProblem(403, "only an administrator can change the tools and provider objects of this key")
             warnings[:] = sentences_of(self._review(wanted), change)
+            if is_personal:
+                warnings.extend(self._grant_warnings(wanted))
             warnings.extend(filter_warnings(self._ctx.config.filters, name, before.team, wanted.team))
             return wanted
 
@@ -280,6 +287,12 @@ class AdminRoutes:
         if viewer.is_admin and name in self._ctx.config.virtual_keys:
             return json_response(_warning(f"The stored key is revoked, but {self._where_configured(name)}."))
         return Response(204)
+
+    def _grant_warnings(self, personal: KeyLimits) -> list[str]:
+        """A person's key gets only what its team is granted."""
+        team = next((each for each in self._keys.teams.listed() if each["name"] == personal.team), {})
+        lacking = [grant for grant in GRANTS if getattr(personal, grant) and not team.get(grant)]
+        return [f"The key gets no {grant} until an administrator grants some to its team." for grant in lacking]
 
     def _where_configured(self, name: str) -> str:
         """Name every source of a configured key. A variable keeps the key alive when its table is deleted."""

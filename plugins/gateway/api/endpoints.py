@@ -47,8 +47,9 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.cache_key import digest_of_body, narrowed_key
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import advisors_in, estimate_prompt, media_parts
+from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, media_parts
 from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of
@@ -58,6 +59,7 @@ from plugins.gateway.request_log.entries import FailedAttempt
 from plugins.gateway.request_log.failures import failures_of
 from plugins.gateway.request_log.log import Capture
 from plugins.gateway.responses.copies import copy_for
+from plugins.gateway.responses.guard import require_grants
 from plugins.gateway.upstream.attempt import RELAYED
 from plugins.gateway.upstream.billing import patience_s
 from plugins.gateway.upstream.calls import Call
@@ -299,13 +301,17 @@ class Api:
         self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)
-        names_file = not exchange.is_form and may_name_file(raw)
+        names_file = "file_ids" in body if exchange.is_form else may_name_file(raw)
         if (
             names_file
             and not self._is_visitor(key, exchange)
             and await inline_files(body, key.tenant, self._read_file, self._settings.body_bytes_max)
         ):
             raw = normal_form(body)
+        media = media_parts(body)
+        objects = None if key.is_open or route.is_simulated else operators_objects_in(body, media)
+        if objects:
+            require_grants(objects, key.may_name)
         cache = None if controls.no_store else self._settings.cache
         is_canary = route.strategy == "canary"
         sticky = place_of_caller(exchange, body) if is_canary else 0.0
@@ -319,17 +325,19 @@ class Api:
             cache,
             wants_repeats=controls.wants_repeats,
             sticky=sticky,
+            media=media,
         )
         uses_state = names_file or touches_state(exchange.endpoint, body)
         # The meaning of these requests depends on more than their bytes and their key's rights.
-        if parsed.key is not None and not (uses_state or is_canary or route.is_of_client):
+        if parsed.key is not None and not (uses_state or objects or is_canary or route.is_of_client):
             self._remember(digest or _digest(exchange, controls), len(exchange.raw), _Remembered(parsed, rights))
         exchange.set_request(parsed)
-        call = self._call(exchange, key, body, raw, parsed)
+        call = self._call(exchange, key, body, raw, parsed, media)
         call.sticky = sticky
         if uses_state:
             self._check_storage(key, exchange, body)
-            await self._responses.prepare(call, is_visitor=self._is_visitor(key, exchange), names_file=names_file)
+            is_visitor = self._is_visitor(key, exchange)
+            await self._responses.prepare(call, is_granted=key.may_name, is_visitor=is_visitor, names_file=names_file)
         return call, parsed
 
     async def _deliver(
@@ -469,8 +477,10 @@ class Api:
             self._memo_sizes.clear()
         self._memo_sizes.add(size_bytes)
 
-    def _call(self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, parsed: ParsedRequest) -> Call:
-        headers, route, media = exchange.headers, parsed.route, media_parts(body)
+    def _call(
+        self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, parsed: ParsedRequest, media: Media
+    ) -> Call:
+        headers, route = exchange.headers, parsed.route
         call = Call(
             exchange.request_id,
             exchange.endpoint,

@@ -14,13 +14,14 @@ from plugins.gateway.core.dialects.relayed import CONTENT_TYPE, LEAD
 from plugins.gateway.core.errors import ApiError
 
 MODEL_LENGTH_MAX: Final = 256
+ID_LENGTH_MAX: Final = 1024
 PARTS_MAX: Final = 1000
 
 
 def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[str, Any], bytes]:
     """Split a form into the requested model and the other parts, encoded as the tail of a new form.
 
-    `model` is used if the form names none.
+    The ids that its fields name become `file_ids`. `model` is used if the form names none.
 
     Raises:
         ApiError: 400, it is no form, or it does not name one model.
@@ -28,10 +29,13 @@ def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[st
     fresh = secrets.token_hex(16).encode()
     models: list[str] = []
     others: list[bytes] = []
-    flags: dict[str, bool] = {}
+    flags: dict[str, Any] = {}
     for name, headers, value in parts_of(raw, content_type):
         if name == "stream":
             flags[name] = value.lower() in (b"true", b"1")
+        # These name something at the provider, whose owner the caller checks.
+        if name == "previous_request_id" or name.rstrip("]").endswith("file_id"):
+            flags.setdefault("file_ids", []).append(value[:ID_LENGTH_MAX].decode("utf-8", "replace"))
         if name == "model":
             models.append(value[: MODEL_LENGTH_MAX + 1].decode("utf-8", "replace"))
         else:

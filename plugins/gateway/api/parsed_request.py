@@ -13,9 +13,11 @@ from pydantic_core import from_json
 from plugins.gateway.api.http_input import items_of
 from plugins.gateway.config.settings import CacheSettings
 from plugins.gateway.core.cache_key import cache_key
+from plugins.gateway.core.cacheability import has_unseen_part
 from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.providers.targets import Route
 from plugins.gateway.upstream.attempt import RELAYED
@@ -193,15 +195,16 @@ def parse_request(
     *,
     wants_repeats: bool = False,
     sticky: float = 0.0,
+    media: Media = (),
 ) -> ParsedRequest:
     """Parse a request that can be served. If `cache` is None, it is neither looked up nor cached.
 
-    `sticky` is the caller's place, for the strategy `canary`.
+    `sticky` is the caller's place, for the strategy `canary`. `media` are the body's `media_parts`.
     """
     stream = body.get("stream") is True and endpoint in _STREAMED
     options = body.get("stream_options")
     include_usage = stream and isinstance(options, dict) and options.get("include_usage") is True
-    reason = "no-store" if cache is None else _bypass_reason(endpoint, route, body, cache, wants_repeats)
+    reason = "no-store" if cache is None else _bypass_reason(endpoint, route, body, media, cache, wants_repeats)
     if reason:
         return ParsedRequest(model, route, stream, include_usage, None, reason)
     meaning = route.meaning
@@ -230,7 +233,9 @@ def _parse_controls(value: bytes) -> Controls:
     return Controls(b"no-store" in words, b"no-cache" in words, b"only-if-cached" in words, age_ms_max)
 
 
-def _bypass_reason(endpoint: str, route: Route, body: dict[str, Any], cache: CacheSettings, wants_repeats: bool) -> str:
+def _bypass_reason(
+    endpoint: str, route: Route, body: dict[str, Any], media: Media, cache: CacheSettings, wants_repeats: bool
+) -> str:
     """Why the request bypasses the cache, or "" if its client expects an equal request to have the same answer."""
     if not cache.enabled:
         return "disabled"
@@ -240,15 +245,21 @@ def _bypass_reason(endpoint: str, route: Route, body: dict[str, Any], cache: Cac
         return "endpoint"
     if any(map(body.get, _WITH_STATE)):
         return "conversation"
+    if route.has_own_tools:
+        return "unseen"
     if not route.overrides:
-        return _sampling_reason(endpoint, body, cache, wants_repeats)
-    bodies = (route.overridden(member.target, endpoint, body) for member in route.members)
-    return max(_sampling_reason(endpoint, each, cache, wants_repeats) for each in bodies)
+        return _reason_in_body(endpoint, body, media, cache, wants_repeats)
+    bodies = (route.with_all_overrides(member.target, endpoint, body) for member in route.members)
+    return max(_reason_in_body(endpoint, each, media, cache, wants_repeats) for each in bodies)
 
 
-def _sampling_reason(endpoint: str, body: Mapping[str, Any], cache: CacheSettings, wants_repeats: bool) -> str:
+def _reason_in_body(
+    endpoint: str, body: Mapping[str, Any], media: Media, cache: CacheSettings, wants_repeats: bool
+) -> str:
     temperature = body.get("temperature")
     if isinstance(temperature, int | float) and temperature > cache.temperature_max:
         return "temperature"
     is_fixed = endpoint in _WITHOUT_SAMPLING or temperature == 0 or body.get("seed") is not None
-    return "" if is_fixed or wants_repeats or cache.sampled else "sampled"
+    if not (is_fixed or wants_repeats or cache.sampled):
+        return "sampled"
+    return "unseen" if has_unseen_part(endpoint, body, media) else ""

@@ -1,6 +1,7 @@
 """Stored responses: looks up those that a request continues, and serves `/v1/responses/{id}`."""
 
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 from urllib.parse import parse_qsl
@@ -11,8 +12,10 @@ from plugins.gateway.api.background_responses import UNDER_WAY, Background, fail
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.paging import page_of
 from plugins.gateway.api.sending import list_document, send_whole
+from plugins.gateway.core.dialects.relayed import CONTENT_TYPE
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import estimate_prompt, media_parts
+from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import MADE, api_of
 from plugins.gateway.responses.guard import admit
 from plugins.gateway.responses.state import recall
@@ -36,8 +39,12 @@ class Responses:
         self._workers = workers
         workers.register("stop_response", self.background.stop)
 
-    async def prepare(self, call: Call, *, is_visitor: bool = False, names_file: bool = True) -> None:
+    async def prepare(
+        self, call: Call, *, is_granted: Callable[[str], bool], is_visitor: bool = False, names_file: bool = True
+    ) -> None:
         """Give a call its history and its owner. `names_file` is false if it surely has no file id.
+
+        `is_granted` says whether the key may use an object of the operator.
 
         Raises:
             ApiError: 400, it names state that is not its key's; 503, the store is unavailable.
@@ -55,6 +62,9 @@ class Responses:
         if call.route.is_simulated:
             # The simulated providers store nothing.
             return
+        is_edit_in_json = call.endpoint == "images/edits" and CONTENT_TYPE not in call.body
+        if is_edit_in_json:
+            await self._name_edit_as_stored(call)
         owner, is_foreign = await admit(
             self.store.owners,
             tenant,
@@ -63,12 +73,24 @@ class Responses:
             stored=() if call.state is None else call.state.stored_ids,
             # The provider's account is the administrator's own.
             passes_unknown=not tenant or self.store.settings.unknown_ids == "pass",
+            is_granted=is_granted,
             names_file=names_file,
         )
         # The answers of other APIs create no state, and need not be JSON.
-        call.owner = owner if api_of(call.endpoint) in MADE else None
+        may_store_edit = is_edit_in_json and call.body.get("store") is not False
+        call.owner = owner if may_store_edit or api_of(call.endpoint) in MADE else None
         if call.state is not None:
             call.state = replace(call.state, is_foreign=is_foreign)
+
+    async def _name_edit_as_stored(self, call: Call) -> None:
+        """Replace the gateway's id in `previous_request_id` with the provider's."""
+        previous = call.body.get("previous_request_id")
+        if not isinstance(previous, str):
+            return
+        provider_id = await self.store.owners.provider_id_of_edit(call.tenant, previous)
+        if provider_id is not None:
+            call.body["previous_request_id"] = provider_id
+            call.raw = normal_form(call.body)
 
     async def serve(self, exchange: Exchange, tenant: str, *, is_visitor: bool = False) -> None:
         """Serve a request below `PATH`. Raises `ApiError`."""

@@ -27,6 +27,8 @@ RequireKeys = Literal["auto"] | bool
 LIMIT_MAX: Final = 10**18
 """The highest limit of a key or a team, in requests, tokens or US dollars. Sums with it fit into floats."""
 THINKING_S: Final = 300.0
+GRANTS: Final = ("tools", "provider_objects")
+"""The lists of a key or a team that allow nothing while they are empty."""
 NUMBER_LIMITS: Final = ("requests_per_minute", "tokens_per_minute", "parallel_requests_max", "budget_usd")
 
 
@@ -143,7 +145,14 @@ class LimitedSettings(Part):
         default=(), description="Allowed model names, with * as a wildcard. Empty allows all."
     )
     tools: tuple[str, ...] = Field(
-        default=(), description="Tools of `tool_servers` that it may call, such as github_*. Empty allows all."
+        default=(),
+        description="Tools of `tool_servers` that it may call, such as github_*. Empty grants none, but a key then has "
+        "its team's.",
+    )
+    provider_objects: tuple[str, ...] = Field(
+        default=(),
+        description="What it may use of your own objects at providers, such as vs_abc123 or gs://bucket/*. Empty "
+        "grants none, but a key then has its team's.",
     )
     requests_per_minute: int | None = Field(
         default=None, gt=0, le=LIMIT_MAX, description="The most requests per minute."

@@ -9,8 +9,8 @@ from plugins.gateway.core.prompt_blocks import Weight, cache_markers, encoded_to
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import estimate_tokens, nested
 
-NESTING_MAX: Final = 4
-"""Media stand in a message, or in a tool's result inside one, or in a document inside that."""
+NESTING_MAX: Final = 1024
+"""As deep as JSON is parsed. Media can stand in a tool's result, and in a document inside that or inside another."""
 FORM_HEAD_BYTES: Final = 4096
 NUMBER_MAX: Final = 10**9
 WEIGHED_BYTES_MAX: Final = 4 * 2**20
@@ -20,7 +20,7 @@ _LIMITS: Final = {"chat": ("max_tokens", "max_completion_tokens"), "responses": 
 _MEDIA: Final = {
     **dict.fromkeys(("image_url", "input_image", "image", "computer_screenshot"), "image"),
     **dict.fromkeys(("file", "input_file", "document", "document_url", "video_url"), "file"),
-    "input_audio": "audio",
+    **dict.fromkeys(("input_audio", "audio_url"), "audio"),
 }
 _COUNT_IN_FORM: Final = re.compile(rb'; name="?n"?\r\n(?:[^\r]{1,200}\r\n){0,4}\r\n(\d{1,9})')
 _STATE_AT_PROVIDER: Final = frozenset(
@@ -76,7 +76,12 @@ def has_unseen_input(body: Mapping[str, Any], media: Media | None = None) -> boo
         if not kind.startswith(_CLIENT_TOOLS) and (kind, tool.get("execution")) != ("tool_search", "client"):
             return True
     parts = media_parts(body) if media is None else media
-    return bool(parts) and any(_MEDIA[part["type"]] == "file" and _data_of(part) == "" for part in parts)
+    return bool(parts) and any(_MEDIA[part["type"]] == "file" and is_elsewhere(part) for part in parts)
+
+
+def is_elsewhere(part: Mapping[str, Any]) -> bool:
+    """Whether one of `media_parts` only names its content, by an address or an id."""
+    return _data_of(part) == ""
 
 
 def advisors_in(body: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -130,6 +135,8 @@ def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
                 continue
             if "type" in item and type(kind := item["type"]) is str and kind in _MEDIA:
                 found.append(item)
+                if kind == "document" and type(source := item.get("source")) is dict and "content" in source:
+                    below.append({"content": source["content"]})
             if "content" in item and type(inner := item["content"]) is not str:
                 below += inner if type(inner) is list else (inner,)
             if "output" in item and type(inner := item["output"]) is not str:

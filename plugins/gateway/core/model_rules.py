@@ -27,6 +27,8 @@ Trait = Literal[
     "hears_answers",
     # Its usage lacks the searches that it charges for.
     "uncounted_searches",
+    # It searches the web or runs tools, although the request names none.
+    "has_own_tools",
     # While it reasons, it takes tools only in Responses.
     "no_chat_tools",
     # It may ignore `stream`, and answer with JSON or text.

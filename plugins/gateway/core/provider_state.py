@@ -5,6 +5,7 @@ A place is a path of member names, in which `*` stands for every element of a li
 
 from collections.abc import Iterator, Mapping
 from functools import cache
+from itertools import filterfalse
 from typing import Any, Final
 
 Places = Mapping[str, tuple[str, ...]]
@@ -12,7 +13,12 @@ Places = Mapping[str, tuple[str, ...]]
 
 STATE_MEMBERS: Final = ("conversation", "thread", "container")
 """Members of a request that name state at a provider."""
-CONTINUED: Final[Places] = {"responses": ("previous_response_id",), "messages": ("thread.previous_message_id",)}
+CONTINUED: Final[Places] = {
+    "responses": ("previous_response_id",),
+    "messages": ("thread.previous_message_id", "resumption.token"),
+    "chat": ("messages.*.audio.id",),
+    "images": ("previous_request_id",),
+}
 """Earlier answers. A key must have received them."""
 CLAIMED: Final[Places] = {
     "responses": (
@@ -21,7 +27,8 @@ CLAIMED: Final[Places] = {
     ),
     "messages": ("container", "container.id"),
 }
-"""Things that may have been created at the provider directly. They belong to the first key that uses them."""
+"""Things that may have been created at the provider directly. They belong to the first key that uses them
+and was granted them."""
 MENTIONED: Final[Places] = {
     "responses": (
         *("input.*.container_id", "input.*.environment.container_id", "prompt_cache_options.comparison_response_id"),
@@ -35,20 +42,36 @@ MENTIONED: Final[Places] = {
     ),
     "chat": ("messages.*.audio.id", "messages.*.content.*.file.file_id"),
 }
-"""Things that all keys may use, such as the operator's files, unless an answer to one key created them.
-
-`files_in` finds files in all other places.
-"""
+"""Things that no other key may name if an answer to one key created them. `files_in` finds further files."""
+HINTS: Final[Places] = {
+    "messages": ("diagnostics.previous_message_id", "fallback_credit_token", "fallback_credit_token.token"),
+}
+"""Like `MENTIONED`, but any account can serve the request. They concern only the prompt cache."""
 CONVERSATIONS: Final[Places] = {"responses": ("conversation", "conversation.id")}
 MADE: Final[Places] = {
     "responses": ("id", "output.*.id", "output.*.container_id", "output.*.environment.container_id"),
     "messages": (
         *("id", "container.id", "content.*.content.content.*.file_id"),
         *("message.id", "message.container.id", "delta.container.id", "content_block.content.content.*.file_id"),
+        *("stop_details.resumption.token", "stop_details.fallback_credit_token"),
+        *("delta.stop_details.resumption.token", "delta.stop_details.fallback_credit_token"),
     ),
     "chat": ("choices.*.message.audio.id", "choices.*.delta.audio.id"),
 }
 """What an answer, or one event of it, has created."""
+_STATE_OF_MESSAGES: Final = frozenset({"thread", "container", "resumption", "diagnostics", "fallback_credit_token"})
+_TOOLS_WITH_CONTAINERS: Final = ("code_execution", "web_")
+"""The newer tools for the web filter their results in a container."""
+_NOT_READ: Final = frozenset(
+    {
+        # The client's own data.
+        *("metadata", "client_metadata", "parameters", "input_schema", "output_schema", "schema", "input_examples"),
+        *("arguments", "data"),
+        # The records of earlier answers.
+        *("annotations", "citations", "results"),
+    }
+)
+"""A `file_id` below these members makes no provider read a file."""
 
 
 def api_of(endpoint: str) -> str:
@@ -65,9 +88,11 @@ def touches_state(endpoint: str, body: Mapping[str, Any]) -> bool:
         return "audio" in body
     api = api_of(endpoint)
     if api != "messages":
-        return api == "responses"
-    runs_code = "tools" in body and any("code_execution" in kind for kind in _texts_at(body, ["tools", "*", "type"]))
-    return runs_code or "thread" in body or "container" in body
+        return api == "responses" or endpoint == "images/edits"
+    if not _STATE_OF_MESSAGES.isdisjoint(body):
+        return True
+    kinds = texts_at(body, "tools.*.type") if "tools" in body else ()
+    return any(kind.startswith(_TOOLS_WITH_CONTAINERS) for kind in kinds)
 
 
 def may_name_file(written: bytes) -> bool:
@@ -76,10 +101,11 @@ def may_name_file(written: bytes) -> bool:
     return written.rfind(b'"file_id') >= 0
 
 
-def files_in(body: Mapping[str, Any]) -> dict[str, str]:
+def files_in(body: Mapping[str, Any], *, only_read: bool = False) -> dict[str, str]:
     """Every file id in a request, each with the name of the top-level member that holds it.
 
     Providers add places for files, so the whole body is searched, except for the arguments of tool calls.
+    `only_read` leaves out the ids that are only cited, or are the client's own data.
     """
     found: dict[str, str] = {}
     for member, value in body.items():
@@ -87,14 +113,33 @@ def files_in(body: Mapping[str, Any]) -> dict[str, str]:
         while left:
             holder = left.pop()
             if type(holder) is list:
-                left += holder
+                left += filterfalse(_is_written_file, holder) if only_read and member == "messages" else holder
             elif type(holder) is dict:
-                is_call = holder.get("type") == "tool_use"
-                left += (holder | {"input": None} if is_call else holder).values()
+                is_call = holder.get("type") in ("tool_use", "server_tool_use", "mcp_tool_use")
+                inner = holder | {"input": None} if is_call else holder
+                left += _read_values(inner) if only_read else inner.values()
                 if "file_id" in holder or "file_ids" in holder:
                     ids = (*_texts_at(holder, ["file_id"]), *_texts_at(holder, ["file_ids", "*"]))
                     found |= dict.fromkeys(ids, member)
     return found
+
+
+def _is_written_file(block: Any) -> bool:
+    """Whether a block only reports a file that a tool of the provider has written."""
+    return type(block) is dict and block.get("type") in ("code_execution_output", "bash_code_execution_output")
+
+
+def _read_values(holder: dict[str, Any]) -> list[Any]:
+    values = [value for name, value in holder.items() if name not in _NOT_READ]
+    if isinstance(variables := holder.get("variables"), dict):
+        # A prompt's variables may have any name.
+        values += variables.values()
+    return values
+
+
+def texts_at(document: Any, place: str) -> Iterator[str]:
+    """The texts at one place."""
+    return _texts_at(document, place.split("."))
 
 
 def ids_at(places: Places, endpoint: str, document: Any) -> dict[str, str]:

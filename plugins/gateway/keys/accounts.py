@@ -179,4 +179,5 @@ class Accounts:
 
     def _check_owner(self, key: Key) -> None:
         person_id, _ = self.owner_of(key.tenant)
+        key.is_personal = bool(person_id)
         key.owner_has_left = self.has_left(person_id, key.team_name)

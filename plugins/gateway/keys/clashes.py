@@ -10,6 +10,7 @@ from datetime import date
 from typing import Final, NamedTuple, TypeVar
 
 from plugins.gateway.budgets.refusals import TEAM
+from plugins.gateway.config.settings import GRANTS
 from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.keys.key import Key
 
@@ -22,6 +23,7 @@ class Limits(NamedTuple):
 
     models: list[str]
     tools: list[str]
+    provider_objects: list[str]
     requests_per_minute: int | None
     tokens_per_minute: int | None
     parallel_requests_max: int | None
@@ -37,6 +39,7 @@ class Limits(NamedTuple):
         return cls(
             models=sorted(account.models),
             tools=sorted(account.tools),
+            provider_objects=sorted(account.provider_objects),
             requests_per_minute=_per_minute(account.requests),
             tokens_per_minute=_per_minute(account.tokens),
             parallel_requests_max=account.parallel_requests_max,
@@ -57,7 +60,6 @@ def with_twins(configured: Key, twins: Sequence[Key]) -> Key:
     for twin in twins:
         # Two lists of patterns cannot be joined, so `Key` asks its twins too.
         strictest.models = strictest.models or twin.models
-        strictest.tools = strictest.tools or twin.tools
         strictest.team_name = strictest.team_name or twin.team_name
     if requests_per_minute := _lowest(each.requests_per_minute for each in both):
         strictest.requests = Bucket(requests_per_minute)
@@ -77,7 +79,7 @@ def is_mere_copy(stored: Key, configured: Key) -> bool:
         return False
     if stored.team_name not in ("", configured.team_name):
         return False
-    if not _allows_all_of(stored.models, configured.models) or not _allows_all_of(stored.tools, configured.tools):
+    if not all(_allows_all_of(getattr(stored, name), getattr(configured, name)) for name in ("models", *GRANTS)):
         return False
     return Limits.of(with_twins(configured, [stored])) == Limits.of(configured)
 

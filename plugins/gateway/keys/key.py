@@ -37,6 +37,7 @@ class Key:
     digest: bytes = b""
     models: tuple[str, ...] = ()
     tools: tuple[str, ...] = ()
+    provider_objects: tuple[str, ...] = ()
     requests: Bucket | None = None
     tokens: Bucket | None = None
     spending: Spending = field(default_factory=lambda: Spending(None))
@@ -48,6 +49,8 @@ class Key:
     parallel_requests_max: int | None = None
     groups: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """Of a team: its settings of `GROUPS`."""
+    is_personal: bool = False
+    """Whether a signed-in person owns it. That person can write its lists, so they only narrow those of its team."""
     owner_has_left: bool = False
     """Whether its owner is known to be in none of its team's groups. `Accounts` keeps this current."""
     maker: Maker | None = None
@@ -113,9 +116,21 @@ class Key:
 
     def may_call(self, tool: str) -> bool:
         """Whether it may call this tool."""
-        if not all(_is_among(each.tools, tool) for each in (self, *self.twins)):
+        return self._is_granted("tools", tool)
+
+    def may_name(self, object_id: str) -> bool:
+        """Whether it may use this object of the operator at a provider."""
+        return self._is_granted("provider_objects", object_id)
+
+    def _is_granted(self, grant: str, name: str) -> bool:
+        """The key or its team must have a list, and the name must fit each list that they have."""
+        if self.is_open:
+            return True
+        granting = self.accounts[1:] if self.is_personal else self.accounts
+        if not any(getattr(account, grant) for account in granting):
             return False
-        return self.team is None or self.team.may_call(tool)
+        limiting = [each for account in self.accounts for each in (account, *account.twins)]
+        return all(_is_among(getattr(each, grant), name) for each in limiting)
 
 
 def key_of(name: str, settings: KeySettings, digest: bytes) -> Key:
@@ -134,6 +149,7 @@ def account_of(tenant: str, settings: LimitedSettings) -> Key:
         tenant,
         models=settings.models,
         tools=settings.tools,
+        provider_objects=settings.provider_objects,
         requests=Bucket(settings.requests_per_minute) if settings.requests_per_minute else None,
         tokens=Bucket(settings.tokens_per_minute) if settings.tokens_per_minute else None,
         spending=Spending(budget),

@@ -6,7 +6,7 @@ Keys are in memory and, with storage, in Postgres. A key has 256 random bits and
 import hashlib
 import secrets
 from collections import Counter, defaultdict
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from datetime import date
@@ -28,13 +28,14 @@ from plugins.gateway.config.settings import KeySettings, LimitedSettings
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
 from plugins.gateway.keys.clashes import is_mere_copy, sentence_about
+from plugins.gateway.keys.kept_tools import keep_tools
 from plugins.gateway.keys.key import ADMINISTRATOR, Maker, digest_of
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.memberships import Memberships
 from plugins.gateway.keys.stored_keys import RECORD_THAT_KEYS_EXISTED, insert_key
 from plugins.gateway.keys.stored_keys import KeyLimits as KeyLimits
 from plugins.gateway.keys.stored_keys import NewKey as NewKey
-from plugins.gateway.keys.teams import LIMITS_SQL, NAME, TeamManager, check_storable, limits_of, stored
+from plugins.gateway.keys.teams import LIMITS_SQL, NAME, SET_LIMITS_SQL, TeamManager, check_storable, limits_of, stored
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
@@ -70,6 +71,7 @@ class KeyManager:
         workers: Workers,
         book: Book | None = None,
         stored_mark: Path | None = None,
+        tool_servers: Collection[str] = (),
     ) -> None:
         self.teams = TeamManager(admission, postgres, self._flush)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
@@ -81,6 +83,7 @@ class KeyManager:
         self._postgres = postgres
         self._workers = workers
         self._stored_mark = stored_mark
+        self._tool_servers = tool_servers
         workers.register("reload_keys", self._reload)
         workers.register("flush_spend", self._flush)
         self._loading = trio.Lock()
@@ -241,7 +244,7 @@ class KeyManager:
                 key = self._checked(wanted, digest, known.maker)
                 if wanted.team != before.team:
                     await self._lock_team(connection, wanted.team)
-                query = "UPDATE gateway.keys SET limits = %s, weekly_limits = %s WHERE digest = %s"
+                query = f"UPDATE gateway.keys SET {SET_LIMITS_SQL} WHERE digest = %s"
                 await connection.execute(query, (*stored(wanted), digest))
         self._admission.add(key)
         # Another host may restore the loaded text, and the next load must not skip it.
@@ -452,6 +455,7 @@ class KeyManager:
         assert self._postgres is not None
         if self._admission.awaits_stored_keys and isinstance(self._book, PostgresBook):
             await self._book.open()
+            await keep_tools(self._postgres, self._tool_servers, self._admission)
         await self.teams.load()
         rows = await self._postgres.fetch_all(_LOAD)
         people = await self._postgres.fetch_all("SELECT tag, id, name FROM gateway.people")

@@ -9,8 +9,9 @@ from plugins.gateway.keys.key import Maker
 from plugins.gateway.keys.teams import stored
 
 RECORD_THAT_KEYS_EXISTED: Final = "INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING"
-_INSERT: Final = """INSERT INTO gateway.keys (name, digest, limits, weekly_limits, maker_id, maker_name)
-VALUES (%s, %s, %s, %s, %s, %s) ON CONFLICT DO NOTHING"""
+_INSERT: Final = """
+INSERT INTO gateway.keys (name, digest, limits, weekly_limits, provider_objects, maker_id, maker_name)
+VALUES (%s, %s, %s, %s, %s, %s, %s) ON CONFLICT DO NOTHING"""
 
 
 class KeyLimits(LimitedSettings):

@@ -3,6 +3,7 @@
 In Postgres, where the gateway may use it, so that all of its hosts have the same ones within seconds.
 """
 
+import json
 import re
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final
@@ -18,13 +19,15 @@ if TYPE_CHECKING:
 
 TEAMS_MAX: Final = 1000
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-LIMITS_SQL: Final = """CASE limits WHEN weekly_limits THEN limits || '{"budget_period": "week"}' ELSE limits END"""
+LIMITS_SQL: Final = """(CASE limits WHEN weekly_limits THEN limits || '{"budget_period": "week"}' ELSE limits END
+|| jsonb_build_object('provider_objects', provider_objects))"""
 """Reads what `stored` wrote."""
+SET_LIMITS_SQL: Final = "limits = %s, weekly_limits = %s, provider_objects = %s"
 _SETTINGS_SQL: Final = f"({LIMITS_SQL} || groups)::text"
 _LOCK: Final = f"SELECT {_SETTINGS_SQL} FROM gateway.teams WHERE name = %s FOR UPDATE"
-_INSERT: Final = """INSERT INTO gateway.teams (limits, weekly_limits, groups, name) VALUES (%s, %s, %s, %s)
-ON CONFLICT DO NOTHING"""
-_UPDATE: Final = "UPDATE gateway.teams SET limits = %s, weekly_limits = %s, groups = %s WHERE name = %s"
+_INSERT: Final = """INSERT INTO gateway.teams (limits, weekly_limits, provider_objects, groups, name)
+VALUES (%s, %s, %s, %s, %s) ON CONFLICT DO NOTHING"""
+_UPDATE: Final = f"UPDATE gateway.teams SET {SET_LIMITS_SQL}, groups = %s WHERE name = %s"
 _KEYS_NAMED_MAX: Final = 10
 
 _Revise = Callable[[TeamSettings | None], TeamSettings]
@@ -217,16 +220,16 @@ def names_a_limit(given: LimitedSettings) -> bool:
 
 def check_storable(limits: LimitedSettings) -> None:
     """Raise `HttpProblem` 422 for a name that Postgres cannot keep."""
-    if any("\0" in name for name in (*limits.models, *limits.tools)):
-        raise HttpProblem(422, "the name of a model or a tool has the character NUL: remove it")
+    if any("\0" in name for name in (*limits.models, *limits.tools, *limits.provider_objects)):
+        raise HttpProblem(422, "the name of a model, a tool or an object has the character NUL: remove it")
 
 
-def stored(limits: LimitedSettings) -> tuple[str, str | None]:
-    """The columns `limits` and `weekly_limits`. Hosts of earlier releases refuse limits that they do not know."""
+def stored(limits: LimitedSettings) -> tuple[str, str | None, str]:
+    """The columns of `SET_LIMITS_SQL`. Hosts of earlier releases refuse `limits` that they do not know."""
     is_weekly = limits.budget_period == "week"
     known = limits.model_copy(update={"budget_period": "month"} if is_weekly else {})
-    text = known.model_dump_json(exclude_none=True, exclude={*GROUPS})
-    return text, text if is_weekly else None
+    text = known.model_dump_json(exclude_none=True, exclude={*GROUPS, "provider_objects"})
+    return text, text if is_weekly else None, json.dumps(limits.provider_objects)
 
 
 def limits_of(account: Key) -> dict[str, Any]:
@@ -235,6 +238,7 @@ def limits_of(account: Key) -> dict[str, Any]:
     return {
         "models": list(account.models),
         "tools": list(account.tools),
+        "provider_objects": list(account.provider_objects),
         "requests_per_minute": account.requests.per_minute if account.requests else None,
         "tokens_per_minute": account.tokens.per_minute if account.tokens else None,
         "parallel_requests_max": account.parallel_requests_max,

@@ -31,7 +31,7 @@ from pydantic_core import ValidationError, to_json
 
 from host.api import Request
 from plugins.gateway.config.settings import ToolServerSettings
-from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.errors import UPGRADE_STEPS, ApiError
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.mcp.call_log import LoggedCall
 from plugins.gateway.mcp.cancellation import Cancellable
@@ -158,7 +158,8 @@ class McpEndpoint:
         name, _, tool = params.name.partition("_")
         server = self._servers.get(name)
         if server is None or not server.offers(tool) or not _key_of(context).may_call(params.name):
-            raise MCPError(INVALID_PARAMS, f"Unknown tool: {params.name[:200]}")
+            advice = f"A key has only the tools that were granted to it: {UPGRADE_STEPS}"
+            raise MCPError(INVALID_PARAMS, f"Unknown tool: {params.name[:200]}. {advice}")
         logged.server = name
         try:
             result = await server.call(tool, params.arguments, context.session.report_progress)

@@ -212,6 +212,11 @@ class Route:
         overrides = self.overrides.get(target.name) if self.overrides else None
         return body if overrides is None else overrides.of_client(endpoint, body)
 
+    def with_all_overrides(self, target: Target, endpoint: str, body: dict[str, Any]) -> dict[str, Any]:
+        """Like `overridden`, and with the parameters that only the provider knows."""
+        overrides = self.overrides.get(target.name)
+        return body if overrides is None else overrides.with_own(overrides.of_client(endpoint, body))
+
     @cached_property
     def meaning(self) -> str:
         """The route's identity in cache keys: all that decides which target answers, and what it is asked.
@@ -246,6 +251,11 @@ class Route:
     def has_restricted_members(self) -> bool:
         """Whether some keys may have to skip a member."""
         return any(member.allowed_as for member in self.members)
+
+    @cached_property
+    def has_own_tools(self) -> bool:
+        """Whether a member searches or runs tools without being asked to."""
+        return any("has_own_tools" in member.target.traits for member in self.members)
 
     @cached_property
     def is_simulated(self) -> bool:

@@ -14,6 +14,8 @@ from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.budgets.refusals import refusal
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.operators_objects import operators_objects_in
+from plugins.gateway.core.provider_state import files_in
 from plugins.gateway.core.usage import MILLISECONDS, Usage, nested
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.keys.limits import LocalLimits
@@ -21,6 +23,7 @@ from plugins.gateway.providers.targets import Member, Route, Target, Targets
 from plugins.gateway.realtime.opener import CLOSE_S
 from plugins.gateway.realtime.reservations import SessionReservations
 from plugins.gateway.realtime.usage import TIME_STEP_S, billed, time_billed, transcript_billed
+from plugins.gateway.responses.guard import require_grants
 from plugins.gateway.telemetry.counters import Telemetry
 
 POLICY_VIOLATION: Final = 1008
@@ -115,8 +118,12 @@ class Session:
         session.cancel("the client has left")
 
     async def _checked(self, message: str | bytes, key: Key) -> str | bytes:
-        """The event as the provider gets it, once what it can cost is reserved. Raises `ApiError` at a limit."""
+        """The event as the provider gets it, once what it can cost is reserved. Raises `ApiError` if it is refused."""
         event = _event_in(message)
+        for member in ("session", "response"):
+            if isinstance(asked := event.get(member), dict):
+                files = files_in(asked, only_read=True)
+                require_grants(operators_objects_in(asked) | files, key.may_name)
         if event.get("type") == "response.create":
             if key.has_limits:
                 await self._limits.charge(key, now_ms())

@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime
 from pydantic import BaseModel
 
 from host.api import Remark
-from plugins.gateway.config.settings import LimitedSettings, Settings
+from plugins.gateway.config.settings import GRANTS, LimitedSettings, Settings
 from plugins.gateway.keys.key import GROUPS
 from plugins.gateway.review.known_models import KnownModels, has_wildcard
 from plugins.gateway.review.wildcards import refuse_wildcards
@@ -26,7 +26,7 @@ def review_limits(account: LimitedSettings, settings: Settings, models: KnownMod
 
 def review_values(given: BaseModel) -> Iterator[Remark]:
     """The remarks that need nothing but the values themselves."""
-    for field, names in given.model_dump(include={"models", "tools", *GROUPS}, exclude_none=True).items():
+    for field, names in given.model_dump(include={"models", *GRANTS, *GROUPS}, exclude_none=True).items():
         for name in names:
             if slip := _slip_in(name):
                 yield Remark((field,), slip)
@@ -52,7 +52,7 @@ def _is_plain(name: str) -> bool:
 
 def _slip_in(name: str) -> str:
     if not name:
-        return "the empty name matches nothing — to allow all, leave the list out"
+        return "the empty name matches nothing — remove it"
     # The commas of an LDAP name, such as cn=staff,dc=example, are no mistake.
     if "," in name and "=" not in name:
         return f'"{name}" counts as one name — if you meant several, list each alone'

@@ -161,6 +161,8 @@ def _needs_first_account(call: Call) -> bool:
     body = call.body
     if any(map(body.get, STATE_MEMBERS)) or (call.state is not None and (call.state.is_partial or body.get("prompt"))):
         return True
+    if call.endpoint == "images/edits" and (call.owner is not None or body.get("previous_request_id")):
+        return True
     kinds = (str(tool.get("type")) for tool in all_tools(body))
     has_files = b'"file_id"' in call.raw or bool(ids_at(MENTIONED, call.endpoint, body))
     return has_files or any(kind.startswith(_STATE_TOOLS) for kind in kinds)

@@ -148,6 +148,8 @@ class Meta:
     content_type: bytes = b"text/event-stream"
     cost_nano_usd: int | None = None
     """The cost of all attempts, if it is known before the answer is passed on."""
+    provider_request_id: str = ""
+    """The provider's `x-request-id`. It is read only for a call that has an `owner`."""
 
 
 @dataclass(slots=True)

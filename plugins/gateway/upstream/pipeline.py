@@ -119,6 +119,8 @@ class Pipeline:
     async def _hand_on(self, opened: UpstreamResponse, call: Call, sink: Sink) -> Outcome:
         target = opened.target
         meta = Meta(target, call.attempts, opened.passed_on(), opened.first_token_us, opened.content_type)
+        if call.owner is not None:
+            meta.provider_request_id = (opened.reply.header(b"x-request-id") or b"").decode("latin-1")
         note_answer(call, opened)
         target.in_flight += 1
         is_billed = False

@@ -19,7 +19,7 @@ from plugins.gateway.upstream.calls import Call, FramesNow, Meta, Outcome, Sink
 _BEGIN: Final = b"event: response.created"
 _ENDS: Final = (b"event: response.completed", b"event: response.incomplete", b"event: response.failed")
 _WITH_RESPONSE: Final = (_BEGIN, b"event: response.in_progress", *_ENDS)
-_WITH_IDS: Final = (b'"id"', b'"file_id"')
+_WITH_IDS: Final = (b'"id"', b'"file_id"', b'token"')
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
@@ -28,7 +28,11 @@ def storing(call: Call, sink: Sink) -> Sink:
     """Wrap a call's sink to store the response before delivery, so the client can continue from it at once."""
     if call.state is not None:
         return _StoringSink(call, call.state, sink) if call.endpoint == "responses" else sink
-    return sink if call.owner is None else _RecordingSink(call.endpoint, call.owner, sink)
+    if call.owner is None:
+        return sink
+    if call.endpoint == "images/edits":
+        return _EditSink(call.request_id, call.owner, sink)
+    return _RecordingSink(call.endpoint, call.owner, sink)
 
 
 class _PassingSink:
@@ -42,8 +46,28 @@ class _PassingSink:
         await self._sink.end(reader, outcome)
 
 
+class _EditSink(_PassingSink):
+    """Records the id under which the provider may store the edit of a picture."""
+
+    def __init__(self, request_id: str, owner: Owner, sink: Sink) -> None:
+        super().__init__(sink)
+        self._request_id = request_id
+        self._owner = owner
+
+    async def begin(self, meta: Meta) -> None:
+        if is_id(meta.provider_request_id):
+            await self._owner.receives_edit(self._request_id, meta.provider_request_id)
+        await self._sink.begin(meta)
+
+    async def whole(self, whole: Whole) -> None:
+        await self._sink.whole(whole)
+
+    async def frames(self, frames: list[bytes]) -> None:
+        await self._sink.frames(frames)
+
+
 class _RecordingSink(_PassingSink):
-    """Records the owner of the containers, threads, files and audio that Messages and Chat Completions create."""
+    """Records the owner of the containers, threads, tokens, files and audio of Messages and Chat Completions."""
 
     def __init__(self, endpoint: str, owner: Owner, sink: Sink) -> None:
         super().__init__(sink)
@@ -62,7 +86,7 @@ class _RecordingSink(_PassingSink):
         await self._sink.frames(frames)
 
     async def _record(self, document: Any) -> None:
-        new = set(filter(is_id, made_in(self._endpoint, document))) - self._seen
+        new = set(made_in(self._endpoint, document)) - self._seen
         self._seen |= new
         await self._owner.receives(new)
 

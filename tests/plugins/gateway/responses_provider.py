@@ -90,9 +90,9 @@ class Caller:
     key: str = ""
 
     @classmethod
-    async def named(cls, house: House, name: str) -> "Caller":
+    async def named(cls, house: House, name: str, **limits: Any) -> "Caller":
         """A caller with a new key."""
-        return cls(house, await make(house, name))
+        return cls(house, await make(house, name, **limits))
 
     async def send(self, method: str, path: str, body: Any = None) -> httpx.Response:
         return await self.house.http.request(method, path, json=body, headers={"x-api-key": self.key})

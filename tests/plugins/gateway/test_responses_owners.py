@@ -12,6 +12,7 @@ from plugins.gateway.responses.store import StoredResponse
 from tests.plugins.gateway.keys.kit import STRANGER
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.responses_provider import USAGE, Caller, Provider, open_provider
+from tests.plugins.gateway.scripted import HELLO, Asked, open_scripted
 
 PATHS = ("/v1/responses", "/v1/responses/input_tokens", "/v1/responses/compact")
 KEYS = {"alice": "alice-" + "a" * 20, "bob": "bob-" + "b" * 20}
@@ -60,7 +61,7 @@ async def test_a_response_stays_closed_to_other_keys(tmp_path: Path, postgres_ur
 async def test_owners_survive_a_restart(tmp_path: Path, postgres_url: str, use_postgres: bool) -> None:
     for name, key in KEYS.items():
         (tmp_path / name).write_text(key)
-    keys = {name: {"key": {"file": str(tmp_path / name)}} for name in KEYS}
+    keys = {name: {"key": {"file": str(tmp_path / name)}, "provider_objects": ["conv_*"]} for name in KEYS}
     config: dict[str, Any] = {"postgres_url": postgres_url, "use_postgres": use_postgres, "virtual_keys": keys}
     ways: list[dict[str, Any]] = [{"conversation": "conv_1"}, {"conversation": {"id": "conv_1"}}]
     async with open_provider() as provider:
@@ -135,7 +136,7 @@ async def test_a_deletion_does_not_stop_another_keys_response_with_the_same_id(t
 
 async def test_a_conversation_has_its_owner_before_the_first_answer(tmp_path: Path) -> None:
     async with open_provider() as provider, open_house(tmp_path, **provider.section()) as house:
-        alice, bob = await Caller.named(house, "alice"), await Caller.named(house, "bob")
+        alice, bob = [await Caller.named(house, name, provider_objects=["conv_*"]) for name in KEYS]
         provider.refusals["/responses"] = 400, {"error": {"message": "Invalid input."}}
         await alice.ask(conversation="conv_1")
         await assert_refused(bob, provider, [{"conversation": "conv_1"}])
@@ -178,7 +179,7 @@ async def test_containers_and_their_files_belong_to_one_key(tmp_path: Path) -> N
         await assert_refused(bob, provider, ways)
         for way in ways:
             await alice.respond(**way)
-        await bob.respond(**file("file-all"))
+        await (await Caller.named(house, "carol", provider_objects=["file-all"])).respond(**file("file-all"))
         messages = [{"role": "user", "content": [{"type": "file", "file": {"file_id": "cfile_1"}}]}]
         assert (await bob.send("POST", "/v1/chat/completions", {"model": "m", "messages": messages})).status_code == 400
 
@@ -201,6 +202,47 @@ async def test_threads_and_containers_of_messages_belong_to_one_key(tmp_path: Pa
         for way in ({"thread": thread}, {"container": "container_1"}, {"container": {"id": "container_1"}}):
             statuses = [(await who.send("POST", "/v1/messages", asked | way)).status_code for who in (bob, alice)]
             assert statuses == [400, 200]
+
+
+@pytest.mark.parametrize("stream", [False, True])
+async def test_a_resumption_token_belongs_to_one_key(tmp_path: Path, stream: bool) -> None:
+    token = "a+/=" * 10_000
+    message = {"id": "msg_1", "type": "message", "role": "assistant", "content": [], "usage": USAGE}
+    ending = {"stop_reason": "max_tokens", "stop_details": {"resumption": {"type": "available", "token": token}}}
+    events = [
+        {"type": "message_start", "message": message},
+        {"type": "message_delta", "delta": ending, "usage": USAGE},
+        {"type": "message_stop"},
+    ]
+    asked = {"model": "m", "max_tokens": 9, "messages": HELLO, "stream": stream, "resumption": {"type": "enabled"}}
+    async with open_provider() as provider, open_house(tmp_path, **provider.section("anthropic")) as house:
+        provider.documents["/messages"] = events if stream else message | ending
+        alice, bob = await Caller.named(house, "alice"), await Caller.named(house, "bob", provider_objects=["*"])
+        (await alice.send("POST", "/v1/messages", asked)).raise_for_status()
+        resumed = {"resumption": {"type": "enabled", "token": token}}
+        for way in (resumed, {"diagnostics": {"previous_message_id": "msg_1"}}):
+            statuses = [(await who.send("POST", "/v1/messages", asked | way)).status_code for who in (bob, alice)]
+            assert statuses == [400, 200]
+        assert (await bob.send("POST", "/v1/messages/count_tokens", asked | resumed)).status_code == 400
+
+
+@either_storage
+async def test_only_its_maker_continues_a_stored_edit(tmp_path: Path, postgres_url: str, use_postgres: bool) -> None:
+    async def store(asked: Asked) -> None:
+        await asked.whole(200, {"created": 1, "data": [{"b64_json": "AAAA"}]}, x_request_id="req_stored")
+
+    async with open_scripted(tmp_path, postgres_url=postgres_url, use_postgres=use_postgres) as (house, scripted):
+        scripted.scripts["a"] = store
+        alice, bob = await Caller.named(house, "alice"), await Caller.named(house, "bob", provider_objects=["req_*"])
+        edit = {"model": "a/m", "prompt": "Brighter"}
+        own_id = (await alice.send("POST", "/v1/images/edits", edit)).headers["x-request-id"]
+        for previous in (own_id, "req_stored"):
+            body = edit | {"previous_request_id": previous}
+            assert (await bob.send("POST", "/v1/images/edits", body)).status_code == 400
+            form: Any = {"data": body, "files": {"image": b"?"}, "headers": {"x-api-key": bob.key}}
+            assert (await house.http.post("/v1/images/edits", **form)).status_code == 400
+        (await alice.send("POST", "/v1/images/edits", edit | {"previous_request_id": own_id})).raise_for_status()
+    assert [asked.body.get("previous_request_id") for asked in scripted.asked] == [None, "req_stored"]
 
 
 async def test_the_audio_of_an_answer_belongs_to_one_key(tmp_path: Path) -> None:

@@ -9,7 +9,14 @@ import { listOf } from "./admin.js";
 /** @typedef {{field: string, mine: unknown, stored: unknown}} Conflict */
 
 /** @type {Record<string, string>} */
-const WHEN_EMPTY = { models: "all", tools: "all", team: "none", member_groups: "none", lead_groups: "none" };
+const WHEN_EMPTY = {
+  models: "all",
+  tools: "none",
+  provider_objects: "none",
+  team: "none",
+  member_groups: "none",
+  lead_groups: "none",
+};
 
 // A restored entry replaces the value that its user saw, which may be older than the rendered one.
 document.addEventListener("overtaken", (event) => {

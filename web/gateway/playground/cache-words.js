@@ -7,6 +7,7 @@ const REASONS = new Map([
   ["model", "this model group has cache = false. Remove that setting in plugins.gateway.models."],
   ["endpoint", "the gateway never caches the answers of this endpoint."],
   ["conversation", "the request continues a conversation or runs in the background. Send the whole history instead."],
+  ["unseen", "the provider runs a tool for it, or fetches a part of its input."],
   ["temperature", "its temperature is above plugins.gateway.cache.temperature_max. Lower it, or raise that limit."],
   [
     "sampled",

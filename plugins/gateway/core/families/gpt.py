@@ -49,6 +49,7 @@ FAMILY: Final = Family(
         TraitRule(
             models="audio", trait="hears_answers", source="openai.types.chat.ChatCompletionAssistantMessageParam"
         ),
+        TraitRule(models="-search-", trait="has_own_tools", source="openai.types.ChatModel"),
         TraitRule(models="-search-", trait="uncounted_searches", source="openai.types.CompletionUsage"),
         TraitRule(
             models="whisper|dall-e",

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.issued.values import Carried, Removal, objects_in, text_at, unreadable_compaction, without
+from plugins.gateway.core.usage import nested
 
 _MARKS: Final = (b'"signature"', b'"encrypted_', b'"server_tool_use"', b'"redacted_thinking"', b'"container"')
 _TOOL_SEARCH: Final = "tool_search_"
@@ -13,6 +14,8 @@ _TOOL_SEARCH: Final = "tool_search_"
 
 def may_issue(data: bytes, request: Mapping[str, Any]) -> bool:
     """Whether an answer or an event is worth parsing."""
+    if "resumption" in request and b'"resumption"' in data:
+        return True
     return any(map(data.__contains__, _MARKS)) or ("thread" in request and b'"id"' in data)
 
 
@@ -21,6 +24,7 @@ def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[
     for message in objects_in([document.get("message", document)]):
         yield from map(_value_of, objects_in(message.get("content")))
         yield text_at(message.get("container"), "id")
+        yield text_at(nested(message, "stop_details", "resumption"), "token")
         if "thread" in request:
             yield text_at(message, "id")
     yield from map(_value_of, objects_in([document.get("content_block")]))
@@ -28,6 +32,7 @@ def issued_in(document: dict[str, Any], request: Mapping[str, Any]) -> Iterator[
         yield text_at(delta, "signature") or text_at(delta, "encrypted_content")
         yield text_at(delta.get("citation"), "encrypted_index")
         yield text_at(delta.get("container"), "id")
+        yield text_at(nested(delta, "stop_details", "resumption"), "token")
 
 
 def carried_by(body: Mapping[str, Any]) -> Carried:
@@ -47,6 +52,8 @@ def carried_by(body: Mapping[str, Any]) -> Carried:
     if "container" in body or "thread" in body:
         carried.add(_container_of(body), is_vital=True)
         carried.add(text_at(body.get("thread"), "previous_message_id"), is_vital=True)
+    if "resumption" in body:
+        carried.add(text_at(body["resumption"], "token"), is_vital=True)
     return carried
 
 
@@ -55,6 +62,9 @@ def remove(body: dict[str, Any], removal: Removal) -> dict[str, Any]:
     if text_at(body.get("thread"), "previous_message_id") in removal.values:
         complaint = "Another account stores this thread. Send the whole conversation."
         raise ApiError(400, "unsupported_parameter", complaint, param="thread")
+    if text_at(body.get("resumption"), "token") in removal.values:
+        complaint = "Only the account that issued this token can resume the turn. Send the request without the token."
+        raise ApiError(400, "unsupported_parameter", complaint, param="resumption")
     messages = []
     for message in body["messages"]:
         blocks = message.get("content")

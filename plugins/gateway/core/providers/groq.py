@@ -3,7 +3,7 @@
 from typing import Any, Final
 
 from plugins.gateway.core.chat_fitting import functions_in, lacking, refuse_parts
-from plugins.gateway.core.descriptions import ChatVariant, Description, Rule, UsageForm, Wording
+from plugins.gateway.core.descriptions import ChatVariant, Description, Rule, TraitRule, UsageForm, Wording
 from plugins.gateway.core.model_rules import NEWER_FEATURES, NEWER_HINTS, OF_ANSWERS, REASONING, THREE_EFFORTS, Accepted
 from plugins.gateway.core.needs import Need
 
@@ -111,6 +111,7 @@ DESCRIPTION: Final = Description(
     ),
     rules=_RULES,
     has_own_engine=True,
+    traits=(TraitRule(models="compound", trait="has_own_tools", source=f"`compound_custom` in {_CHAT_TYPE}"),),
     chat_variant=ChatVariant(fit=_fit_chat, source=f'Groq, "OpenAI Compatibility", and {_CHAT_TYPE}'),
     further_members=(),
     wordings=(

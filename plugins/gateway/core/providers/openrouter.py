@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from plugins.gateway.core.descriptions import Description, ModelChoices, UsageForm, Wording
+from plugins.gateway.core.descriptions import Description, ModelChoices, TraitRule, UsageForm, Wording
 from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCodec
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.usage import NANO, is_amount, nested
@@ -32,6 +32,13 @@ DESCRIPTION: Final = Description(
     key_check_path="/key",
     namespaced_models=("openrouter/auto",),
     accepted=Accepted(thinks=True),
+    traits=(
+        TraitRule(
+            models=":online|@preset/",
+            trait="has_own_tools",
+            source="The variant adds its web search, and a preset may add tools",
+        ),
+    ),
     messages_codec=ForwardedMessagesCodec(),
     model_choices=ModelChoices(
         tools=tuple(f"{_TOOL_PREFIX}{name}" for name in ("advisor", "subagent", "fusion", "image_generation")),

@@ -147,7 +147,10 @@ async def test_a_repeated_request_gets_no_answer_about_a_deleted_file(tmp_path: 
         messages = [{"role": "user", "content": [{"type": "file", "file": {"file_id": file_id}}]}]
         assert [await source(house, key, messages=messages) for _ in range(2)] == [("a", "miss"), ("a", "hit")]
         await house.http.delete(f"/v1/files/{file_id}", headers=headers)
-        assert await source(house, key, messages=messages) == ("a", "miss")
+        answer = await house.http.post(
+            "/v1/chat/completions", json={"model": "a/m", "messages": messages}, headers=headers
+        )
+        assert answer.json()["error"]["code"] == "not_found"
 
 
 async def test_a_free_fallbacks_answer_ends_when_the_key_has_money_again(tmp_path: Path) -> None:
