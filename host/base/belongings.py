@@ -34,7 +34,8 @@ class Belongings:
 
         It has 20 seconds, and must be safe to repeat. Keep the person among your `holders` until it has finished. The
         host first calls the plugins that implement `quartet_person`, then closes the person's WebSockets, and then
-        calls the other plugins.
+        calls the other plugins. If your plugin is disabled then, the host calls this at its next start, after its tasks
+        have started and before it serves a request.
 
         Returns:
             Sentences for the administrator, which say what was done or is left to do.

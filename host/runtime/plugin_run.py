@@ -31,6 +31,7 @@ from host.base.ticks import next_tick
 from host.context import Lent, PluginContext
 from host.descriptors import Card, HealthCheck, Mount, Page, Scope, Service, Task
 from host.loader.discovery import LoadedPlugin
+from host.runtime.removals import Removals
 from host.runtime.service_checks import trouble_of, with_services
 from host.runtime.shared_service import SharedService
 from host.services.metrics import MetricsPage, plugin_metrics
@@ -297,6 +298,8 @@ class PluginRun:
                     await self._migrate_now_or_later(nursery, self.plugin.info.migrations, state)
                 for task in tasks:
                     await self._start(nursery, task)
+                if (belongings := self.shared.offers.get("quartet_belongings")) is not None:
+                    await Removals(self._services.data_dir).catch_up(name, belongings)
                 for check in with_services(checks, self.lent, needs_postgres="postgres" in self.plugin.info.services):
                     self.checks[check.name] = CheckResult(check.required)
                     if check.required:

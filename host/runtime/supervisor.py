@@ -28,6 +28,7 @@ from host.context import Lent
 from host.descriptors import Card, Mount, Page
 from host.loader.discovery import LoadedPlugin
 from host.runtime.plugin_run import HostServices, PluginRun, RunSettings
+from host.runtime.removals import Removals
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.supervisor")
 
@@ -124,6 +125,7 @@ class Supervisor:
         self.fatal: str = ""
         self.have_settled: set[str] = set()
         """The plugins that have been up, backing off, given up or stopped at least once."""
+        self.removals = Removals(services.data_dir)
         self._names_by_hook: dict[str, tuple[str, ...]] = {}
         self._expected: dict[str, LoadedPlugin] = {}
         self._services = services

@@ -9,8 +9,9 @@ import trio
 
 from host.base.belongings import Belongings, Holder
 from host.base.crashes import crash_in, first_line
-from host.base.errors import HttpProblem, ServiceError, ServiceUnavailable
+from host.base.errors import HostError, HttpProblem, ServiceError, ServiceUnavailable
 from host.base.person import SIGN_IN_PLUGIN, Person
+from host.runtime.removals import REMOVAL_S
 from host.sign_in.issuer_record import KnownPeople
 from host.workers.whole_host import WholeHost
 
@@ -19,7 +20,6 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.people")
 T = TypeVar("T")
 _HOOK: Final = "quartet_belongings"
 _LISTING_S: Final = 10.0
-_REMOVAL_S: Final = 20.0
 _SOCKETS_CLOSED: Final = (
     "Closed the person's WebSockets on this host. Other hosts close theirs within sign_in.websocket_max_age."
 )
@@ -114,7 +114,8 @@ class People:
         signing_in = [plugin for plugin in self._plugins() if self._signs_in(plugin)]
         others = [plugin for plugin in self._plugins() if plugin not in signing_in]
         # The administrator's connection may break, and a removal that has begun must reach the log.
-        with trio.CancelScope(shield=True, relative_deadline=3 * _REMOVAL_S):
+        with trio.CancelScope(shield=True, relative_deadline=3 * REMOVAL_S):
+            await self._record(removal, successor)
             await self._remove_from(signing_in, removal, successor)
             await self._whole.close_sockets(person.id)
             removal.notes.append(Note("host", _SOCKETS_CLOSED))
@@ -131,11 +132,18 @@ class People:
             return removal
         raise HttpProblem(503, "the removal took too long, and is not complete. Repeat it")
 
+    async def _record(self, removal: Removal, successor: Person | None) -> None:
+        """Disabled plugins do their parts from this record."""
+        try:
+            await self._whole.site.supervisor.removals.record(removal.person.id, successor, self._plugins())
+        except HostError as error:
+            removal.failures.append(Failure("host", f"Disabled plugins will not do their parts, because {error}."))
+
     async def _remove_from(self, plugins: Sequence[str], removal: Removal, successor: Person | None) -> None:
         async def remove(belongings: Belongings) -> list[str]:
             return _checked(await belongings.remove(removal.person.id, successor), str)
 
-        answers = await self._ask_all(plugins, remove, _REMOVAL_S)
+        answers = await self._ask_all(plugins, remove, REMOVAL_S)
         for plugin, answer in answers.items():
             if isinstance(answer, Failure):
                 removal.failures.append(answer)
@@ -150,7 +158,7 @@ class People:
             if people.record is not None:
                 await people.record.release(removal.person.id)
 
-        failure = await self._ask(SIGN_IN_PLUGIN, release, _REMOVAL_S)
+        failure = await self._ask(SIGN_IN_PLUGIN, release, REMOVAL_S)
         if failure is not None:
             removal.failures.append(failure)
 

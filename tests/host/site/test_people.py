@@ -53,6 +53,23 @@ async def remove(host, person_id, who=ROOT, **more):
     return await host.http.post("/-/people/remove", json={"id": person_id, **more}, headers=who)
 
 
+async def test_a_disabled_plugin_does_its_part_once_when_it_is_enabled(tmp_path):
+    async with site(tmp_path, two=plugin_file(tmp_path, "two", KEEPER)["two"] | {"enabled": False}) as host:
+        (await remove(host, "ada")).raise_for_status()
+    for calls in (["root"], []):
+        async with site(tmp_path) as host:
+            assert (things_of(host, "one").calls, things_of(host, "two").calls) == ([], calls)
+
+
+async def test_a_plugin_that_cannot_do_a_missed_removal_serves_nobody(tmp_path):
+    async with site(tmp_path) as host:
+        (await remove(host, "ada")).raise_for_status()
+    failing = plugin_file(tmp_path, "three", KEEPER.replace("self.trouble = None", "self.trouble = OSError('away')"))
+    with pytest.raises(Exception, match="away"):
+        async with site(tmp_path, **failing):
+            pass
+
+
 async def test_a_removal_reaches_every_plugin_and_closes_the_persons_sockets(tmp_path):
     async with site(tmp_path, **plugin_file(tmp_path)) as host:
         listed = (await host.http.get("/-/people.json", headers=TOKEN)).json()["people"]
