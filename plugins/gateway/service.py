@@ -299,14 +299,16 @@ class Gateway:
     async def page(self, request: Request) -> Mapping[str, Any]:
         """The data of `/gateway`, with what this caller can do at `/v1`."""
         is_admin, targets = self.ctx.is_admin(request.scope), self.current.targets
-        # A copied example does not carry the admin token.
-        may_spend = is_admin and "authorization" not in request.headers
-        models = [each.name for each in targets.offers(self.current.api.found_models) if may_spend or each.is_simulated]
+        # A copied example has neither the admin token nor the browser's session.
+        needs_key = self.admission.needs_keys or not targets.offers_simulated
+        offers = targets.offers(self.current.api.found_models)
+        models = [each.name for each in offers if each.is_simulated or (is_admin and needs_key)]
         return {
             **await self.admin.page(request.params, is_admin=is_admin),
             "is_admin": is_admin,
             "is_member": bool(request.person and self.keys.teams.of(request.person)),
-            "needs_key": self.admission.needs_keys or not (may_spend or models),
+            "needs_key": needs_key,
+            "form_needs_key": self.admission.needs_keys or (needs_key and not is_admin),
             "example_model": models[0] if models else None,
             "has_cache": self.settings.cache.enabled,
         }

@@ -12,6 +12,7 @@ from playwright.sync_api import expect
 
 from host.testing import host_process
 from tests.browser.conftest import Visit
+from tests.plugins.gateway.kit import AS_ADMIN
 
 pytestmark = pytest.mark.browser
 
@@ -53,7 +54,10 @@ def test_a_key_is_made_shown_once_and_revoked(open_page: Open, host_url: str) ->
     body = {"model": "demo", "messages": [{"role": "user", "content": "from the page"}]}
     try:
         answer = httpx.post(
-            f"{host_url}/v1/chat/completions", json=body, headers={"authorization": f"Bearer {key}"}, timeout=30
+            f"{host_url}/v1/chat/completions",
+            json=body,
+            headers=AS_ADMIN | {"authorization": f"Bearer {key}"},
+            timeout=30,
         )
         assert answer.status_code == 200
         page.get_by_role("link", name="page-key").click()
@@ -69,7 +73,7 @@ def test_a_key_is_made_shown_once_and_revoked(open_page: Open, host_url: str) ->
 
 def test_requests_are_searched_and_one_is_looked_at(open_page: Open, host_url: str) -> None:
     body = {"model": "demo", "messages": [{"role": "user", "content": "for the log"}]}
-    answer = httpx.post(f"{host_url}/v1/chat/completions", json=body, timeout=30)
+    answer = httpx.post(f"{host_url}/v1/chat/completions", json=body, timeout=30, headers=AS_ADMIN)
     request_id = answer.headers["x-request-id"]
     page = open_page("/gateway/requests").page
     page.get_by_label("Text in the id").fill(request_id)
@@ -83,12 +87,12 @@ def test_requests_are_searched_and_one_is_looked_at(open_page: Open, host_url: s
 
 def test_an_edit_changes_only_the_fields_that_were_touched(open_page: Open, host_url: str) -> None:
     keys = f"{host_url}/api/gateway/keys"
-    httpx.post(keys, json={"name": "edited", "budget_usd": 5, "requests_per_minute": 60}, timeout=30)
+    httpx.post(keys, json={"name": "edited", "budget_usd": 5, "requests_per_minute": 60}, timeout=30, headers=AS_ADMIN)
     page = open_page("/gateway/keys", allowed=("status of 422",)).page
     page.get_by_role("button", name="Edit edited").click()
     form = page.get_by_role("region", name="Edit the key edited")
     expect(form.get_by_label("Team")).to_be_focused()
-    httpx.patch(f"{keys}/edited", json={"tokens_per_minute": 700}, timeout=30)
+    httpx.patch(f"{keys}/edited", json={"tokens_per_minute": 700}, timeout=30, headers=AS_ADMIN)
     form.get_by_label("Budget in USD").fill("9" * 19)
     form.get_by_role("button", name="Save changes").click()
     expect(form.get_by_role("alert")).to_contain_text("budget_usd")
@@ -105,7 +109,7 @@ def test_an_edit_changes_only_the_fields_that_were_touched(open_page: Open, host
 
 def test_a_team_keeps_its_other_limits(open_page: Open, host_url: str) -> None:
     limits = {"tokens_per_minute": 700, "tools": ["peer_*"], "budget_usd": 0}
-    httpx.put(f"{host_url}/api/gateway/teams/kept", json=limits, timeout=30)
+    httpx.put(f"{host_url}/api/gateway/teams/kept", json=limits, timeout=30, headers=AS_ADMIN)
     page = open_page("/gateway/keys", allowed=("status of 412",)).page
     page.get_by_text("Create a team").click()
     page.locator("form[data-save=new-team]").get_by_label("Name").fill("kept")
@@ -115,14 +119,16 @@ def test_a_team_keeps_its_other_limits(open_page: Open, host_url: str) -> None:
     page.get_by_role("region", name="Edit the team kept").get_by_label("Parallel requests").fill("9")
     page.keyboard.press("Enter")
     expect(page.get_by_role("row", name="kept")).to_contain_text("9 in parallel")
-    teams = httpx.get(f"{host_url}/api/gateway/teams", timeout=30).json()["teams"]
+    teams = httpx.get(f"{host_url}/api/gateway/teams", timeout=30, headers=AS_ADMIN).json()["teams"]
     assert next(team for team in teams if team["name"] == "kept").items() >= limits.items()
 
 
 @pytest.mark.parametrize("has_token", [False, True])
 def test_spend_is_narrowed_to_a_model_and_exported(open_page: Open, host_url: str, has_token: bool) -> None:
     for model in ("simulated/spent", "simulated-b/echo"):
-        httpx.post(f"{host_url}/v1/chat/completions", json={"model": model, "messages": HELLO}, timeout=30)
+        httpx.post(
+            f"{host_url}/v1/chat/completions", json={"model": model, "messages": HELLO}, timeout=30, headers=AS_ADMIN
+        )
     visit = open_page("/gateway/spend")
     page = visit.page
     if has_token:
@@ -150,14 +156,19 @@ def test_a_provider_is_tested_and_says_why_it_fails(open_page: Open, host_url: s
     form = open_page("/gateway/providers").page.get_by_role("form", name="Test simulated-b")
     form.get_by_role("button").click()
     expect(form.get_by_role("status")).to_contain_text("The provider lists 1 model.")
-    httpx.post(f"{host_url}/api/gateway/simulated/simulated-b/fault", json={"kind": "unauthorized"}, timeout=30)
+    httpx.post(
+        f"{host_url}/api/gateway/simulated/simulated-b/fault",
+        json={"kind": "unauthorized"},
+        timeout=30,
+        headers=AS_ADMIN,
+    )
     try:
         form.get_by_label("Model").fill("echo")
         form.get_by_role("button").click()
         expect(form.get_by_role("status")).to_contain_text("The provider refused the key.")
         expect(form.locator("verdict-mark")).to_have_text("Failed")
     finally:
-        httpx.post(f"{host_url}/api/gateway/heal", json={}, timeout=30)
+        httpx.post(f"{host_url}/api/gateway/heal", json={}, timeout=30, headers=AS_ADMIN)
 
 
 def test_the_lines_that_add_a_provider_follow_the_form(open_page: Open) -> None:
@@ -180,7 +191,7 @@ def test_a_call_of_a_tool_is_shown_without_tokens(open_page: Open, host_url: str
     params = {"name": "peer_variable", "arguments": {"name": "NOTHING"}}
     call = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
     headers = {"accept": "application/json, text/event-stream"}
-    httpx.post(f"{host_url}/mcp", json=call, headers=headers, timeout=120).raise_for_status()
+    httpx.post(f"{host_url}/mcp", json=call, headers=AS_ADMIN | headers, timeout=120).raise_for_status()
     page = open_page("/gateway/requests?model=peer_").page
     row = page.get_by_role("row", name="MCP peer_variable")
     row.get_by_role("link").click()

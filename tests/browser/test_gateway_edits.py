@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from host.testing import host_process
+from tests.plugins.gateway.kit import AS_ADMIN
 
 pytestmark = pytest.mark.browser
 
@@ -23,7 +24,7 @@ def host_url(tmp_path_factory):
 
 @pytest.fixture
 def api(host_url):
-    with httpx.Client(base_url=f"{host_url}/api/gateway", timeout=60) as client:
+    with httpx.Client(base_url=f"{host_url}/api/gateway", timeout=60, headers=AS_ADMIN) as client:
         yield client
 
 

@@ -10,6 +10,7 @@ from playwright.sync_api import expect
 
 from host.testing import host_process
 from tests.browser.conftest import Visit
+from tests.plugins.gateway.kit import AS_ADMIN
 
 pytestmark = pytest.mark.browser
 
@@ -28,8 +29,8 @@ def host_url(tmp_path: Path, postgres_url: str) -> Iterator[str]:
 
 def test_a_key_and_a_team_are_settled(open_page: Callable[..., Visit], host_url: str, postgres_url: str) -> None:
     budget = {"budget_usd": 5, "budget_period": "total"}
-    httpx.put(f"{host_url}/api/gateway/teams/all", json=budget, timeout=60)
-    httpx.post(f"{host_url}/api/gateway/keys", json={"name": "ann", **budget}, timeout=60)
+    httpx.put(f"{host_url}/api/gateway/teams/all", json=budget, timeout=60, headers=AS_ADMIN)
+    httpx.post(f"{host_url}/api/gateway/keys", json={"name": "ann", **budget}, timeout=60, headers=AS_ADMIN)
     with psycopg.connect(postgres_url) as connection:
         connection.execute(KILLED)
     page = open_page("/gateway/keys").page

@@ -38,7 +38,7 @@ def _host(parser: ArgumentParser, *, is_repeated: bool = False) -> None:
     parser.add_argument(
         "--token",
         default=SUPPRESS if is_repeated else os.environ.get("QUARTET_ADMIN_TOKEN", ""),
-        help="admin token; by default QUARTET_ADMIN_TOKEN, or without --url that of the configuration",
+        help="admin token; by default QUARTET_ADMIN_TOKEN, or without --url the site's own",
     )
 
 

@@ -11,7 +11,7 @@ _Model = TypeVar("_Model", bound=BaseModel)
 OF_A_TEAM: Final = ("name", "configured", "clash", "keys", "spent_usd", "unsettled_usd")
 OF_A_KEY: Final = (
     *("name", "configured", "clash", "spent_usd", "unsettled_usd"),
-    *("person", "person_name", "owner_has_left", "made_by"),
+    *("person", "person_name", "owner_has_left", "owner_is_absent", "made_by"),
 )
 
 

@@ -23,6 +23,7 @@ from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import GRANTS, LimitedSettings, Settings, TeamSettings
+from plugins.gateway.keys.key import SIGN_IN_PREFIX
 from plugins.gateway.keys.manager import KeyLimits, KeyManager, NewKey
 from plugins.gateway.keys.people import make_own_key, maker_of
 from plugins.gateway.keys.teams import NAME
@@ -207,7 +208,7 @@ class AdminRoutes:
             if viewer.is_admin:
                 name = wanted.name
                 text = await self._keys.make(wanted, maker_of(viewer.person))
-            elif wanted.name.startswith("sign-in-"):
+            elif wanted.name.startswith(SIGN_IN_PREFIX):
                 raise HttpProblem(422, "name: the gateway makes the keys that begin with sign-in-. Choose another name")
             elif viewer.person is not None and wanted.team in viewer.own_teams:
                 name, text = await make_own_key(self._keys, viewer.person, wanted)

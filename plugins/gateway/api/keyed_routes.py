@@ -6,7 +6,7 @@ from host.api import Receive, Request, Response, Router, Scope, Send, problem_fr
 from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.keys.admission import FIRST_KEY, Admission, Key
 from plugins.gateway.keys.limits import LocalLimits
 
 Handler = Callable[[Request, Key], Awaitable[Response | None]]
@@ -60,7 +60,7 @@ class KeyedRoutes:
         headers = dict(request.scope["headers"])
         key = self._admission.identify(headers, scope=request.scope)
         if key.is_open and not self._admission.may_spend(request.scope, headers):
-            raise ApiError(401, "key_required", "This needs a key of the gateway, or its administrator")
+            raise ApiError(401, "key_required", f"This needs a key of this gateway. {FIRST_KEY}")
         if key.has_limits:
             await self._limits.charge(key, now_ms())
         return key

@@ -10,7 +10,7 @@ from pathlib import Path
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
 from plugins.gateway.keys.clashes import with_twins
-from plugins.gateway.keys.key import GROUPS, Key, digest_of, key_of, team_of
+from plugins.gateway.keys.key import GROUPS, SIGN_IN_PREFIX, Key, digest_of, key_of, team_of
 
 
 class Accounts:
@@ -34,6 +34,8 @@ class Accounts:
         self.owners: dict[str, tuple[str, str]] = {}
         self.owner_groups: Mapping[str, frozenset[str]] = {}
         """The newest known groups of the keys' owners, by their ids."""
+        self.owner_seen_days: Mapping[str, int] = {}
+        """The day on which each owner was last seen, by their ids."""
         self.temporary: dict[str, Key] = {}
         """Keys for the gateway's own requests. They have no text, and no list shows them."""
 
@@ -99,6 +101,13 @@ class Accounts:
         self.owner_groups = groups
         for key in self.by_name.values():
             self._check_owner(key)
+
+    def set_owner_seen_days(self, days: Mapping[str, int]) -> None:
+        """Replace `owner_seen_days`. Keys stop, or work again, at once."""
+        if days != self.owner_seen_days:
+            self.owner_seen_days = days
+            for key in self.by_name.values():
+                self._check_owner(key)
 
     def has_left(self, person_id: str, team_name: str) -> bool:
         """Whether an owner of keys is known to be in none of the team's groups."""
@@ -180,4 +189,6 @@ class Accounts:
     def _check_owner(self, key: Key) -> None:
         person_id, _ = self.owner_of(key.tenant)
         key.is_personal = bool(person_id)
+        has_secret = not key.tenant.startswith(SIGN_IN_PREFIX)
+        key.owner_seen_day = self.owner_seen_days.get(person_id) if has_secret else None
         key.owner_has_left = self.has_left(person_id, key.team_name)

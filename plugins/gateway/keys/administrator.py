@@ -10,10 +10,11 @@ from typing import Final
 
 from cachetools import LRUCache
 
-from host.api import HttpProblem, Scope, person_of
+from host.api import HttpProblem, Scope
 
 WRONG_TOKENS_MAX: Final = 4096
 """The oldest is forgotten beyond this, and counts as a guess again."""
+_WITH_TOKEN: Final = (b"authorization", b"x-admin-token")
 
 
 class Administrator:
@@ -26,7 +27,8 @@ class Administrator:
     def has_sent(self, scope: Scope) -> bool:
         """Whether this is the administrator's request."""
         if self._wrong and _digest(scope) in self._wrong:
-            return False
+            # A browser's session or a person's groups still count.
+            scope = {**scope, "headers": [pair for pair in scope["headers"] if pair[0] not in _WITH_TOKEN]}
         try:
             self._authorize(scope)
         except HttpProblem as problem:
@@ -39,5 +41,5 @@ class Administrator:
 
 def _digest(scope: Scope) -> bytes:
     headers = dict(scope["headers"])
-    shown = headers.get(b"authorization"), headers.get(b"x-admin-token"), person_of(scope)
+    shown = [headers.get(name) for name in _WITH_TOKEN]
     return hashlib.sha256(repr(shown).encode()).digest()

@@ -13,12 +13,13 @@ from host.api import Scope, is_jwt, is_stranger, sign_in_outage
 from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
 from plugins.gateway.config.settings import KeySettings, RequireKeys, TeamSettings
-from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.errors import UPGRADE_STEPS, ApiError
 from plugins.gateway.core.providers import model_choices
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import nested
 from plugins.gateway.keys.accounts import Accounts
 from plugins.gateway.keys.administrator import Administrator
+from plugins.gateway.keys.key import ABSENCE_DAYS_MAX
 from plugins.gateway.keys.key import GROUPS as GROUPS
 from plugins.gateway.keys.key import Key as Key
 from plugins.gateway.keys.key import account_of as account_of
@@ -36,6 +37,7 @@ WAIT_S: Final = "quartet.gateway.wait_s"
 """In the scope of such a request: the longest that it waits for open reservations."""
 _MAY_SPEND: Final = "quartet.gateway.may_spend"
 """In the scope of a request that was found to be the administrator's, so that it is checked only once."""
+FIRST_KEY: Final = f"Its administrator creates one with `quartet gateway keys create NAME`. See {UPGRADE_STEPS}"
 NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
 NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
@@ -97,6 +99,8 @@ class Admission(Accounts):
             if named is None or not named.is_valid:
                 if named is not None and named.owner_has_left:
                     raise _owner_has_left(named)
+                if named is not None and named.owner_is_absent:
+                    raise _owner_is_absent()
                 raise ApiError(401, "invalid_api_key", f"The key {tenant} was revoked, or it has expired")
             return named
         shown = shown_key(headers)
@@ -121,6 +125,8 @@ class Admission(Accounts):
             raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key no longer exists")
         if key.owner_has_left:
             raise _owner_has_left(key)
+        if key.owner_is_absent:
+            raise _owner_is_absent()
         return key
 
     def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> Route:
@@ -178,10 +184,10 @@ class Admission(Accounts):
         if _MAY_SPEND in scope or TENANT in scope:
             return
         if _is_foreign_page(headers):
-            # Any site could have its visitors' browsers spend this machine's money.
-            raise ApiError(403, "key_required", "Pages of other sites need a key of this gateway: configure one")
+            # Any site could have its visitors' browsers spend the administrator's money.
+            raise ApiError(403, "key_required", f"Pages of other sites need a key of this gateway. {FIRST_KEY}")
         if not self.administrator.has_sent(scope):
-            message = "This gateway has no keys configured, so only its administrator may use real providers"
+            message = f"Real providers need a key of this gateway. {FIRST_KEY}"
             raise ApiError(401, "key_required", message)
         scope[_MAY_SPEND] = True
 
@@ -190,6 +196,14 @@ def _owner_has_left(key: Key) -> ApiError:
     message = (
         f"This key has stopped, because its owner is no longer in the team {key.team_name}. "
         "It works again when the owner signs in with one of the team's groups."
+    )
+    return ApiError(401, "invalid_api_key", message)
+
+
+def _owner_is_absent() -> ApiError:
+    message = (
+        f"This key has stopped, because its owner has not signed in for {ABSENCE_DAYS_MAX} days. "
+        f"It works again when the owner opens /gateway/keys. See {UPGRADE_STEPS}"
     )
     return ApiError(401, "invalid_api_key", message)
 

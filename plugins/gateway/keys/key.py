@@ -1,6 +1,7 @@
 """A key or a team as a running gateway has it: its limits, and what it has used of them."""
 
 import hashlib
+import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
@@ -14,6 +15,10 @@ from plugins.gateway.core.limits import Bucket, Spending
 from plugins.gateway.core.usage import NANO
 
 GROUPS: Final = ("member_groups", "lead_groups")
+ABSENCE_DAYS_MAX: Final = 30
+"""A person's keys stop after this many days without a sign-in. No identity provider reports that somebody has left."""
+SIGN_IN_PREFIX: Final = "sign-in-"
+"""How the names of the keys begin that stand for a person's sign-in token. Nobody has their secrets."""
 
 
 class Maker(NamedTuple):
@@ -53,6 +58,8 @@ class Key:
     """Whether a signed-in person owns it. That person can write its lists, so they only narrow those of its team."""
     owner_has_left: bool = False
     """Whether its owner is known to be in none of its team's groups. `Accounts` keeps this current."""
+    owner_seen_day: int | None = None
+    """The `day_of` its owner's last sign-in, if the key depends on that. `Accounts` keeps this current."""
     maker: Maker | None = None
     """None for a configured key, and for a key that an earlier release has stored."""
     twins: "tuple[Key, ...]" = ()
@@ -95,9 +102,16 @@ class Key:
         return self.expires is not None and datetime.now(UTC).date() > self.expires
 
     @property
+    def owner_is_absent(self) -> bool:
+        """Whether its owner has not signed in for so long that they may have left."""
+        return self.owner_seen_day is not None and day_of(time.time()) - self.owner_seen_day > ABSENCE_DAYS_MAX
+
+    @property
     def is_valid(self) -> bool:
-        """Whether it has not expired, its team still exists, and its owner has not left that team."""
-        return not self.has_expired and not self.owner_has_left and (self.team is not None or not self.team_name)
+        """Whether it has not expired, its team still exists, and its owner is still in that team."""
+        if self.has_expired or self.owner_has_left or self.owner_is_absent:
+            return False
+        return self.team is not None or not self.team_name
 
     def inherit_usage(self, before: "Key") -> None:
         """Take over what another key has used."""
@@ -163,6 +177,11 @@ def team_of(name: str, settings: LimitedSettings) -> Key:
     team = account_of(f"{TEAM}{name}", settings)
     team.groups = {role: getattr(settings, role, ()) for role in GROUPS}
     return team
+
+
+def day_of(unix_s: float) -> int:
+    """The number of a day in UTC."""
+    return int(unix_s // 86_400)
 
 
 def digest_of(secret: bytes) -> bytes:

@@ -29,7 +29,7 @@ from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
 from plugins.gateway.keys.clashes import is_mere_copy, sentence_about
 from plugins.gateway.keys.kept_tools import keep_tools
-from plugins.gateway.keys.key import ADMINISTRATOR, Maker, digest_of
+from plugins.gateway.keys.key import ADMINISTRATOR, Maker, day_of, digest_of
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.memberships import Memberships
 from plugins.gateway.keys.stored_keys import RECORD_THAT_KEYS_EXISTED, insert_key
@@ -179,7 +179,7 @@ class KeyManager:
         is_own = self._admission.owners.get(tag, (person.id,))[0] == person.id
         if self._postgres is not None:
             query = "INSERT INTO gateway.people VALUES (%s, %s, %s) ON CONFLICT (tag)"
-            query += " DO UPDATE SET name = excluded.name WHERE people.id = excluded.id"
+            query += " DO UPDATE SET name = excluded.name, seen_at = excluded.seen_at WHERE people.id = excluded.id"
             is_own = bool(await self._postgres.execute(query, (tag, person.id, person.name)))
         if not is_own:
             raise HttpProblem(409, f"the names that end with .{tag} are another person's: ask the administrator")
@@ -195,7 +195,9 @@ class KeyManager:
         self.require_loaded()
         is_newest = await self._memberships.record(person, known_at)
         is_owner = tag_of(person) in self._admission.owners
-        if not is_owner or self._admission.owner_groups.get(person.id) == frozenset(person.groups):
+        has_same_groups = self._admission.owner_groups.get(person.id) == frozenset(person.groups)
+        is_known_day = self._admission.owner_seen_days.get(person.id, 0) >= day_of(known_at)
+        if not is_owner or (has_same_groups and is_known_day):
             return
         # Another host may have stored the same groups a moment ago, so this worker loads them in either case.
         async with self.changing() if is_newest else self._loading:
@@ -381,6 +383,7 @@ class KeyManager:
                 "team": key.team_name,
                 **dict(zip(("person", "person_name"), self.owner_of(name), strict=True)),
                 "owner_has_left": key.owner_has_left,
+                "owner_is_absent": key.owner_is_absent,
                 "made_by": key.maker.name if key.maker else "",
                 "clash": sentence_about(key),
                 **limits_of(key),

@@ -12,6 +12,7 @@ from cachetools import LRUCache
 
 from host.api import Person
 from plugins.gateway.keys.admission import Admission
+from plugins.gateway.keys.key import day_of
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -29,6 +30,9 @@ ON CONFLICT (person) DO UPDATE SET groups = excluded.groups, known_at = excluded
 WHERE stored.known_at < excluded.known_at
 """
 _CHANGES: Final = "SELECT person, changed_at FROM gateway.memberships JOIN gateway.people ON id = person"
+_SEEN: Final = """
+SELECT id, greatest(seen_at, known_at) FROM gateway.people LEFT JOIN gateway.memberships ON id = person
+"""
 _GROUPS: Final = "SELECT person, groups FROM gateway.memberships WHERE person = ANY(%s)"
 _PRUNE: Final = "DELETE FROM gateway.memberships WHERE known_at < %s AND person NOT IN (SELECT id FROM gateway.people)"
 
@@ -66,10 +70,12 @@ class Memberships:
         )
 
     async def load(self) -> None:
-        """Let the owners' stored groups decide on their keys. Only one task at a time may call this."""
+        """Let the owners' stored groups and sign-ins decide on their keys. Only one task at a time may call this."""
         if self._postgres is None:
             self._load_from_memory()
             return
+        seen = await self._postgres.fetch_all(_SEEN)
+        self._admission.set_owner_seen_days({person: day_of(seen_at) for person, seen_at in seen})
         changes = dict[str, float](await self._postgres.fetch_all(_CHANGES))
         if changes == self._loaded:
             return
@@ -94,3 +100,5 @@ class Memberships:
             if person in self._of_others:
                 self._of_owners[person] = self._of_others.pop(person)
         self._admission.set_owner_groups({person: known.groups for person, known in self._of_owners.items()})
+        days = {person: day_of(known.known_at) for person, known in self._of_owners.items()}
+        self._admission.set_owner_seen_days(days)

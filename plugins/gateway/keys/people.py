@@ -11,7 +11,7 @@ from host.api import ASGIApp, HttpProblem, Person, Receive, Scope, Send, Service
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import SIGNED_IN, Admission
 from plugins.gateway.keys.belongings import OwnedKeys
-from plugins.gateway.keys.key import ADMINISTRATOR, Maker
+from plugins.gateway.keys.key import ADMINISTRATOR, SIGN_IN_PREFIX, Maker
 from plugins.gateway.keys.manager import TAG_CHARS, KeyManager, NewKey, tag_of
 
 _KEYS_PER_PERSON_MAX: Final = 50
@@ -56,7 +56,7 @@ def with_people(app: ASGIApp, admission: Admission, keys: KeyManager, owned: Own
         await app(scope, receive, send)
 
     async def key_name(person: Person, team: str) -> str:
-        stem = f"sign-in-{team}"[:_NAME_CHARS_MAX]
+        stem = f"{SIGN_IN_PREFIX}{team}"[:_NAME_CHARS_MAX]
         name = f"{stem}.{tag_of(person)}"
         if owned is not None:
             await owned.wait_for_groups(person, team)

@@ -27,7 +27,7 @@ _DIFFERENCES: Final = (
     "Apps must ask for a model_name, not for a deployment's model or id. A request may take two hours in all.",
     "A failing target is paused even if it is the only one. A request above a parallel limit waits for its turn.",
     "Each key has its own cache, also for long conversations.",
-    "/metrics needs no key. See /-/manual/operating/security.",
+    "/metrics needs a token. See /-/manual/operating/monitoring.",
     "A key with a budget can use only the models that have a price.",
 )
 

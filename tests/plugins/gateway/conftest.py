@@ -7,6 +7,7 @@ import httpx
 import pytest
 
 from host.testing import host_process
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.web.node_packages import installed
 
 
@@ -25,11 +26,11 @@ def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 @pytest.fixture
 def fault(url: str) -> Iterator[Any]:
     def set_fault(kind: str, name: str = "simulated", **more: Any) -> None:
-        answer = httpx.post(f"{url}/api/gateway/simulated/{name}/fault", json={"kind": kind, **more})
+        answer = httpx.post(f"{url}/api/gateway/simulated/{name}/fault", json={"kind": kind, **more}, headers=AS_ADMIN)
         assert answer.status_code == 200, answer.text
 
     yield set_fault
-    httpx.post(f"{url}/api/gateway/heal", json={})
+    httpx.post(f"{url}/api/gateway/heal", json={}, headers=AS_ADMIN)
 
 
 @pytest.fixture(scope="package")

@@ -15,7 +15,10 @@ from host.config.toml_text import toml_value
 from host.testing import running_host
 from plugins.gateway.service import Gateway
 from plugins.gateway.simulated.server import SimulatedProvider
+from tests.admin import TOKEN
 
+AS_ADMIN = {"x-admin-token": TOKEN}
+"""For a client of a host of the test kit. The headers for a key stay free."""
 INSTANT: dict[str, Any] = {"simulated": {"enabled": "on", "first_token": 0, "token_interval": 0}}
 
 
@@ -83,6 +86,12 @@ async def open_house(
         gateway = getattr(unit.run.card.figures, "__self__", None)
         assert isinstance(gateway, Gateway)
         yield House(host.url, host.http, gateway, host.application)
+
+
+def admin_client(application: Application) -> httpx.AsyncClient:
+    """The administrator's client for a host that has made its own token."""
+    token = (application.settings.data.dir / "admin-token").read_text().strip()
+    return httpx.AsyncClient(base_url=application.urls[0], timeout=60, headers={"x-admin-token": token})
 
 
 def _flat(section: dict[str, Any]) -> dict[str, Any]:

@@ -95,7 +95,9 @@ class Caller:
         return cls(house, await make(house, name, **limits))
 
     async def send(self, method: str, path: str, body: Any = None) -> httpx.Response:
-        return await self.house.http.request(method, path, json=body, headers={"x-api-key": self.key})
+        return await self.house.http.request(
+            method, path, json=body, headers={"x-api-key": self.key} if self.key else {}
+        )
 
     async def ask(self, given: Any = "?", path: str = "/v1/responses", **more: Any) -> httpx.Response:
         return await self.send("POST", path, {"model": "m", "input": given, **more})

@@ -15,6 +15,7 @@ from mcp import Client, MCPError
 from mcp.client.streamable_http import streamable_http_client
 
 from plugins.gateway.request_log.entries import Search
+from tests.admin import TOKEN
 from tests.closed_port import CLOSED
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import House, open_house
@@ -51,7 +52,7 @@ def local(**more: Any) -> dict[str, Any]:
 
 @asynccontextmanager
 async def connected(house: House, key: str = "", mode: str = "auto") -> AsyncIterator[Client]:
-    headers = {"authorization": f"Bearer {key}"} if key else {}
+    headers = {"authorization": f"Bearer {key or TOKEN}"}
     async with (
         httpx2.AsyncClient(headers=headers, timeout=START_S, trust_env=False) as http,
         Client(
@@ -156,7 +157,7 @@ async def test_errors_quote_no_secret_and_an_unreachable_server_delays_nobody(tm
 async def test_calls_are_in_the_request_log(tmp_path: Path, bodies: bool) -> None:
     servers = {"near": local(), "broken": {"command": ["false"]}}
     async with open_house(tmp_path, tool_servers=servers, request_log={"bodies": bodies}) as house:
-        async with connected(house, await make(house, "alice")) as client:
+        async with connected(house, await make(house, "alice", tools=["*"])) as client:
             await client.call_tool("near_add", {"a": 20, "b": 22})
             await client.call_tool("near_add", {})
             await client.call_tool("broken_add", {})

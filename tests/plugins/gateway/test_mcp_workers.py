@@ -12,6 +12,7 @@ import pytest
 from host.config.toml_text import toml_value
 from host.testing import host_process
 from tests.host.services.embedded_kit import is_running
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.waiting import wait_until
 
 PATIENCE_S = 90
@@ -37,19 +38,24 @@ def test_a_stdio_server_runs_once_also_after_its_worker_is_killed(tmp_path: Path
         """Each call has a connection of its own, which either worker may accept."""
         headers = {"accept": "application/json, text/event-stream"}
         with suppress(httpx.TransportError):
-            return '"text":"3"' in httpx.post(f"{host.url}/mcp", json=CALL, headers=headers, timeout=PATIENCE_S).text
+            return (
+                '"text":"3"'
+                in httpx.post(f"{host.url}/mcp", json=CALL, headers=AS_ADMIN | headers, timeout=PATIENCE_S).text
+            )
         return False
 
     def workers() -> set[int]:
         with suppress(httpx.TransportError):
             return {
                 each["pid"]
-                for each in httpx.get(f"{host.url}/-/plugins.json", timeout=PATIENCE_S).json()["host"]["workers"]
+                for each in httpx.get(f"{host.url}/-/plugins.json", timeout=PATIENCE_S, headers=AS_ADMIN).json()[
+                    "host"
+                ]["workers"]
             }
         return set()
 
     def states() -> list[tuple[str, bool]]:
-        stats = httpx.get(f"{host.url}/api/gateway/stats", timeout=PATIENCE_S).json()
+        stats = httpx.get(f"{host.url}/api/gateway/stats", timeout=PATIENCE_S, headers=AS_ADMIN).json()
         return [(each["name"], each["connected"]) for each in stats.get("tool_servers", ())]
 
     def runners() -> list[int]:

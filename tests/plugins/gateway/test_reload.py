@@ -11,7 +11,7 @@ import trio
 
 from host.testing import host_process
 from plugins.gateway.config.settings import Settings
-from tests.plugins.gateway.kit import House, events_of, open_house, text_of
+from tests.plugins.gateway.kit import AS_ADMIN, House, events_of, open_house, text_of
 from tests.waiting import eventually
 
 
@@ -117,7 +117,7 @@ async def test_a_real_host_reloads_and_every_stream_ends_whole(tmp_path: Path) -
             body = {"model": "fast", "stream": True, "messages": [{"role": "user", "content": f"{words} {number}"}]}
             ended.append(await client.post("/v1/chat/completions", json=body))
 
-        async with httpx.AsyncClient(base_url=host.url, timeout=100) as client:
+        async with httpx.AsyncClient(base_url=host.url, timeout=100, headers=AS_ADMIN) as client:
 
             async def provider() -> str:
                 body = {"model": "fast", "messages": [{"role": "user", "content": "who are you?"}]}

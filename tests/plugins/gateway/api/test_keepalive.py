@@ -19,6 +19,7 @@ from plugins.gateway.api.keepalive import COMMENT, KeepAlive
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.targets import Targets
 from plugins.gateway.upstream.calls import Call
+from tests.admin import TOKEN
 from tests.plugins.gateway.extension.kit import open_extended
 from tests.plugins.gateway.kit import House
 from tests.plugins.gateway.scripted import HELLO, PATIENCE_S, Asked, Scripted, open_scripted
@@ -85,8 +86,8 @@ async def test_the_sdks_read_such_streams_and_raise_their_errors(opened: Opened)
 
     providers.scripts["a"] = fail_late
     with (
-        openai.OpenAI(base_url=f"{house.url}/v1", api_key="k") as client,
-        anthropic.Anthropic(base_url=house.url, api_key="k") as other,
+        openai.OpenAI(base_url=f"{house.url}/v1", api_key=TOKEN) as client,
+        anthropic.Anthropic(base_url=house.url, auth_token=TOKEN) as other,
     ):
         for ask in (
             lambda model: count(client.chat.completions.create(model=model, messages=HELLO, stream=True)),

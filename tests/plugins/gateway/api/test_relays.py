@@ -13,6 +13,7 @@ import trio.testing
 from plugins.gateway.core.dialects.relayed import RelayedBytes, RelayedEvents, stream_of
 from plugins.gateway.core.reading import Malformed, UpstreamError
 from plugins.gateway.simulated.faults import Fault
+from tests.admin import TOKEN
 from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.kit import House, events_of, open_house
 from tests.waiting import eventually
@@ -109,7 +110,7 @@ async def test_a_listener_who_leaves_ends_the_speech(house: House) -> None:
 
 
 def test_the_official_client_reads_them(url: str) -> None:
-    with openai.OpenAI(base_url=f"{url}/v1", api_key="any", max_retries=0) as client:
+    with openai.OpenAI(base_url=f"{url}/v1", api_key=TOKEN, max_retries=0) as client:
         kinds = [event.type for event in client.images.generate(model="simulated/paint", prompt="x", stream=True)]
         assert kinds == ["image_generation.partial_image", "image_generation.completed"]
         recording = ("a.wav", b"\0" * 1000)

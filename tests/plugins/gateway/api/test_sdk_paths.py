@@ -15,7 +15,7 @@ import trio
 
 from host.api import Mount
 from tests.plugins.gateway.keys.kit import code, make
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.kit import AS_ADMIN, open_house
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
 
 HELLO: Any = [{"role": "user", "content": "Hello there"}]
@@ -91,9 +91,9 @@ def test_a_deployment_names_the_model_of_a_request_that_has_none(url: str) -> No
 def test_files_and_batches_take_a_content_type_in_any_letter_case(url: str) -> None:
     form = httpx.Request("POST", url, files={"file": batch_file("/v1/chat/completions")}, data={"purpose": "batch"})
     kind = form.headers["content-type"].replace("multipart/form-data; boundary", "Multipart/Form-Data; Boundary")
-    file = httpx.post(f"{url}/openai/files", content=form.read(), headers={"content-type": kind}).json()
+    file = httpx.post(f"{url}/openai/files", content=form.read(), headers=AS_ADMIN | {"content-type": kind}).json()
     wanted = {"input_file_id": file["id"], "endpoint": "/v1/chat/completions", "completion_window": "24h"}
-    answer = httpx.post(f"{url}/openai/batches", json=wanted, headers={"content-type": "Application/JSON"})
+    answer = httpx.post(f"{url}/openai/batches", json=wanted, headers=AS_ADMIN | {"content-type": "Application/JSON"})
     assert answer.status_code == 200
 
 

@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from plugins.gateway.simulated.faults import Fault
+from tests.admin import TOKEN
 from tests.plugins.gateway.batch.kit import CHAT, as_file, line, upload
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import open_house
@@ -16,7 +17,7 @@ from tests.waiting import eventually
 
 
 def test_the_official_client_has_a_batch_answered(url: str) -> None:
-    with openai.OpenAI(base_url=f"{url}/v1", api_key="sk-anything", max_retries=0) as client:
+    with openai.OpenAI(base_url=f"{url}/v1", api_key=TOKEN, max_retries=0) as client:
         lines = [line(number) for number in range(20)] + [line(20, "nobody/nothing")]
         file = client.files.create(file=("ask.jsonl", as_file(lines)), purpose="batch")
         assert (file.filename, file.bytes, file.status) == ("ask.jsonl", len(as_file(lines)), "processed")
@@ -60,7 +61,7 @@ def test_the_official_client_has_a_batch_answered(url: str) -> None:
 def test_an_input_that_is_none_fails_with_the_line_and_the_reason(
     url: str, content: bytes, code: str, at: int | None
 ) -> None:
-    with openai.OpenAI(base_url=f"{url}/v1", api_key="sk-anything", max_retries=0) as client:
+    with openai.OpenAI(base_url=f"{url}/v1", api_key=TOKEN, max_retries=0) as client:
         file = client.files.create(file=("x.jsonl", content), purpose="batch")
         batch = client.batches.create(input_file_id=file.id, endpoint=CHAT, completion_window="24h")
         deadline_s = time.monotonic() + 60

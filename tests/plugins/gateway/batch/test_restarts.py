@@ -15,7 +15,7 @@ from pydantic_core import from_json, to_json
 from host.testing import host_process, started_host
 from tests.host.http.client.peers import Listening, read_request, serving
 from tests.plugins.gateway.batch.kit import CHAT, as_file, line, upload
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.kit import AS_ADMIN, open_house
 from tests.waiting import eventually
 
 LINES = 12
@@ -68,7 +68,7 @@ async def test_a_batch_goes_on_after_its_host_was_stopped(
             f"plugins.gateway.batches.concurrency={AT_ONCE}",
         )
         with host_process(section, postgres_url=postgres_url, data_dir=tmp_path, sets=sets) as host:
-            async with httpx.AsyncClient(base_url=host.url, timeout=30) as http:
+            async with httpx.AsyncClient(base_url=host.url, timeout=30, headers=AS_ADMIN) as http:
                 content = as_file([line(number, "mine/m") for number in range(LINES)])
                 sent = await http.post("/v1/files", files={"file": ("a", content)}, data={"purpose": "batch"})
                 asked = {"input_file_id": sent.json()["id"], "endpoint": CHAT, "completion_window": "24h"}
@@ -81,7 +81,7 @@ async def test_a_batch_goes_on_after_its_host_was_stopped(
             await trio.to_thread.run_sync(host.wait)
         upstream.go_on.set()
         with started_host(host.config, sets=sets) as again:
-            async with httpx.AsyncClient(base_url=again.url, timeout=30) as http:
+            async with httpx.AsyncClient(base_url=again.url, timeout=30, headers=AS_ADMIN) as http:
                 batch = await ended(http, batch_id)
                 output = (await http.get(f"/v1/files/{batch['output_file_id']}/content")).text
         assert batch["request_counts"] == {"total": LINES, "completed": LINES, "failed": 0}

@@ -9,7 +9,7 @@ import trio
 from host.api import PoolLimits, TrioTransport
 from tests.plugins.gateway.budgets.meter import PRICE
 from tests.plugins.gateway.keys.limits_kit import outcome
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.kit import AS_ADMIN, open_house
 
 
 @asynccontextmanager
@@ -20,7 +20,7 @@ async def metered(folder, meter, wait=None, **config):
     transport = TrioTransport(limits=PoolLimits(connections_max=500, connections_per_origin_max=500))
     async with (
         open_house(folder, providers=providers, prices=prices, limits=limits, **config) as house,
-        httpx.AsyncClient(base_url=house.url, transport=transport, timeout=90) as house.http,
+        httpx.AsyncClient(base_url=house.url, transport=transport, timeout=90, headers=AS_ADMIN) as house.http,
     ):
         yield house
 

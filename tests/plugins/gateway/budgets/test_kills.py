@@ -12,6 +12,7 @@ import pytest
 
 from host.testing import host_process
 from tests.plugins.gateway.budgets.meter import TOKENS_PER_USD, question
+from tests.plugins.gateway.kit import AS_ADMIN
 
 
 def ask(url, key, **wish):
@@ -34,7 +35,9 @@ def test_key_and_spend_survive_and_the_budget_holds(tmp_path, postgres_url, mete
         return host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets)
 
     with host() as first:
-        made = httpx.post(f"{first.url}/api/gateway/keys", json={"name": "ann", "budget_usd": 1}, timeout=60)
+        made = httpx.post(
+            f"{first.url}/api/gateway/keys", json={"name": "ann", "budget_usd": 1}, timeout=60, headers=AS_ADMIN
+        )
         key = made.json()["key"]
         assert ask(first.url, key).status_code == 200
         meter.is_open.clear()
@@ -45,7 +48,7 @@ def test_key_and_spend_survive_and_the_budget_holds(tmp_path, postgres_url, mete
             client.start()
             while meter.requests["ann"] < count:
                 time.sleep(0.01)
-        described = httpx.get(f"{first.url}/-/plugins.json", timeout=60).json()["host"]
+        described = httpx.get(f"{first.url}/-/plugins.json", timeout=60, headers=AS_ADMIN).json()["host"]
         for pid in {first.pid, *(worker["pid"] for worker in described.get("workers", ()))}:
             with suppress(ProcessLookupError):
                 os.kill(pid, signal.SIGKILL)
@@ -56,7 +59,7 @@ def test_key_and_spend_survive_and_the_budget_holds(tmp_path, postgres_url, mete
         assert ask(second.url, key).status_code == 200
         while (answer := ask(second.url, key)).status_code == 200 or "insufficient_quota" not in answer.text:
             pass
-        (row,) = httpx.get(f"{second.url}/api/gateway/keys", timeout=60).json()["keys"]
+        (row,) = httpx.get(f"{second.url}/api/gateway/keys", timeout=60, headers=AS_ADMIN).json()["keys"]
     assert meter.tokens["ann"] / TOKENS_PER_USD <= 1.1
     assert 1 <= row["spent_usd"] <= 1.1
     assert row["unsettled_usd"] > 0
@@ -80,10 +83,12 @@ def test_a_kill_counts_a_used_advance_and_no_unused_one(tmp_path, postgres_url, 
                 time.sleep(0.01)
 
         for name in ("idle", "asking"):
-            made = httpx.post(f"{first.url}/api/gateway/keys", json={"name": name, "budget_usd": 100}, timeout=60)
+            made = httpx.post(
+                f"{first.url}/api/gateway/keys", json={"name": name, "budget_usd": 100}, timeout=60, headers=AS_ADMIN
+            )
             key = made.json()["key"]
             # The first load of a new key counts as a change, which ends an advance.
-            httpx.get(f"{first.url}/api/gateway/keys", timeout=60)
+            httpx.get(f"{first.url}/api/gateway/keys", timeout=60, headers=AS_ADMIN)
             assert ask(first.url, key).status_code == 200
         wait_for_holds(idle=False, asking=False)
         meter.is_open.clear()
@@ -93,5 +98,5 @@ def test_a_kill_counts_a_used_advance_and_no_unused_one(tmp_path, postgres_url, 
         client.join()
     meter.is_open.set()
     with host() as second:
-        rows = httpx.get(f"{second.url}/api/gateway/keys", timeout=60).json()["keys"]
+        rows = httpx.get(f"{second.url}/api/gateway/keys", timeout=60, headers=AS_ADMIN).json()["keys"]
     assert {row["name"]: row["unsettled_usd"] > 0 for row in rows} == {"idle": False, "asking": True}

@@ -9,7 +9,7 @@ import pytest
 from host.testing import host_process
 from plugins.gateway.budgets import periods
 from tests.plugins.gateway.keys.kit import ask, make
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.kit import AS_ADMIN, open_house
 from tests.released.releases import CHECKOUT, code_of
 
 SECRET = "a-key-that-is-long-enough"
@@ -53,7 +53,7 @@ def test_the_bills_of_a_release_without_weeks_count(tmp_path, postgres_url, redi
         http.post(f"{host.url}/v1/chat/completions", json=body).raise_for_status()
         return http.get(f"{host.url}/v1/balance").json()["key"]["spent_usd"]
 
-    with httpx.Client(headers={"x-api-key": SECRET}, timeout=60) as http:
+    with httpx.Client(headers=AS_ADMIN | {"x-api-key": SECRET}, timeout=60) as http:
         with started("0.1.4", "month") as old:
             cost = spent_after_a_request(old)
         with started(CHECKOUT, "week") as new:

@@ -23,6 +23,7 @@ from host.config.toml_text import toml_value
 from host.testing import host_process
 from tests.plugins.gateway.clients.installed import LLAMA_SERVER, MODEL, NOT_INSTALLED
 from tests.plugins.gateway.clients.llama_server import CONTEXT_TOKENS, PATIENCE_S, LlamaServer, eventually
+from tests.plugins.gateway.kit import AS_ADMIN
 
 pytestmark = [
     pytest.mark.slow,
@@ -62,7 +63,9 @@ class Setup:
         return anthropic.Anthropic(base_url=base_url, api_key=self.key, max_retries=0, default_headers=headers)
 
     def admin(self, path: str) -> Any:
-        return httpx.get(f"{self.url}/api/gateway/{path}", timeout=PATIENCE_S).raise_for_status().json()
+        return (
+            httpx.get(f"{self.url}/api/gateway/{path}", timeout=PATIENCE_S, headers=AS_ADMIN).raise_for_status().json()
+        )
 
     def spent(self) -> int:
         """What the key has spent, in millionths of a dollar. At `PRICE`, that is a sum of whole numbers."""
@@ -91,7 +94,9 @@ def started(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Setup]:
     sets = tuple(f"plugins.gateway.{name}={toml_value(value)}" for name, value in tables.items())
     try:
         with host_process({"gateway": {"providers_from_environment": False}}, data_dir=folder, sets=sets) as host:
-            made = httpx.post(f"{host.url}/api/gateway/keys", json={"name": "judge", "budget_usd": 10_000})
+            made = httpx.post(
+                f"{host.url}/api/gateway/keys", json={"name": "judge", "budget_usd": 10_000}, headers=AS_ADMIN
+            )
             yield Setup(llama, host.url, made.json()["key"])
     finally:
         llama.kill()

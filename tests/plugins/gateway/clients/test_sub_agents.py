@@ -13,6 +13,7 @@ import pytest
 
 from host.testing import host_process
 from tests.plugins.gateway.clients.kit import QUIET_CLAUDE, isolated, run
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.plugins.gateway.month import shapes
 from tests.plugins.gateway.month.account import OPUS, Account
 from tests.plugins.gateway.month.provider import GATEWAY, Gate, Provider
@@ -78,7 +79,7 @@ def test_claude_code_with_four_sub_agents_is_refused_only_when_its_budget_is_spe
         isolated(tmp_path) as environment,
         serving(claude.app, port),
         host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets) as host,
-        httpx.Client(base_url=f"{host.url}/api/gateway", timeout=60) as admin,
+        httpx.Client(base_url=f"{host.url}/api/gateway", timeout=60, headers=AS_ADMIN) as admin,
     ):
         # A daily budget would begin again if the test ran over midnight.
         key = admin.post("/keys", json={"name": "ann", "budget_usd": BUDGET_USD, "budget_period": "total"}).json()[

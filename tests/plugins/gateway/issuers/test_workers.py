@@ -9,6 +9,7 @@ import trio
 from host.config.toml_text import toml_value
 from host.testing import host_process
 from tests.plugins.gateway.issuers.kit import APIS, Conversation, open_site, target
+from tests.plugins.gateway.kit import AS_ADMIN
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -30,7 +31,7 @@ async def test_conversations_stay_with_their_issuers_on_two_workers(tmp_path, po
             starting = host_process(plugins, data_dir=tmp_path, sets=sets, postgres_url=postgres_url)
             host = await trio.to_thread.run_sync(starting.__enter__)
             try:
-                async with httpx.AsyncClient(base_url=host.url, timeout=60) as http:
+                async with httpx.AsyncClient(base_url=host.url, timeout=60, headers=AS_ADMIN) as http:
                     for conversation in conversations:
                         for _ in range(8):
                             await conversation.go_on(http)

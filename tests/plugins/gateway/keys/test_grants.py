@@ -73,8 +73,8 @@ async def test_the_operators_objects_need_a_grant(tmp_path):
         granted = await Caller.named(house, "granted", provider_objects=["*own*", "all"])
         assert [way for way in WAYS if not await is_refused(plain, *way)] == []
         assert scripted.asked == []
-        assert [way for way in WAYS if await is_refused(granted, *way)] == []
         assert [way for way in HARMLESS if await is_refused(plain, *way)] == []
+        assert [way for way in WAYS if await is_refused(granted, *way)] == []
 
 
 async def test_a_realtime_session_needs_a_grant_for_a_stored_prompt(tmp_path):

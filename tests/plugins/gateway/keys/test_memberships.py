@@ -13,7 +13,7 @@ from trio_websocket import ConnectionClosed
 from host.api import Person
 from plugins.gateway.batch.internal_requests import ask
 from tests.host.sign_in.kit import open_socket, simulated_issuer
-from tests.plugins.gateway.keys.people_kit import API, ROOT, chat, listed, open_site, put_team
+from tests.plugins.gateway.keys.people_kit import ADA, API, ROOT, chat, listed, open_site, put_team
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
 from tests.web.kit import ROOT as CHECKOUT
 
@@ -55,6 +55,23 @@ async def await_status(host, key, wanted):
     with trio.fail_after(10):
         while await status(host, key) != wanted:  # noqa: ASYNC110
             await trio.sleep(0.05)
+
+
+@pytest.mark.parametrize("use_postgres", [False, True])
+async def test_a_key_stops_while_its_owner_stays_away(tmp_path, postgres_url, use_postgres, monkeypatch):
+    async with open_site(tmp_path, postgres_url=postgres_url if use_postgres else "embedded") as host:
+        key = await own_key(host, ADA)
+        await learn(host, 0, "a")
+        of_app = await host.http.post(f"{API}/keys", json={"name": "app", "team": "a"}, headers=ROOT)
+        real_time = time.time
+        for days, wanted in ((29, 200), (31, 401)):
+            monkeypatch.setattr(time, "time", lambda days=days: real_time() + days * 86_400)
+            assert await status(host, key) == wanted
+        assert "has not signed in for 30 days" in (await chat(host, key)).text
+        assert "has not signed in for 30 days" in (await host.http.get("/gateway/keys", headers=ROOT)).text
+        assert await status(host, {"x-api-key": of_app.json()["key"]}) == 200
+        await learn(host, 0, "a")
+        assert await status(host, key) == 200
 
 
 async def test_a_key_follows_its_owners_newest_token(tmp_path, issuer):

@@ -10,7 +10,9 @@ from unittest import mock
 
 import httpx
 
+from tests.admin import TOKEN
 from tests.plugins.frontrow.life.clock import Clock, find_library, remove_shared_memory
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.plugins.gateway.month.provider import GATEWAY
 from tests.plugins.gateway.month.verdicts import HOST, Verdicts
 from tests.released.releases import Installation
@@ -36,8 +38,10 @@ class Site(ExitStack):
         self.callback(remove_shared_memory, int((postgres.data / "postmaster.pid").read_text().split()[0]))
         (self._folder / "key").write_text(GATEWAY)
         key = {"file": str(self._folder / "key")}
+        (self._folder / "token").write_text(TOKEN)
         settings = {
             "server.workers": workers,
+            "admin.token": {"file": str(self._folder / "token")},
             "overview.prove_at_start": False,
             "postgres.url": postgres.url,
             **{f"plugins.{name}.enabled": False for name in _OTHER_PLUGINS},
@@ -52,7 +56,7 @@ class Site(ExitStack):
         self._installation = Installation(self._folder, "host", settings)
         self.url = self._installation.url
         self._http = self.enter_context(
-            httpx.Client(base_url=self.url, timeout=60, trust_env=False, headers={"connection": "close"})
+            httpx.Client(base_url=self.url, timeout=60, trust_env=False, headers=AS_ADMIN | {"connection": "close"})
         )
         self.callback(self.stop)
 

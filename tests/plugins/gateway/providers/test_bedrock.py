@@ -23,6 +23,7 @@ from plugins.gateway.config.bedrock import access_to_bedrock
 from plugins.gateway.config.settings import ProviderSettings, Settings, known_environment
 from plugins.gateway.core.eventstream import encode_event
 from plugins.gateway.simulated.faults import Fault, FaultKind
+from tests import admin
 from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.kit import House, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
@@ -95,7 +96,7 @@ async def with_client(house: House, use: Callable[[openai.OpenAI], T]) -> T:
     def run() -> T:
         headers = {"cache-control": "no-store"}
         url = f"{house.url}/v1"
-        with openai.OpenAI(base_url=url, api_key="any", max_retries=0, default_headers=headers) as client:
+        with openai.OpenAI(base_url=url, api_key=admin.TOKEN, max_retries=0, default_headers=headers) as client:
             return use(client)
 
     return await trio.to_thread.run_sync(run)
@@ -219,7 +220,7 @@ async def test_anthropics_own_client_takes_it_for_bedrock_too(house: House) -> N
 
 async def test_messages_reach_claude_at_bedrock_as_they_are(house: House, upstream: Recorded) -> None:
     def use() -> tuple[Any, Any]:
-        with anthropic.Anthropic(base_url=house.url, api_key="any", max_retries=0) as client:
+        with anthropic.Anthropic(base_url=house.url, auth_token=admin.TOKEN, max_retries=0) as client:
             return messages_of(client, f"simulated-d/{CLAUDE}")
 
     assert await trio.to_thread.run_sync(use) == ("hi", "hi")

@@ -20,7 +20,7 @@ from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers import price_updates
 from plugins.gateway.providers.price_list import PriceList, read_price_list
 from tests.plugins.gateway.keys.kit import ask, code, make
-from tests.plugins.gateway.kit import House, open_house
+from tests.plugins.gateway.kit import AS_ADMIN, House, open_house
 from tests.plugins.gateway.scripted import Asked, Scripted, open_scripted
 
 PRICES = "/api/gateway/prices"
@@ -232,15 +232,17 @@ async def test_doctor_names_the_model_and_the_command_prices_it_in_all_workers(
         servers: dict[str, Any] = {"postgres_url": postgres_url, "redis_url": redis_url}
         with host_process(plugins, data_dir=tmp_path, sets=("server.workers=2",), **servers) as host:
             body = {"model": NEW, "max_tokens": 9, "messages": [{"role": "user", "content": "hi"}]}
-            assert httpx.post(f"{host.url}/v1/messages", json=body, timeout=60).status_code == 200
+            assert httpx.post(f"{host.url}/v1/messages", json=body, timeout=60, headers=AS_ADMIN).status_code == 200
             config = tmp_path / "doctor.toml"
             config.write_text(f'[server]\nport = {httpx.URL(host.url).port}\n[data]\ndir = "{tmp_path}/doctor"\n')
-            trio.run(until, lambda: NEW in httpx.get(f"{host.url}/readyz?verbose", timeout=60).text)
+            trio.run(until, lambda: NEW in httpx.get(f"{host.url}/readyz?verbose", timeout=60, headers=AS_ADMIN).text)
             assert httpx.get(f"{host.url}/readyz", timeout=60).status_code == 200
             assert re.search(f"{NEW}.*{REMEDY}", quartet("doctor", "--json", "--config", str(config)))
             assert '"models": 1' in quartet("gateway", "prices", "--url", host.url, "update", "--file", str(file))
             for _ in range(6):
-                assert httpx.get(f"{host.url}{PRICES}", timeout=60).json()["models_without_price"] == []
+                assert (
+                    httpx.get(f"{host.url}{PRICES}", timeout=60, headers=AS_ADMIN).json()["models_without_price"] == []
+                )
 
     async with trio.open_nursery() as nursery:
         nursery.start_soon(trio.serve_listeners, Scripted({"a": message}).serve, [listener])

@@ -16,6 +16,7 @@ from typing import Any
 import httpx
 
 from host.testing import host_process
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.plugins.gateway.real_answers import plugin
 from tests.plugins.gateway.real_answers.assembling import Json, assembled
 from tests.plugins.gateway.real_answers.meaning import Meaning, meaning_of
@@ -166,7 +167,7 @@ def open_stage(folder: Path, *, has_keys: bool = True, **settings: Any) -> Itera
         try:
             with (
                 host_process(plugins, data_dir=folder) as host,
-                httpx.Client(base_url=host.url, timeout=60) as stage.http,
+                httpx.Client(base_url=host.url, timeout=60, headers=AS_ADMIN) as stage.http,
             ):
                 yield stage
         finally:

@@ -2,9 +2,8 @@
 
 from contextlib import asynccontextmanager
 
-import httpx
-
 from tests.host.review.kit import started
+from tests.plugins.gateway.kit import admin_client
 
 API = "/api/gateway"
 SECRET = "a-key-that-nobody-can-guess"
@@ -12,7 +11,7 @@ SECRET = "a-key-that-nobody-can-guess"
 
 @asynccontextmanager
 async def serving(path):
-    async with started(path) as application, httpx.AsyncClient(base_url=application.urls[0], timeout=60) as http:
+    async with started(path) as application, admin_client(application) as http:
         yield application, http
 
 

@@ -2,12 +2,12 @@
 
 import json
 
-import httpx
 import pytest
 
 from plugins.gateway.providers.list_checks import unusual_prices
 from tests.closed_port import CLOSED
 from tests.host.review.kit import check, reload, site_with, started, write
+from tests.plugins.gateway.kit import admin_client
 from tests.plugins.gateway.price_kit import listed_at
 
 PRICES = "/api/gateway/prices"
@@ -25,7 +25,7 @@ def price_in(application):
 
 
 async def upload(path, usd):
-    async with started(path) as application, httpx.AsyncClient(base_url=application.urls[0], timeout=60) as http:
+    async with started(path) as application, admin_client(application) as http:
         return (await http.put(PRICES, json=listed_at(usd))).raise_for_status().json()
 
 

@@ -2,7 +2,6 @@
 
 import sys
 
-import httpx
 import pytest
 
 from host.cli import main
@@ -12,6 +11,7 @@ from plugins.gateway.core.usage import MILLISECONDS, Usage
 from plugins.gateway.providers.targets import Targets
 from tests.closed_port import CLOSED
 from tests.host.review.kit import check, site_with, started, write
+from tests.plugins.gateway.kit import admin_client
 from tests.plugins.gateway.price_kit import CACHE, SEARCH, SOUND, TEXT, price_list
 
 AT = {"base_url": f"http://{CLOSED}"}
@@ -108,7 +108,7 @@ async def test_the_check_knows_a_list_that_the_operator_has_loaded(tmp_path):
     model = {"id": "next", "match": {"equals": "next"}, "prices": TEXT}
     path = gateway(tmp_path, prices={"openai/next": {"cached": 1}})
     assert "would be free" in (await check(path)).text
-    async with started(path) as application, httpx.AsyncClient(base_url=application.urls[0], timeout=60) as http:
+    async with started(path) as application, admin_client(application) as http:
         (await http.put("/api/gateway/prices", json=[{"id": "openai", "models": [model]}])).raise_for_status()
     assert (await check(path)).lines == []
 

@@ -7,6 +7,7 @@ import openai
 import pytest
 import trio
 
+from tests.admin import TOKEN
 from tests.plugins.gateway.scripted import HELLO, Asked, open_scripted
 
 
@@ -17,9 +18,9 @@ async def test_the_sdks_wait_and_succeed(tmp_path: Path, status: int) -> None:
         await (asked.error(status, "later", retry_after_ms=200) if is_first else asked.answer())
 
     def ask() -> None:
-        with openai.OpenAI(base_url=f"{house.url}/v1", api_key="k") as client:
+        with openai.OpenAI(base_url=f"{house.url}/v1", api_key=TOKEN) as client:
             assert client.chat.completions.create(model="a/m", messages=HELLO).choices[0].message.content == "a"
-        with anthropic.Anthropic(base_url=house.url, api_key="k") as other:
+        with anthropic.Anthropic(base_url=house.url, auth_token=TOKEN) as other:
             assert other.messages.create(model="a/m", max_tokens=9, messages=HELLO).stop_reason == "end_turn"
 
     async with open_scripted(tmp_path, retries={"patience": 0}) as (house, providers):
@@ -53,7 +54,7 @@ async def test_an_sdks_own_retry_gets_one_round(tmp_path: Path) -> None:
         await (asked.error(500, "broken") if len(providers.asked) <= 4 else asked.answer())
 
     def ask() -> str:
-        with openai.OpenAI(base_url=f"{house.url}/v1", api_key="k") as client:
+        with openai.OpenAI(base_url=f"{house.url}/v1", api_key=TOKEN) as client:
             answer = client.chat.completions.with_raw_response.create(model="a/m", messages=HELLO)
             return f"{answer.retries_taken} retries, {answer.headers['x-quartet-attempts']} attempt"
 

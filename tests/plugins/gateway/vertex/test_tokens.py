@@ -13,7 +13,7 @@ from structlog.testing import capture_logs
 
 from host.testing import host_process
 from plugins.gateway.providers.google_lease import PAUSE_S, WAIT_S
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.kit import AS_ADMIN, open_house
 from tests.plugins.gateway.vertex.kit import GEMINI, HELLO, reload_with, targets_of
 from tests.plugins.gateway.vertex_stand_in import PROJECT, service_account
 from tests.waiting import eventually
@@ -235,7 +235,7 @@ async def test_the_metadata_server_is_asked_only_for_a_request_and_without_a_pro
     def use_host():
         with (
             host_process(section, data_dir=tmp_path, sets=sets) as host,
-            httpx.Client(base_url=host.url, trust_env=False, timeout=60) as client,
+            httpx.Client(base_url=host.url, trust_env=False, timeout=60, headers=AS_ADMIN) as client,
         ):
             client.get("/v1/models").raise_for_status()
             assert not vertex.server.asked

@@ -136,6 +136,7 @@ def group_of(primary: Target, standby: Target) -> str:
 def open_site(folder: Path, cache_markers: str = "5m") -> Iterator[Site]:
     """A real host. Each primary's name is a group with all standbys, and `group_of` names one with a single standby."""
     (folder / "key").write_text("stand-in-key")
+    (folder / "client-key").write_text("any")
     models = {}
     for primary in {client.primary for client in CLIENTS.values()}:
         models[primary.model] = [str(primary), *map(str, ALL_STANDBYS)]
@@ -148,13 +149,14 @@ def open_site(folder: Path, cache_markers: str = "5m") -> Iterator[Site]:
         settings = {
             "providers": providers,
             "models": {name: {"targets": targets, "cache": False} for name, targets in models.items()},
+            "virtual_keys": {"client": {"key": {"file": str(folder / "client-key")}}},
             "retries": {"rounds": 1},
             "clocks": {"keepalive": 0},
             # A target is alive again in the next request.
             "breaker": {"failures": 10**6, "window": 1000, "pause": 0.001, "pause_max": 0.001},
         }
         sets = tuple(f"plugins.gateway.{name}={toml_value(value)}" for name, value in settings.items())
-        plugins = {"gateway": {"providers_from_environment": False, "use_postgres": False}}
+        plugins = {"gateway": {"providers_from_environment": False, "use_postgres": False, "require_keys": False}}
         threading.Thread(target=site.serve_forever, args=(0.01,), daemon=True).start()
         try:
             with host_process(plugins, data_dir=folder, sets=sets) as host:

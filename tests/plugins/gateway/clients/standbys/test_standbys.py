@@ -12,6 +12,7 @@ from tests.plugins.gateway.clients.standbys.judge import PAGE, promised, tables,
 from tests.plugins.gateway.clients.standbys.programs import ANSWER, CLIENTS, TASK
 from tests.plugins.gateway.clients.standbys.recordings import recorded
 from tests.plugins.gateway.clients.standbys.stand_ins import STANDBYS, Site, Task, group_of, open_site, there_and_back
+from tests.plugins.gateway.kit import AS_ADMIN
 
 in_full = pytest.mark.skipif(not program("cline").exists(), reason=NOT_INSTALLED)
 SHORT_FORM = {
@@ -34,7 +35,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
 
 def test_recorded_clients_go_on_at_each_provider_and_back(site: Site) -> None:
-    with httpx.Client(timeout=60) as http:
+    with httpx.Client(timeout=60, headers=AS_ADMIN) as http:
         for name, makers in SHORT_FORM.items():
             for standby in map(STANDBYS.get, makers):
                 assert verdict(site, http, name, standby) == promised(name)[standby], (name, standby)
@@ -50,7 +51,7 @@ def test_the_thread_of_a_tool_runner_goes_on_at_a_standby(site: Site, monkeypatc
 def test_a_stored_response_keeps_the_tools_that_it_has_loaded(site: Site) -> None:
     client, first = CLIENTS["codex"], recorded("codex")[1]
     site.task = Task(client, [STANDBYS["Gemini"]] * 2)
-    with httpx.Client(base_url=site.url, timeout=60) as http:
+    with httpx.Client(base_url=site.url, timeout=60, headers=AS_ADMIN) as http:
         asked = {"model": str(STANDBYS["Gemini"]), "input": first["added"]}
         answer = http.post("/v1/responses", json=asked).json()
         result = {"type": "custom_tool_call_output", "call_id": answer["output"][-1]["call_id"], "output": "7300001"}
@@ -60,7 +61,7 @@ def test_a_stored_response_keeps_the_tools_that_it_has_loaded(site: Site) -> Non
 
 @in_full
 def test_the_manual_has_the_verdict_on_every_cell(site: Site) -> None:
-    with httpx.Client(timeout=60) as http:
+    with httpx.Client(timeout=60, headers=AS_ADMIN) as http:
         assert tables(site, http) in PAGE.read_text(), f"run python -m {__package__}"
 
 
