@@ -68,6 +68,15 @@ CREATE TABLE gateway.holds (
     CONSTRAINT holds_holder_fkey FOREIGN KEY (holder) REFERENCES gateway.holders(id) ON DELETE CASCADE
 );
 
+-- Migrations: 0029_image_edits.sql
+CREATE TABLE gateway.image_edits (
+    tenant text NOT NULL,
+    request_id text NOT NULL,
+    provider_id text NOT NULL,
+    expires_at double precision NOT NULL,
+    CONSTRAINT image_edits_pkey PRIMARY KEY (tenant, request_id)
+);
+
 -- Migrations: 0020_imported.sql, 0022_revoked_limits.sql, 0023_imported_lifetime.sql
 CREATE TABLE gateway.imported (
     source text NOT NULL,
@@ -89,7 +98,7 @@ CREATE TABLE gateway.issuers (
 );
 CREATE INDEX issuers_by_expiry ON gateway.issuers USING btree (expires_at);
 
--- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql
+-- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql
 CREATE TABLE gateway.keys (
     name text NOT NULL,
     digest bytea NOT NULL,
@@ -98,6 +107,7 @@ CREATE TABLE gateway.keys (
     weekly_limits jsonb,
     maker_id text,
     maker_name text,
+    provider_objects jsonb NOT NULL DEFAULT '[]'::jsonb,
     CONSTRAINT keys_pkey PRIMARY KEY (name),
     CONSTRAINT keys_digest_key UNIQUE (digest)
 );
@@ -141,11 +151,12 @@ CREATE TABLE gateway.owners (
 );
 CREATE INDEX owners_by_expiry ON gateway.owners USING btree (expires_at);
 
--- Migrations: 0021_people.sql
+-- Migrations: 0021_people.sql, 0030_people_seen.sql
 CREATE TABLE gateway.people (
     tag text NOT NULL,
     id text NOT NULL,
     name text NOT NULL,
+    seen_at double precision NOT NULL DEFAULT EXTRACT(epoch FROM now()),
     CONSTRAINT people_pkey PRIMARY KEY (tag)
 );
 
@@ -214,14 +225,20 @@ CREATE TABLE gateway.spent (
 );
 CREATE TRIGGER add_to_week AFTER INSERT OR UPDATE ON gateway.spent FOR EACH ROW WHEN (new.kind = 'day'::text) EXECUTE FUNCTION gateway.add_to_week();
 
--- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql
+-- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql, 0028_grants.sql
 CREATE TABLE gateway.teams (
     name text NOT NULL,
     limits jsonb NOT NULL,
     made_at timestamp with time zone NOT NULL DEFAULT now(),
     weekly_limits jsonb,
     groups jsonb NOT NULL DEFAULT '{}'::jsonb,
+    provider_objects jsonb NOT NULL DEFAULT '[]'::jsonb,
     CONSTRAINT teams_pkey PRIMARY KEY (name)
+);
+
+-- Migrations: 0028_grants.sql
+CREATE TABLE gateway.tools_to_keep (
+    tenant text
 );
 
 CREATE OR REPLACE FUNCTION gateway.add_to_week()

@@ -65,9 +65,9 @@ async def test_a_plugin_that_cannot_do_a_missed_removal_serves_nobody(tmp_path):
     async with site(tmp_path) as host:
         (await remove(host, "ada")).raise_for_status()
     failing = plugin_file(tmp_path, "three", KEEPER.replace("self.trouble = None", "self.trouble = OSError('away')"))
-    with pytest.raises(Exception, match="away"):
-        async with site(tmp_path, **failing):
-            pass
+    async with site(tmp_path, **failing) as host:
+        assert "away" in host.application.supervisor.units["three"].last_failure
+        assert (await host.http.get("/readyz?plugin=three")).status_code == 503
 
 
 async def test_a_removal_reaches_every_plugin_and_closes_the_persons_sockets(tmp_path):
