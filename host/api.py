@@ -139,6 +139,7 @@ if TYPE_CHECKING:
     from host.http.guards.client_limiter import ClientLimiter as ClientLimiter
     from host.http.guards.client_limiter import client_in as client_in
     from host.http.guards.guess_limiter import GuessLimiter as GuessLimiter
+    from host.http.guards.security import refuse_foreign_page as refuse_foreign_page
     from host.http.guards.turns import Turns as Turns
     from host.http.pages.cached_document import CachedDocument as CachedDocument
     from host.http.pages.cached_document import KeptDocument as KeptDocument
@@ -157,7 +158,7 @@ if TYPE_CHECKING:
     from host.services.redis.pubsub import Missed as Missed
     from host.services.redis.pubsub import PubSubMessage as PubSubMessage
 
-API_VERSION = "1.8"
+API_VERSION = "1.9"
 """The [version](docs/plugins/compatibility.md#versions) of the plugin API that this host offers."""
 
 # Imported when first asked for: a plugin that uses none of them need not wait for their drivers.
@@ -196,6 +197,7 @@ _LATE = {
     "TemplateCache": ".http.pages.template_cache",
     "UnaryCall": ".http.server.native.http2_unary",
     "read_authority": ".http.server.client_certificates",
+    "refuse_foreign_page": ".http.guards.security",
     "serve": ".http.server.serve",
     "tls_context": ".base.tls.contexts",
 }

@@ -12,7 +12,7 @@
         def restore(self, data: bytes) -> None: self.value = int(data or 0)
 
     peers = {1: "10.0.0.1:7101", 2: "10.0.0.2:7101", 3: "10.0.0.3:7101"}
-    async with open_replica(1, peers, "data", Counter()) as replica:
+    async with open_replica(1, peers, "data", Counter(), secret=os.environ["RAFT_SECRET"]) as replica:
         print(await replica.propose(b"1"), await replica.read(b""))
 
 docs/raft/library.md is the manual. `core` is the algorithm without I/O, `runner` runs it, `storage` keeps its

@@ -20,6 +20,7 @@ _log = logging.getLogger("quartet_raft")
 
 _KINDS: Final[dict[str, tuple[Any, str]]] = {
     "joins": (int | None, "True or False"),
+    "insecure": (bool, "True or False"),
     "settings": (Settings, "a quartet_raft.Settings"),
     "snapshot_every": (int | float, "a number"),
     "snapshot_bytes": (int | float, "a number"),
@@ -71,6 +72,7 @@ def options_of(
     check_number("number", number)
     expect("data_dir", data_dir, str | os.PathLike, "a str or a Path")
     known = [field.name for field in fields(NodeOptions) if field.name not in ("id", "peers", "data_dir")]
+    known.append("insecure")
     for name, value in options.items():
         if name not in known:
             hint = f"Write settings=Settings({name}=...)" if name in Settings._fields else f"Known: {', '.join(known)}"
@@ -98,7 +100,23 @@ def options_of(
     if "settings" in options:
         options["settings"] = _whole(options["settings"])
     _report_ignored(options)
-    return NodeOptions(number, _addresses(peers), Path(data_dir), **options)
+    is_insecure = options.pop("insecure", False)
+    node = NodeOptions(number, _addresses(peers), Path(data_dir), **options)
+    if _is_open(node) and not is_insecure:
+        raise ValueError(
+            f"anybody who reaches {node.peer_port} could act as a node: give a secret of at least {SECRET_BYTES_MIN} "
+            "random bytes, or pass insecure=True. A group that has run without such a secret upgrades with that "
+            "option: see /-/manual/operating/upgrades#raft-nodes"
+        )
+    if is_insecure and not _is_open(node):
+        _log.warning("insecure is ignored, because strangers cannot act as a node: leave the option out")
+    return node
+
+
+def _is_open(node: NodeOptions) -> bool:
+    """Whether other machines reach the peer port, and need neither a strong secret nor a certificate there."""
+    needs_certificate = node.tls_server is not None and node.tls_server.verify_mode == ssl.CERT_REQUIRED
+    return not node.peer_port.is_loopback and len(node.secret) < SECRET_BYTES_MIN and not needs_certificate
 
 
 def _report_ignored(options: dict[str, Any]) -> None:
@@ -115,7 +133,7 @@ def _report_ignored(options: dict[str, Any]) -> None:
 
 
 def _check_secret(secret: bytes) -> None:
-    """An empty or short secret only gets a warning, because a running group may depend on it."""
+    """On loopback and with `insecure`, a node runs with an empty or short secret."""
     if not secret:
         _log.warning("the secret is empty and is ignored, so any node can join: give a secret, or leave the option out")
     elif len(secret) < SECRET_BYTES_MIN:

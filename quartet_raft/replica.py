@@ -294,7 +294,7 @@ class Replica(Peering):
     async def _listen(self, nursery: trio.Nursery) -> dict[str, Any]:
         """Listen for peers. Until the node starts, reply that it is not running."""
         options = self.options
-        here = options.listen or options.peers[options.id]
+        here = options.peer_port
         try:
             listeners = await trio.open_tcp_listeners(here.port, host=here.host)
         except OSError as error:
@@ -411,7 +411,8 @@ async def open_replica(
 ) -> AsyncIterator[Replica]:
     """Run a node for the block: `number` is its own in `peers`, which are all members with their "host:port".
 
-    `options` are those of `NodeOptions`, except the ones for HTTP. The block begins once the node listens; it need
+    `options` are those of `NodeOptions`, except the ones for HTTP. Beyond loopback, the node needs a `secret`, a
+    `tls_server` that requires certificates, or `insecure=True`. The block begins once the node listens; it need
     not have a leader yet. Under asyncio, the node and its state machine run in their own thread.
     """
     replica = Replica(options_of(number, peers, data_dir, options), machine)

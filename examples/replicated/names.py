@@ -18,6 +18,8 @@ from quartet_raft import NotTaken, OutcomeUnknown, Replica, open_replica
 
 NODE = int(os.environ["NODE"])
 PEERS = dict(enumerate(os.environ.get("PEERS", "127.0.0.1:7201,127.0.0.1:7202,127.0.0.1:7203").split(","), start=1))
+# On several machines, the nodes need a secret.
+OPTIONS = {"secret": os.environ["SECRET"]} if "SECRET" in os.environ else {}
 
 
 class Names:
@@ -48,7 +50,10 @@ async def announce(replica: Replica) -> None:
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[dict[str, Replica]]:
-    async with asyncio.TaskGroup() as tasks, open_replica(NODE, PEERS, f"data/names-{NODE}", Names()) as replica:
+    async with (
+        asyncio.TaskGroup() as tasks,
+        open_replica(NODE, PEERS, f"data/names-{NODE}", Names(), **OPTIONS) as replica,
+    ):
         tasks.create_task(announce(replica))
         yield {"replica": replica}
 

@@ -4,7 +4,6 @@ The database records each dump, so an interrupted upgrade goes on without a seco
 so an upgrade after a restore makes a new dump.
 """
 
-import os
 from collections.abc import Collection, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -119,7 +118,8 @@ async def _dump(url: str, data_dir: Path) -> Path:
     try:
         # A killed host may have left this file, and its pg_dump may still write to it.
         unfinished.unlink(missing_ok=True)
-        with open(unfinished, "xb", opener=partial(os.open, mode=0o600)) as output:
+        unfinished.touch(mode=0o600, exist_ok=False)
+        with unfinished.open("wb") as output:
             done = await trio.run_process(command, stdout=output, capture_stderr=True, check=False)
             if done.returncode:
                 raise _failure(data_dir, done.stderr.decode(errors="replace").strip() or "pg_dump was killed")

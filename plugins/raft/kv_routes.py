@@ -4,7 +4,6 @@ Reads are linearizable unless `?stale=1`. A session (`Raft-Session`, `Raft-Seque
 commands of a session from 1, one under way at a time, and send one whose outcome is unknown again with its number.
 """
 
-from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final, Protocol
 from urllib.parse import quote, unquote_to_bytes
@@ -17,6 +16,7 @@ from plugins.raft.kv_client import Answer, Session
 from quartet_raft.core import kv
 
 KEY_BYTES_MAX: Final = 256
+NULL_STEP: Final = "see /-/manual/operating/upgrades#raft-nodes"
 _PRECONDITIONS: Final = ("If-Match", "If-None-Match", "If-Unmodified-Since")
 
 
@@ -36,7 +36,7 @@ class PutRequest(BaseModel):
     model_config = ConfigDict(extra="forbid", strict=True)
 
     value: str = Field(max_length=1024)
-    expected: str | None = Field(None, max_length=1024)
+    expected: str | None = Field(None, max_length=1024, description="Leave it out to write without a condition.")
 
 
 class KeyAnswer(BaseModel):
@@ -49,7 +49,6 @@ class KeyAnswer(BaseModel):
     node: int
     ms: float
     is_retry_index: bool = Field(False, description="The write was applied earlier than `index`, which is the retry's.")
-    ignored: list[str] = Field([], description="The members of the request that had no effect.")
 
 
 class SessionAnswer(BaseModel):
@@ -134,12 +133,15 @@ class KvRoutes:
         refuse_preconditions(request)
         key = require_name(self.key_of(request))
         wish = await request.json(PutRequest, 16 * 1024)
+        if expects_no_key(wish):
+            detail = 'the lab has no condition for null: send "expected": "" for a missing or empty key'
+            raise HttpProblem(422, f"{detail}, or leave the member out ({NULL_STEP})")
         if wish.expected is None:
             operation = kv.Operation("put", key, wish.value.encode())
         else:
             operation = kv.Operation("swap", key, wish.value.encode(), wish.expected.encode())
         answer = await self._store.write(operation, session_of(request), node_of(request))
-        return answer_of(key, answer, wish.value, ignored_members(wish))
+        return answer_of(key, answer, wish.value)
 
     @Operation(
         "DELETE",
@@ -178,23 +180,19 @@ class KvRoutes:
             self._admit(request)
 
 
-def answer_of(key: bytes, answer: Answer, value: str | None = None, ignored: Sequence[str] = ()) -> Response:
+def answer_of(key: bytes, answer: Answer, value: str | None = None) -> Response:
     if kv_client.is_mismatch(answer):
         raise HttpProblem(409, "the key does not have the expected value", type="mismatch", index=answer.index)
     if kv_client.is_missing(answer):
         raise HttpProblem(404, f"there is no key {key.decode()!r}, as of entry {answer.index}", index=answer.index)
     if value is None and answer.value is not None:
         value = answer.value.decode("utf-8", "replace")
-    document = {"key": key.decode(), "value": value, **answer.place()}
-    if ignored:
-        document["ignored"] = list(ignored)
-    return json_response(document)
+    return json_response({"key": key.decode(), "value": value, **answer.place()})
 
 
-def ignored_members(body: BaseModel) -> list[str]:
-    """`"expected": null` in a PUT sets no condition. Some clients mean that, but others mean a missing key."""
-    is_null = "expected" in body.model_fields_set and vars(body)["expected"] is None
-    return ["expected"] if is_null else []
+def expects_no_key(body: BaseModel) -> bool:
+    """Whether a PUT has `"expected": null`, which is what a client has read from a missing key."""
+    return "expected" in body.model_fields_set and vars(body)["expected"] is None
 
 
 def refuse_preconditions(request: Request) -> None:

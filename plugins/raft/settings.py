@@ -28,9 +28,9 @@ class Settings(BaseModel):
     )
     idle_heal: Duration = Field(120.0, gt=0, description="Idle time until the lab heals; ten times that if watched.")
     visitors_may_break: bool = Field(
-        False,
-        description="Everybody can watch and replay the lab, and administrators can break it. With true, visitors may "
-        "also kill, restart, partition, heal and write. Their faults heal by themselves.",
+        True,
+        description="Visitors may kill, restart, partition, heal and write in the lab. Their faults heal by "
+        "themselves. With false, they can only watch and replay it.",
     )
     actions_per_s: float = Field(10.0, gt=0, le=1000, description="Actions per second of each visitor.")
     actions_burst: int = Field(40, ge=1, le=1000, description="Actions of one visitor in one burst.")

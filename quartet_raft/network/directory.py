@@ -9,8 +9,10 @@ Release 0.1.1 ignores fields that it does not know, so it reads the file until t
 
 import json
 import secrets
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from hashlib import sha256
+from ipaddress import ip_address
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
@@ -36,6 +38,13 @@ class Address(NamedTuple):
 
     def __str__(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
+
+    @property
+    def is_loopback(self) -> bool:
+        """Whether only this machine reaches the address. Of all names, only localhost counts."""
+        with suppress(ValueError):
+            return ip_address(self.host).is_loopback
+        return self.host.lower().rstrip(".").rpartition(".")[2] == "localhost"
 
 
 def parse_address(text: str) -> Address:

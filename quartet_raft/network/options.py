@@ -45,6 +45,11 @@ class NodeOptions:
     snapshot_bytes: int = SNAPSHOT_BYTES
     """A log of this size starts a snapshot, however few entries it has."""
 
+    @property
+    def peer_port(self) -> Address:
+        """The address at which this node listens for its peers."""
+        return self.listen or self.peers[self.id]
+
     def __post_init__(self) -> None:
         object.__setattr__(self, "settings", self.settings.over(PROCESS_SETTINGS))
         problems = self.settings.problems()

@@ -9,9 +9,10 @@ import ipaddress
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from urllib.parse import urlsplit
 
-from host.asgi import RawHeaders, Response
+from host.asgi import RawHeaders, Response, header
 from host.base.errors import HttpProblem
 from host.descriptors import Scope
 
@@ -172,6 +173,32 @@ def check_origin(policy: Policy, origin: bytes | None, host: bytes | None, *, cr
         "If it is another site that you trust, add it to server.cors_origins"
     )
     raise HttpProblem(403, text, title="Foreign origin")
+
+
+def refuse_foreign_page(scope: Scope, host_names: Sequence[str] = ()) -> None:
+    """In an app that a command runs with `serve`, refuse a request that a page of another site may have sent.
+
+    Since plugin API 1.9.
+
+    Args:
+        host_names: the names that `Host` may have beside `localhost` and IP addresses. Any other name may be
+            that of a site which has pointed it at this machine (DNS rebinding).
+
+    Raises:
+        HttpProblem: 421 for another name in `Host`, and 403 for an `Origin` that is not that of `Host`.
+    """
+    host = header(scope, b"host")
+    if not _policy_for(tuple(host_names)).is_known_host(host):
+        raise HttpProblem(421, f"unknown host name {_name_of(host or b'')}")
+    origin = header(scope, b"origin")
+    if origin is not None and not is_same_origin(origin, host):
+        raise HttpProblem(403, "pages of other sites may not use this server", title="Foreign origin")
+
+
+@lru_cache(maxsize=16)
+def _policy_for(host_names: tuple[str, ...]) -> Policy:
+    """Remembered, because a policy remembers the `Host` headers that it has judged."""
+    return Policy(allowed_hosts=host_names)
 
 
 def check_content_type(headers: Mapping[bytes, bytes], accepted: frozenset[bytes]) -> None:

@@ -38,7 +38,8 @@ async def serve(
 ) -> None:
     """In a command, serve an ASGI app over HTTP/1.1 and WebSocket on sockets that are already listening.
 
-    It uses the host's HTTP server with its default limits. The host's routing and its checks of requests do not apply.
+    It uses the host's HTTP server with its default limits. The host's routing and its checks of requests do not apply,
+    so let the app call `refuse_foreign_page`.
     It runs until it is cancelled, which closes every connection at once. An exception of the app does not end it.
 
     Args:

@@ -207,14 +207,13 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
 
 
 def _steps_after_import(given: Namespace, url: str) -> str:
-    """The start commands, after a warning if etcd was better protected than they are."""
+    """The start commands, after the options that a protected etcd or an address beyond loopback calls for."""
     from plugins.raft.process.starting import SECURITY_OPTIONS, start_command  # only this command needs it
 
     text = ""
-    if given.users_file or is_https(url):
-        text += "The new store has no login, no client certificates and no TLS yet: "
-        text += "anybody who reaches it can read and write every key.\n"
-        text += "To protect it as etcd was, add these to each command (see /-/manual/raft/certificates):\n"
+    if given.users_file or is_https(url) or not all(address.is_loopback for address in given.peers.values()):
+        text += "The new store has no login, no client certificates and no TLS yet. "
+        text += "To protect it, add these to each command (see /-/manual/raft/certificates):\n"
         text += SECURITY_OPTIONS
     text += "Move each folder to its member's machine, and start the node there:\n"
     for member in given.peers:

@@ -1,11 +1,12 @@
 """The options of a node's client port, and who reaches which of its routes."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Final
 
-from host.api import ASGIApp, HttpProblem, Receive, Scope, Send, send_problem
+from host.api import ASGIApp, HttpProblem, Receive, Scope, Send, header, refuse_foreign_page, send_problem
+from plugins.raft.process.etcd.gateway import is_for_gateway
 from plugins.raft.process.login import TOKEN_TTL_S, Login
 from quartet_raft.network.directory import Address
 
@@ -55,6 +56,38 @@ def only_probes(app: ASGIApp) -> ASGIApp:
     return guarded
 
 
+def without_foreign_pages(app: ASGIApp, host_names: Sequence[str], *, is_plain_loopback: bool) -> ASGIApp:
+    """The same app, which refuses what a web page makes a browser send.
+
+    Other clients may know the node under any name. Only a browser's GET has no `Origin` either, and etcd's API has no
+    such request for data. So without that header, the name counts only for the store's own routes, and as in the host
+    only on loopback. Under TLS, the certificate limits the names.
+    """
+
+    async def guarded(scope: Scope, receive: Receive, send: Send) -> None:
+        may_be_rebound = is_plain_loopback and not is_for_gateway(scope) and not _reads_one_of(scope, PROBE_PATHS)
+        try:
+            if may_be_rebound or header(scope, b"origin") is not None:
+                refuse_foreign_page(scope, host_names)
+        except HttpProblem as problem:
+            await _refuse(scope, send, _with_remedy(problem))
+            return
+        await app(scope, receive, send)
+
+    return guarded
+
+
+def _with_remedy(problem: HttpProblem) -> HttpProblem:
+    if problem.status != 421:
+        return problem
+    remedy = "use the node's IP address, or give it this name with --http-url (/-/manual/operating/upgrades#raft-nodes)"
+    return HttpProblem(421, f"{problem.detail}: {remedy}")
+
+
+async def _refuse(scope: Scope, send: Send, problem: HttpProblem) -> None:
+    await (send_problem(send, problem) if scope["type"] == "http" else send({"type": "websocket.close"}))
+
+
 def behind_login(app: ASGIApp, login: Login) -> ASGIApp:
     """The same app, which answers strangers with 401."""
 
@@ -63,7 +96,7 @@ def behind_login(app: ASGIApp, login: Login) -> ASGIApp:
             try:
                 login.admit(scope)
             except HttpProblem as problem:
-                await (send_problem(send, problem) if scope["type"] == "http" else send({"type": "websocket.close"}))
+                await _refuse(scope, send, problem)
                 return
         await app(scope, receive, send)
 

@@ -9,6 +9,7 @@ import threading
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from codecs import BOM_UTF8
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -41,7 +42,7 @@ then: curl -L -X PUT -H 'content-type: application/json' -d '{"value": "red"}' h
 Give all first members the same --peers: they form one group. Later, --peers only helps a node to find its group, and
 `quartet raft member` changes the members.
 Exits with 0 after a signal or after its removal from the group, with 1 if the node fails, and with 2 if an option is
-wrong or --require-data finds no data.
+wrong, a port beyond loopback has no protection, or --require-data finds no data.
 The manual has everything else. Start `quartet run`, and open /-/manual/raft/node."""
 
 
@@ -149,7 +150,14 @@ def _arguments(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--group", default="", help="a name for the group, the same on all nodes from their first start"
     )
-    parser.add_argument("--secret-file", type=secret_of, default=b"", help="a secret that all nodes share")
+    parser.add_argument(
+        "--secret-file", type=secret_of, default=b"", help="a secret that all nodes share; needed beyond loopback"
+    )
+    parser.add_argument(
+        "--insecure",
+        action="store_true",
+        help="run beyond loopback without a secret, or without a login or certificates for clients",
+    )
     files = {"cert": "this node's certificate", "key": "its key", "ca": "the certificate authority"}
     for name, text in files.items():
         parser.add_argument(f"--tls-{name}", type=Path, default=None, help=f"TLS between nodes: {text} (PEM)")
@@ -236,7 +244,8 @@ def _why_no_client_check(given: Namespace) -> str:
 
 async def _node(ctx: PluginContext, arguments: Namespace) -> int:
     """Run the node until SIGTERM or SIGINT, which exit with 0. Prints one JSON line once it listens."""
-    from plugins.raft.process.starting import why_no_data  # as above
+    from plugins.raft.process.exposure import HOW_TO_GO_ON, open_ports  # as above
+    from plugins.raft.process.starting import why_no_data
     from quartet_raft.core.store import Limits
     from quartet_raft.network.directory import FILE
     from quartet_raft.network.options import PROCESS_SETTINGS, SNAPSHOT_BYTES, NodeOptions
@@ -289,7 +298,15 @@ async def _node(ctx: PluginContext, arguments: Namespace) -> int:
         tls_client=peer_tls.client if peer_tls else None,
         snapshot_bytes=arguments.snapshot_bytes or SNAPSHOT_BYTES,
     )
-    if (port.users or port.client_ca) and not options.secret and peer_tls is None:
+    unprotected = open_ports(options, port)
+    if unprotected and not arguments.insecure:
+        sys.stderr.write("".join(f"{line}\n" for line in (*unprotected, HOW_TO_GO_ON)))
+        return 2
+    for line in unprotected:
+        ctx.log.warning(line)
+    if arguments.insecure and not unprotected:
+        ctx.log.warning("--insecure has no effect, because no open port is beyond loopback: leave the flag out")
+    if (port.users or port.client_ca) and not options.secret and peer_tls is None and not unprotected:
         needed = "a login" if port.users else "a certificate"
         ctx.log.warning(f"clients need {needed}, but the peer port is open to anybody: set --secret-file")
     usual = Limits()
@@ -308,9 +325,15 @@ async def run_node(
 
     A node that its group has removed says so and exits with 0, as etcd does, so that systemd does not restart it.
     """
-    from plugins.raft.process.node import NodeProcess  # as above
+    from plugins.raft.process.earlier_runs import record_of, why_it_only_joins  # as above
+    from plugins.raft.process.node import NodeProcess
+    from plugins.raft.process.starting import why_no_data
     from quartet_raft.network.folder import NodeRemoved
 
+    record = record_of(ctx.data_dir, options.id, options.peers[options.id])
+    if record is not None and record.exists() and why_no_data(options.data_dir) and not options.joins:
+        ctx.log.warning(why_it_only_joins(record, options.data_dir))
+        options = replace(options, joins=True)
     process = NodeProcess(options, ctx.log.warning, port, limits, peer_tls)
     gc.set_threshold(*GC_THRESHOLDS)
     gc.freeze()  # Later collections skip the program's own objects, which are most of all.
@@ -320,6 +343,8 @@ async def run_node(
         async with trio.open_nursery() as helpers:
             helpers.start_soon(_stop_at_signal, signals, process, running)
             helpers.start_soon(_collect_garbage, process)
+            if record is not None:
+                helpers.start_soon(_record_the_run, process, record, ctx)
             try:
                 with running:
                     async with trio.open_nursery() as nursery:
@@ -352,6 +377,16 @@ async def _stop_at_signal(signals: AsyncIterator[int], process: "NodeProcess", r
     finally:
         for timer in timers:
             timer.cancel()
+
+
+async def _record_the_run(process: "NodeProcess", record: Path, ctx: PluginContext) -> None:
+    from plugins.raft.process.earlier_runs import write_record  # as above
+
+    await process.has_group.wait()
+    try:
+        await trio.to_thread.run_sync(write_record, record)
+    except OSError as error:
+        ctx.log.warning(f"{record} cannot be written: {error.strerror}. Start this node with --require-data")
 
 
 async def _collect_garbage(process: "NodeProcess") -> None:

@@ -4,12 +4,20 @@ import socket
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
+from ipaddress import ip_address
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 import trio
 
 from host.api import ASGIApp, ClientDisconnected, HttpProblem, MutualTls, Receive, Scope, Send, send_problem, serve
-from plugins.raft.process.client_port import PROBE_CONNECTIONS_MAX, ClientPort, behind_login, only_probes
+from plugins.raft.process.client_port import (
+    PROBE_CONNECTIONS_MAX,
+    ClientPort,
+    behind_login,
+    only_probes,
+    without_foreign_pages,
+)
 from plugins.raft.process.etcd.errors import EtcdError
 from plugins.raft.process.etcd.gateway import Gateway, is_for_gateway, serve_starting
 from plugins.raft.process.etcd.grpc import route_unary
@@ -61,6 +69,8 @@ class NodeProcess(Replica):
         self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for, [self._expiries])
         self._gateway: ASGIApp = serve_starting
         self._drained: trio.Event | None = None
+        self.has_group = trio.Event()
+        """Set once the node runs as a member of a group."""
         self._gate = Gate(
             self, lambda scope, *ends: (self._gateway if is_for_gateway(scope) else self._app)(scope, *ends)
         )
@@ -109,8 +119,12 @@ class NodeProcess(Replica):
 
     async def _serve_clients(self, listener: socket.socket, *, task_status: trio.TaskStatus[None]) -> None:
         self._drained = trio.Event()
+        options = self.options
+        assert options.http is not None
+        names = (options.http.host, options.peers[options.id].host, urlsplit(self.http_url).hostname or "")
+        is_plain_loopback = self._port.cert is None and ip_address(listener.getsockname()[0]).is_loopback
         await serve(
-            self._serve_http,
+            without_foreign_pages(self._serve_http, names, is_plain_loopback=is_plain_loopback),
             [listener],
             drain=self._gate.stopping,
             certfile=self._port.cert,
@@ -154,6 +168,7 @@ class NodeProcess(Replica):
         )
         limited = partial(_serve_within, gateway.service.requests, gateway.service.answers, app)
         self._app = limited if login is None else behind_login(limited, login)
+        self.has_group.set()
         nursery.start_soon(gateway.run)
         nursery.start_soon(etcd_metrics.run)
         nursery.start_soon(self._feed.run)

@@ -15,7 +15,7 @@ FIRST_HTTP_PORT: Final = 8101
 SECURITY_OPTIONS: Final = """  --http-cert and --http-key for TLS
   --http-client-ca for client certificates
   --users-file for a login
-  --secret-file for the peer port, which is otherwise open to anybody
+  --secret-file for the peer port
 """
 
 
@@ -53,22 +53,16 @@ def _client_addresses(peers: Mapping[int, Address]) -> dict[int, Address]:
     chosen = {}
     for number in sorted(peers):
         host = peers[number].host
-        ports = {other.port for other in taken if _share_ports(host, other.host)}
+        ports = {other.port for other in taken if _share_ports(peers[number], other)}
         port = next(port for port in count(FIRST_HTTP_PORT) if port not in ports)
         chosen[number] = Address(host, port)
         taken.append(chosen[number])
     return chosen
 
 
-def _share_ports(one: str, other: str) -> bool:
+def _share_ports(one: Address, other: Address) -> bool:
     """Whether two hosts of a group may be the same address. It asks no name server, so all machines get one answer."""
     with suppress(ValueError):
-        return ip_address(one) == ip_address(other)
+        return ip_address(one.host) == ip_address(other.host)
     # A member at a loopback address has all its peers on its own machine, whatever their names are.
-    return _is_loopback(one) or _is_loopback(other) or one.lower() == other.lower()
-
-
-def _is_loopback(host: str) -> bool:
-    with suppress(ValueError):
-        return ip_address(host).is_loopback
-    return host.lower().rstrip(".").rpartition(".")[2] == "localhost"
+    return one.is_loopback or other.is_loopback or one.host.lower() == other.host.lower()

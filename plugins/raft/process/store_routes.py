@@ -20,11 +20,12 @@ from plugins.raft import kv_client, kv_routes
 from plugins.raft.kv_client import Answer, Session
 from plugins.raft.kv_routes import (
     NODE_PARAMETER,
+    NULL_STEP,
     STALE_PARAMETER,
     KvRoutes,
     answer_of,
     check_key,
-    ignored_members,
+    expects_no_key,
     node_of,
     refuse_preconditions,
     require_name,
@@ -54,7 +55,7 @@ class _Body(BaseModel):
 
 
 class PutBody(_Body):
-    """A value to write. If given, `expected` must match the current value ("" also matches a missing key)."""
+    """A value to write. If given, `expected` must match: null matches a missing key, and "" also an empty value."""
 
     value: str
     expected: str | None = None
@@ -162,7 +163,9 @@ class StoreRoutes(KvRoutes):
         key = require_name(self.key_of(request))
         body = await request.json(PutBody, BODY_BYTES_MAX)
         value = _value(body.value)
-        if body.ttl_s is None:
+        if expects_no_key(body):
+            command = await self._changes(Changes(((key, None),), (Write(key, value, _ttl_ms(body.ttl_s)),)))
+        elif body.ttl_s is None:
             expected = None if body.expected is None else _value(body.expected)
             kind: kv.Kind = "put" if expected is None else "swap"
             command = kv.encode_operation(kv.Operation(kind, key, value, expected or b""))
@@ -170,7 +173,10 @@ class StoreRoutes(KvRoutes):
             conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
             command = await self._changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)))
         answer = await self._process.change(command, self.path_of(key), session_of(request), node_of(request))
-        return answer_of(key, answer, body.value, ignored_members(body))
+        if expects_no_key(body) and kv_client.is_mismatch(answer):
+            detail = f"the key exists. To write it without a condition, leave `expected` out ({NULL_STEP})"
+            raise HttpProblem(409, detail, type="mismatch", index=answer.index)
+        return answer_of(key, answer, body.value)
 
     @Operation("POST", "/changes", "Write several keys, all or none", request=ChangesBody)
     async def change(self, request: Request) -> Response:

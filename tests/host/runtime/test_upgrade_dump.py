@@ -1,6 +1,5 @@
 """The host dumps the embedded database once before an upgrade that earlier versions cannot start on."""
 
-import os
 import signal
 import subprocess
 import sys
@@ -10,6 +9,7 @@ from pathlib import Path
 
 import psycopg
 import pytest
+import trio
 
 from host.base.errors import HostError
 from host.runtime import upgrade_dump
@@ -144,7 +144,8 @@ async def test_upgrade_that_was_killed_keeps_its_dump(site, options):
     (site.folder / "before-upgrade.part").write_text("what a kill during the dump leaves")
     command = [sys.executable, "-P", "-m", "quartet", "run", "--config", site.config, *options]
     log = site.folder / "host.log"
-    with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output) as host:
+    with log.open("w") as output:
+        host = await trio.lowlevel.open_process(command, stdout=output, stderr=output)
         try:
             wait_until(lambda: "is saved" in log.read_text())
             with site.connect() as connection:
@@ -152,7 +153,8 @@ async def test_upgrade_that_was_killed_keeps_its_dump(site, options):
                 connection.execute("CREATE TABLE public.goes_on ()")
                 connection.execute("UPDATE quartet.upgrade_dumps SET made_at = made_at - interval '1 day'")
         finally:
-            os.kill(host.pid, signal.SIGKILL)
+            host.kill()
+            await host.wait()
     (dump,) = site.dumps()
     assert str(dump) in log.read_text()
     with started_host(site.config) as restarted:

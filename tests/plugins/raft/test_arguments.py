@@ -4,6 +4,7 @@ import math
 import ssl
 from contextlib import ExitStack
 from datetime import timedelta
+from functools import partial
 
 import pytest
 import trustme
@@ -11,6 +12,7 @@ import trustme
 from host.api import HostError
 from plugins.raft.process.local import free_addresses
 from quartet_raft import NotTaken, Settings, open_blocking_replica
+from quartet_raft.arguments import options_of
 from tests.plugins.raft.test_other_loops import ALONE, QUICK, Counter
 
 
@@ -40,6 +42,16 @@ def test_two_nodes_that_write_each_option_differently_form_one_group(tmp_path):
             assert second.read(query=b"", timeout_s=math.inf) == b"9"
 
 
+def test_node_beyond_loopback_takes_a_secret_certificates_or_insecure(tmp_path):
+    tls = {"tls_server": ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), "tls_client": ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)}
+    options = partial(options_of, 1, {1: "raft.invalid:7201"}, tmp_path)
+    with pytest.raises(ValueError, match="anybody who reaches"):
+        options(dict(tls))
+    tls["tls_server"].verify_mode = ssl.CERT_REQUIRED
+    for protection in (tls, {"secret": "s" * 16}, {"insecure": True}, {"listen": "localhost:7201"}):
+        assert options(protection).id == 1
+
+
 @pytest.mark.parametrize(
     ("wrong", "words"),
     [
@@ -57,6 +69,9 @@ def test_two_nodes_that_write_each_option_differently_form_one_group(tmp_path):
         ({"machine": Counter}, "write Counter()"),
         ({"listen": 7201}, "listen must be"),
         ({"listen": ":7201"}, "listen: ':7201' is not an address"),
+        ({"listen": "0.0.0.0:7201"}, "anybody who reaches 0.0.0.0:7201"),
+        ({"peers": {1: "raft.invalid:7201"}, "secret": "short"}, "upgrades#raft-nodes"),
+        ({"insecure": "no"}, "insecure must be True or False"),
         ({"secret": None}, "secret must be bytes or a str"),
         ({"tls_server": "node.pem"}, "tls_server must be an ssl.SSLContext"),
         ({"tls_client": True}, "tls_client must be an ssl.SSLContext"),

@@ -7,7 +7,7 @@ import { requestJson } from "/assets/fetch.js";
 import { API } from "../lab.js";
 
 /** Until the host has answered, the caller may do nothing. */
-let granted = { may_break: false, is_admin: false, has_token: true, actions: /** @type {string[]} */ ([]) };
+let granted = { may_break: false, is_admin: false, actions: /** @type {string[]} */ ([]) };
 
 /**
  * Whether the caller may post all of these actions. "admin" stands for what only an administrator may do.
@@ -29,7 +29,7 @@ export async function loadAccess() {
     part.toggleAttribute(attribute, needs === null ? may(part.getAttribute("data-lacks") ?? "") : !may(needs));
   }
   for (const tabs of document.querySelectorAll("tab-set")) if (tabs instanceof TabSet) tabs.refresh();
-  one("#sign-in", HTMLButtonElement).hidden = granted.is_admin || !granted.has_token;
+  one("#sign-in", HTMLButtonElement).hidden = granted.is_admin;
 }
 
 /**

@@ -101,7 +101,8 @@ TOPICS = (
         file="asgi.md",
         title="Plain ASGI",
         introduction="These names are for an ASGI app without a `Router`, and for serving an app from a command.",
-        names="ASGIApp Scope Message Receive Send header read_body read_json send_json send_problem serve UnaryCall",
+        names="ASGIApp Scope Message Receive Send header read_body read_json send_json send_problem serve UnaryCall"
+        " refuse_foreign_page",
     ),
     Topic(
         file="people.md",

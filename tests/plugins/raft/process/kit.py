@@ -5,7 +5,7 @@ from argparse import ArgumentParser
 from host.api import Command
 
 
-async def run(command: Command, *words: object) -> int:
+async def run(command: Command, *words: object, ctx: object = None) -> int:
     parser = ArgumentParser()
     command.arguments(parser)
-    return await command.run(None, parser.parse_args([str(word) for word in words]))
+    return await command.run(ctx, parser.parse_args([str(word) for word in words]))

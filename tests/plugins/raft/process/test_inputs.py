@@ -15,14 +15,18 @@ from tests.plugins.raft.process.nodes import nodes_in
 from tests.plugins.raft.process.test_commands import EMPTY_BACKUP, back_up
 
 
-async def test_expected_null_sets_no_condition_and_the_answer_says_so(tmp_path: Path) -> None:
+async def test_expected_null_gives_a_lock_to_one_client(tmp_path: Path) -> None:
     async with nodes_in(tmp_path, 1) as nodes:
         await nodes.start(1)
-        for key, more in (("plain", {}), ("lock", {"ttl_s": 300})):
-            status, answer = await nodes.insist(1, "PUT", f"/kv/{key}", {"value": "A", "expected": ""} | more)
-            assert (status, answer.get("ignored")) == (200, None)
-            status, answer = await nodes.insist(1, "PUT", f"/kv/{key}", {"value": "B", "expected": None} | more)
-            assert (status, answer.get("ignored"), await nodes.get(1, key)) == (200, ["expected"], "B")
+        for key, first in (
+            ("plain", {"value": "A"}),
+            ("empty", {"value": ""}),
+            ("timed", {"value": "A", "ttl_s": 300}),
+        ):
+            assert (await nodes.insist(1, "PUT", f"/kv/{key}", first | {"expected": None}))[0] == 200
+            status, answer = await nodes.insist(1, "PUT", f"/kv/{key}", first | {"value": "B", "expected": None})
+            assert (status, answer["type"], await nodes.get(1, key)) == (409, "mismatch", first["value"])
+            assert "/-/manual/operating/upgrades#" in answer["detail"]
 
 
 async def test_writes_that_would_not_do_what_they_say_are_refused(tmp_path: Path) -> None:

@@ -31,8 +31,7 @@ async def test_store_tells_retries_from_other_writes_and_takes_any_key(tmp_path:
         other = await ask(host, "PUT", "a%2Fb", json={"value": "2"}, headers=headers)
         assert (other.status_code, other.json().get("type")) == (409, "sequence-used")
         assert (await ask(host, "GET", "a%2Fb")).json()["value"] == "1"
-        without_condition = await ask(host, "PUT", "a%2Fb", json={"value": "2", "expected": None})
-        assert without_condition.json()["ignored"] == ["expected"]
+        assert (await ask(host, "PUT", "a%2Fb", json={"value": "2", "expected": None})).status_code == 422
 
 
 async def test_actions_that_would_change_nothing_are_refused(tmp_path: Path) -> None:

@@ -47,8 +47,8 @@ def with_marks(count: int) -> bytes:
 
 
 async def test_visitor_of_a_closed_lab_gets_the_proof_on_nodes_of_its_own(tmp_path: Path) -> None:
-    async with public_lab(tmp_path) as (admin, visitor, _):
-        nothing = {"may_break": False, "is_admin": False, "actions": [], "has_token": True}
+    async with public_lab(tmp_path, visitors_may_break=False) as (admin, visitor, _):
+        nothing = {"may_break": False, "is_admin": False, "actions": []}
         assert (await visitor.get("/permissions")).json() == nothing
         assert {"reset", "kill", "topology"} <= set((await admin.get("/permissions")).json()["actions"])
         assert (await act(visitor, "kill", node=1)).status_code == 401
@@ -61,7 +61,7 @@ async def test_visitor_of_a_closed_lab_gets_the_proof_on_nodes_of_its_own(tmp_pa
 
 
 async def test_visitor_may_do_nothing_that_loses_data_or_stays(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    async with public_lab(tmp_path, visitors_may_break=True) as (admin, visitor, second):
+    async with public_lab(tmp_path) as (admin, visitor, second):
         for action, fields in (
             ("reset", {}),
             ("remove", {"node": 1}),
@@ -118,13 +118,13 @@ async def test_proof_moves_to_nodes_of_its_own_when_the_shared_lab_has_no_leader
         raise HttpProblem(503, "nobody leads a majority now")
 
     monkeypatch.setattr("plugins.raft.lab.visitors.visitors.prove_failover", without_leader)
-    async with public_lab(tmp_path, visitors_may_break=True) as (_, visitor, _):
+    async with public_lab(tmp_path) as (_, visitor, _):
         proof = (await visitor.post("/failover", json={})).json()
     assert (proof["verdict"], proof["cluster"]) == ("holds", "own")
 
 
 async def test_own_faults_stop_a_write_and_those_of_others_give_way(tmp_path: Path) -> None:
-    async with public_lab(tmp_path, visitors_may_break=True) as (_, first, second):
+    async with public_lab(tmp_path) as (_, first, second):
         for node in (1, 2, 3):
             await soon(first, "kill", node=node)
         assert (await act(first, "propose", key="k", value="v")).status_code == 503
@@ -143,7 +143,7 @@ async def test_second_visitors_buttons_work_while_one_presses_everything(tmp_pat
 
     statuses: set[int] = set()
     faults = [{"action": "kill", "node": node} for node in range(1, 6)] + [{"action": "partition", "groups": [[1]]}]
-    async with public_lab(tmp_path, visitors_may_break=True) as (_, eager, second), trio.open_nursery() as nursery:
+    async with public_lab(tmp_path) as (_, eager, second), trio.open_nursery() as nursery:
         for fault in faults:
             await eager.post("/actions", json=fault)
         nursery.start_soon(press, "/actions", *faults)
@@ -161,7 +161,7 @@ async def test_second_visitors_buttons_work_while_one_presses_everything(tmp_pat
 
 
 async def test_each_visitor_has_a_share_and_the_administrator_none(tmp_path: Path) -> None:
-    async with public_lab(tmp_path, visitors_may_break=True, actions_per_s=0.001, actions_burst=2) as callers:
+    async with public_lab(tmp_path, actions_per_s=0.001, actions_burst=2) as callers:
         admin, eager, second = callers
         answers = [await act(eager, "heal") for _ in range(3)]
         assert [answer.status_code for answer in answers] == [200, 200, 429]
