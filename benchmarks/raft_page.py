@@ -21,7 +21,7 @@ from playwright.sync_api import expect, sync_playwright
 from benchmarks import release
 from benchmarks.chromium import Tab, new_tab
 from benchmarks.rounds import Rounds
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 
 WARM_UP_MS: Final = 2000
 """The page has loaded its parts by then, and has shown the cluster's latest change."""
@@ -39,6 +39,7 @@ def cores(tab: Tab, seconds: float) -> float:
 def visit(tab: Tab, url: str, seconds: float) -> dict[str, float]:
     """Watch the healthy cluster, then the cluster without one follower. The visit leaves the cluster healed."""
     page = tab.page
+    page.context.set_extra_http_headers(ADMIN_HEADERS)
     page.goto(f"{url}/raft-lab")
     followers = page.locator(".ring-node[data-role=follower]")
     expect(followers).to_have_count(4, timeout=TIMEOUT_MS)

@@ -9,6 +9,7 @@ import trio
 
 from host.testing import RunningHost
 from plugins.raft.lab_commands import LAB
+from tests.admin import TOKEN
 from tests.plugins.raft.lab.api.kit import API, act, lab, led, state
 
 
@@ -52,6 +53,7 @@ async def test_rules_that_the_command_does_not_name_stay(tmp_path: Path) -> None
     async with lab(tmp_path, pre_vote=False) as host:
         await led(host)
         for words, wanted in (("--lease-reads", (False, True)), ("--pre-vote", (True, True)), ("", (True, False))):
-            assert await LAB.run(None, parser.parse_args(["--url", host.url, "rules", *words.split()])) == 0
+            given = parser.parse_args(["--url", host.url, f"--token={TOKEN}", "rules", *words.split()])
+            assert await LAB.run(None, given) == 0
             cluster = (await state(host))["cluster"]
             assert (cluster["pre_vote"], cluster["lease_reads"]) == wanted

@@ -24,6 +24,7 @@ from quartet_raft.core.messages import AppendEntries
 from quartet_raft.core.node import Durable, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
+from tests.admin import TOKEN
 from tests.closed_port import CLOSED
 from tests.plugins.raft.lab.helpers import running_lab
 
@@ -46,7 +47,7 @@ class Line:
         parser = ArgumentParser()
         assert LAB.arguments is not None
         LAB.arguments(parser)
-        given = parser.parse_args(["--url", url or self._host.url, *map(str, words)])
+        given = parser.parse_args(["--url", url or self._host.url, f"--token={TOKEN}", *map(str, words)])
         code = await LAB.run(None, given)  # type: ignore[arg-type]
         captured = self._capsys.readouterr()
         self.last_remarks = captured.err
