@@ -31,14 +31,14 @@ from benchmarks.http_load import one_at_a_time, post
 from benchmarks.liveboard_people import People
 from benchmarks.rounds import Rounds
 from benchmarks.servers import servers
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 
 ENGINES: Final = {name: (f"server.engine={name}",) for name in ("native", "hypercorn")}
 """The `--set` items of each contestant."""
 BUYERS: Final = 96
 STAMPEDE_CLIENTS: Final = 1000
 _WRITES_MAX: Final = 1000
-_WRITE: Final = post("/api/raft/kv/benchmark", b'{"value":"x"}').replace(b"POST", b"PUT", 1)
+_WRITE: Final = post("/api/raft/kv/benchmark", b'{"value":"x"}', **ADMIN_HEADERS).replace(b"POST", b"PUT", 1)
 
 
 def measure_frontrow(rounds: Rounds, count: int, seconds: float) -> None:

@@ -13,7 +13,15 @@ from host.testing import started_host
 from plugins.raft.process.local import LocalGroup, local_group
 from tests.archives import unpack
 from tests.plugins.liveboard.conftest import Client
-from tests.released.reading import CENTURY, board_as_page_reads_it, known_part, pdf_texts, quartet
+from tests.released.reading import (
+    ADMIN,
+    CENTURY,
+    board_as_page_reads_it,
+    known_part,
+    pdf_texts,
+    quartet,
+    upgraded_config,
+)
 from tests.servers.smtp import Controller
 from tests.waiting import wait_until
 
@@ -51,13 +59,16 @@ class Samples:
 
         `sql` runs before any migration, so it needs only the tables of this format.
         """
-        config = self.files / "config.toml"
+        config = upgraded_config(self.files / "config.toml", folder)
         unpack(self.files / "data-folder.tar.gz", folder)
         sets = (*_SETTINGS, *sets, f"data.dir={folder}", f"postgres.url={postgres_url}", f"redis.url={redis_url}")
         quartet("restore", self._dump, "--config", config, *(f"--set={item}" for item in sets))
         with psycopg.connect(postgres_url) as connection:
             connection.execute(sql)
-        with started_host(config, sets=sets) as host, httpx.Client(base_url=host.url, timeout=60) as client:
+        with (
+            started_host(config, sets=sets) as host,
+            httpx.Client(base_url=host.url, headers=ADMIN, timeout=60) as client,
+        ):
             send_form(client, "/sign-in", name="organiser", password=self.host["password"])
             yield client
 

@@ -12,10 +12,14 @@ from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
 
+from host.sign_in.admin.token import TOKEN_FILE
+from tests.admin import TOKEN
 from tests.needs import needed
 
 # Longer than any sample will be old, so that no clean-up at the start of a host deletes one.
 CENTURY = "36500d"
+# `Authorization` stays free for the keys of the gateway.
+ADMIN = {"x-admin-token": TOKEN}
 _PDF_STRING = rb"\(((?:\\.|[^\\)])*)\)"
 
 
@@ -26,6 +30,21 @@ def quartet(*words: object) -> str:
     done = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
+
+
+def upgraded_config(released: Path, folder: Path) -> Path:
+    """A copy of a release's configuration in a data folder, after the upgrade steps. `ADMIN` works there."""
+    give_admin_token(folder)
+    copy = folder / "config.toml"
+    copy.write_text(released.read_text().replace("exempt_loopback = true\n", ""))
+    return copy
+
+
+def give_admin_token(data_dir: Path) -> None:
+    """Make `ADMIN` the administrator's headers. Earlier releases trust this machine, and ignore the file."""
+    data_dir.mkdir(parents=True, exist_ok=True)
+    (data_dir / TOKEN_FILE).touch(mode=0o600)
+    (data_dir / TOKEN_FILE).write_text(TOKEN)
 
 
 def known_part(today: Any, released: Any) -> Any:

@@ -11,6 +11,7 @@ from benchmarks import release
 from host.config.toml_text import toml_value
 from tests.needs import missing, needed
 from tests.ports import free_port
+from tests.released.reading import give_admin_token
 from tests.soak.cluster.programs import Program
 
 LAST: Final = release.VERSION
@@ -37,6 +38,7 @@ class Installation:
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self._folder = folder
+        give_admin_token(folder / name)
         self._config = folder / f"{name}.toml"
         own = {"server.port": self.port, "data.dir": str(folder / name)}
         self._config.write_text("".join(f"{key} = {toml_value(value)}\n" for key, value in (own | settings).items()))

@@ -12,7 +12,7 @@ from host.services.embedded.owner import server_user
 from host.testing import host_process
 from plugins.raft.process.local import local_group
 from tests.archives import unpack
-from tests.released.reading import CENTURY, quartet
+from tests.released.reading import ADMIN, CENTURY, quartet, upgraded_config
 from tests.waiting import wait_until
 
 pytestmark = pytest.mark.slow
@@ -36,7 +36,7 @@ def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
 
 
 def get(url: str) -> httpx.Response:
-    return httpx.get(url, timeout=60).raise_for_status()
+    return httpx.get(url, headers=ADMIN, timeout=60).raise_for_status()
 
 
 def test_orders_have_their_seats_states_and_money(host_url):
@@ -99,8 +99,8 @@ def test_certificate_is_verified():
     assert "c43fb8a4da56196f" in quartet("liveboard", "verify", FILES / "certificate.json")
 
 
-def test_configuration_is_accepted():
-    quartet("check-config", "--config", FILES / "config.toml")
+def test_configuration_is_accepted(tmp_path):
+    quartet("check-config", "--config", upgraded_config(FILES / "config.toml", tmp_path))
 
 
 def read(http, path):

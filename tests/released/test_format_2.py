@@ -26,7 +26,7 @@ from plugins.liveboard.core.properties import Insert, Write
 from tests.archives import unpack
 from tests.plugins.liveboard.conftest import Client
 from tests.released.format_2_kit import API, BOARDS, FILES, FRONTROW, GATEWAY, OFFICE, ORDERS, RAFT
-from tests.released.reading import CENTURY, known_part, pdf_texts, quartet, workbook_sheets
+from tests.released.reading import ADMIN, CENTURY, known_part, pdf_texts, quartet, upgraded_config, workbook_sheets
 
 pytestmark = pytest.mark.slow
 
@@ -58,7 +58,7 @@ def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
     folder = tmp_path_factory.mktemp("host")
     unpack(FILES / "data-folder.tar.gz", folder)
     sets = (*SETTINGS, f"data.dir={folder}", f"postgres.url={module_postgres_url}", f"redis.url={redis_server_url}")
-    config = FILES / "config.toml"
+    config = upgraded_config(FILES / "config.toml", folder)
     quartet("restore", FILES / "format-2.dump", "--config", config, *(f"--set={item}" for item in sets))
     make_gateway_data_recent(module_postgres_url)
     with started_host(config, sets=sets) as host:
@@ -316,7 +316,7 @@ def assert_as_released(opened: dict[str, bytes], answers: dict) -> None:
 
 @contextmanager
 def signed_in(url: str, name: str) -> Iterator[httpx.Client]:
-    with httpx.Client(base_url=url, timeout=60) as client:
+    with httpx.Client(base_url=url, headers=ADMIN, timeout=60) as client:
         answer = send_form(client, f"{OFFICE}/sign-in", f"{OFFICE}/sign-in", name=name, password=FRONTROW["password"])
         assert answer.status_code == 303, f"{name} cannot sign in"
         yield client

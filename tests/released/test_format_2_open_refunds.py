@@ -8,7 +8,7 @@ import pytest
 
 from host.testing import started_host
 from tests.released.format_2_kit import API, FILES, ORDERS
-from tests.released.reading import quartet
+from tests.released.reading import ADMIN, quartet, upgraded_config
 
 PARTLY, WHOLLY, AT_THE_DESK = (ORDERS[name] for name in ("one seat refunded", "refunded", "desk, refunded"))
 # The sample has only finished refunds. These statements undo the last step of three of them, in the tables of format 2.
@@ -24,12 +24,15 @@ UPDATE frontrow.simulated_payments SET refunded = 0, state = 'captured' WHERE or
 def test_online_refunds_are_finished_once_and_cash_becomes_a_task(postgres_url, redis_url, tmp_path):
     others = (f"plugins.{name}.enabled=false" for name in ("raft", "gateway", "liveboard"))
     sets = ("server.port=0", f"data.dir={tmp_path}", f"postgres.url={postgres_url}", f"redis.url={redis_url}")
-    config = FILES / "config.toml"
+    config = upgraded_config(FILES / "config.toml", tmp_path)
     quartet("restore", FILES / "format-2.dump", "--config", config, *(f"--set={item}" for item in sets))
     with psycopg.connect(postgres_url) as connection:
         connection.execute(REWIND)
     expected = [("confirmed", ["done"]), ("refunded", ["done"]), ("refunding", ["to_hand_back"])]
-    with started_host(config, sets=(*sets, *others)) as host, httpx.Client(base_url=host.url, timeout=60) as client:
+    with (
+        started_host(config, sets=(*sets, *others)) as host,
+        httpx.Client(base_url=host.url, headers=ADMIN, timeout=60) as client,
+    ):
         deadline = time.monotonic() + 60
         while (found := [standing(client, each) for each in (PARTLY, WHOLLY, AT_THE_DESK)]) != expected:
             assert time.monotonic() < deadline, found

@@ -61,6 +61,18 @@ def test_voucher_is_valid_for_its_performance(site):
     assert site.post(f"{API}/orders", json={"token": token, "voucher": "NIGHT"}).json()["price"] == 2000
 
 
+def test_performance_without_a_tax_rate_sells_once_it_has_one(site):
+    def order(seat):
+        held = hold(site, HOST["untaxed"], seat)
+        return site.post(f"{API}/orders", json={"token": held.json()["token"]}) if held.is_success else held
+
+    first, second = HOST["untaxed_seats"]
+    assert order(first).json()["type"] == "no-tax-rate"
+    prices = {"name-all": "All", "price-all": "30", "tax-all": "7"}
+    send_form(site, f"/performances/{HOST['untaxed']}/prices", **prices)
+    assert order(second).status_code == 201
+
+
 def test_waiting_room_opens_with_its_sale(site):
     queue = f"{API}/events/{HOST['draft']}/queue"
     assert site.get(queue).json()["opens_at"] is None
@@ -102,6 +114,12 @@ def test_boards_keep_their_owners(site):
     people = site.get("/-/people.json").json()["people"]
     owners = {each["name"] for each in people if any(held["text"] == "1 board" for held in each["holds"])}
     assert owners == {"Ada Müller", "Bob", "Eve"}
+
+
+def test_board_with_a_typed_name_leaves_the_list(site):
+    assert set(HOST["listed_boards"]) == {BOARDS["typed"]["room"], BOARDS["open"]["room"]}
+    listed = httpx.get(site.base_url.join(ROOMS), timeout=60).json()["rooms"]
+    assert [each["room"] for each in listed] == [BOARDS["open"]["room"]]
 
 
 def test_certificate_is_as_released(site):

@@ -46,7 +46,7 @@ def test_setting_a_former_name_warns_that_it_has_no_effect():
 
 def test_former_method_adds_the_routes():
     added = []
-    routes = AuditRoutes(None)
+    routes = AuditRoutes(None, None)
     routes.add_to(SimpleNamespace(include=added.append))
     AuditRoutes.add_to(routes, Router())
     assert added == [routes]

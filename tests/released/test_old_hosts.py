@@ -8,6 +8,7 @@ import psycopg
 import pytest
 
 from host.services.migrations import read_migrations
+from tests.released.reading import ADMIN
 from tests.released.releases import CHECKOUT, LAST, Installation, code_of
 from tests.waiting import wait_until
 
@@ -47,7 +48,7 @@ def serving(host, version):
     program = host.program(version)
     try:
         program.start()
-        with httpx.Client(base_url=host.url, timeout=60) as client:
+        with httpx.Client(base_url=host.url, headers=ADMIN, timeout=60) as client:
             yield client
         assert program.stop() == 0
     finally:
@@ -61,7 +62,7 @@ def post(client, path, body, **options):
 
 
 def put_on_sale(client):
-    """An event, and an iterator over its seats."""
+    """An event on a host of an earlier release, which takes no tax rate here, and an iterator over its seats."""
     event = post(client, f"{API}/events", {"name": "Show", "venue_id": post(client, f"{API}/venues", PLAN)["id"]})["id"]
     return event, (seat["id"] for seat in client.get(f"{API}/events/{event}/seats").json()["seats"])
 
@@ -109,7 +110,7 @@ def migrate_as_0_1_2(postgres_url):
     return False
 
 
-@pytest.mark.parametrize("version", ["0.1.1", "0.2.0"])
+@pytest.mark.parametrize("version", ["0.1.1", "0.3.0"])
 def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url, version):
     new = hosts("new", {"server.workers": 2})
     commands = [("run",), ("frontrow", "audit"), ("plugins", "check", "gateway"), ("doctor",)]
@@ -135,7 +136,7 @@ def test_last_release_runs_beside_todays_host_which_keeps_an_older_one_from_star
         with serving(hosts("new"), CHECKOUT) as new:
             order = buy(last, event, next(seats))
             assert new.get(f"{API}/orders/{order}").json()["state"] == "confirmed"
-        refused = older.run("0.2.0", "frontrow", "audit")
+        refused = older.run("0.3.0", "frontrow", "audit")
         assert refused.returncode != 0
         assert "run a newer version" in refused.stdout
     with serving(hosts("last"), LAST) as restarted:

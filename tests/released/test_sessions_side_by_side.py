@@ -20,6 +20,7 @@ async def test_either_release_renews_and_ends_the_others_sessions(postgres_url, 
         async def start(version, port):
             settings = {f"plugins.{name}.enabled": False for name in ("frontrow", "gateway", "liveboard", "raft")}
             settings |= {"server.port": port, "postgres.url": postgres_url, "sign_in.issuer": provider.url}
+            settings |= {"sign_in.private_paths": []}
             settings |= {"sign_in.client_id": "quartet", "sign_in.client_secret": {"file": str(tmp_path / "secret")}}
             installation = Installation(tmp_path, f"host-{port}", settings)
             installation.port = port
