@@ -96,7 +96,7 @@ class Served:
     async def watch(self, *creations: Any, number: int = 1, header: str = "Accept: */*") -> AsyncIterator["Messages"]:
         """Watch over a plain socket, which shows the HTTP chunks."""
         body = "".join(json.dumps({"create_request": creation}) for creation in creations)
-        head = f"POST /v3/watch HTTP/1.1\r\nHost: a\r\n{header}\r\nContent-Length: {len(body)}\r\n\r\n"
+        head = f"POST /v3/watch HTTP/1.1\r\nHost: localhost\r\n{header}\r\nContent-Length: {len(body)}\r\n\r\n"
         async with await trio.open_tcp_stream("127.0.0.1", httpx.URL(self.url("/", number)).port or 0) as stream:
             await stream.send_all((head + body).encode())
             messages = Messages(stream)
@@ -132,7 +132,9 @@ async def first_of(url: str, request: str, body: Any, *words: str) -> str:
     """The first line of a stream that has one of these words."""
     text = json.dumps(body) if body else ""
     async with await trio.open_tcp_stream("127.0.0.1", httpx.URL(url).port or 0) as stream:
-        await stream.send_all(f"{request} HTTP/1.1\r\nHost: a\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+        await stream.send_all(
+            f"{request} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
+        )
         messages, line = Messages(stream), ""
         while not any(word in line for word in words):
             line = (await messages.line()).decode()

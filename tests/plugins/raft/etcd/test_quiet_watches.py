@@ -233,7 +233,7 @@ async def test_the_stores_own_watch_is_told_places_from_which_it_can_resume(tmp_
 
     async with served(tmp_path, limits=Limits(history_bytes=100_000)) as group:
         async with await trio.open_tcp_stream("127.0.0.1", int(group.nodes[1].http_url.split(":")[2])) as stream:
-            await stream.send_all(b"GET /watch?prefix=a HTTP/1.1\r\nHost: a\r\n\r\n")
+            await stream.send_all(b"GET /watch?prefix=a HTTP/1.1\r\nHost: localhost\r\n\r\n")
             events = Messages(stream)
             await events.line()
             for _ in range(8):

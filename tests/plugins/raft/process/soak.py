@@ -33,11 +33,11 @@ def churn(client: httpx.Client, port: int, peer_port: int, name: str) -> None:
 
         for number in range(WATCHES // 2):
             body = json.dumps({"create_request": {"key": f"{name}{number:04}", "progress_notify": True}})
-            connect(port, f"POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: {len(body)}\r\n\r\n{body}")
-            connect(port, f"GET /watch?prefix={name}{number} HTTP/1.1\r\nHost: a\r\n\r\n")
+            connect(port, f"POST /v3/watch HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}")
+            connect(port, f"GET /watch?prefix={name}{number} HTTP/1.1\r\nHost: localhost\r\n\r\n")
         assert all(b" 200 " in link.recv(999) for link in links)
         for number in range(4):
-            connect(port, "POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nContent-Length: 99\r\n\r\n{")
+            connect(port, "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99\r\n\r\n{")
             connect(peer_port, "").close()
             url = f"http://127.0.0.1:{port}/v3"
             lease = client.post(f"{url}/lease/grant", json={"TTL": 2}).raise_for_status().json()["ID"]

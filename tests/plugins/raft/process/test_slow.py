@@ -132,11 +132,11 @@ def test_client_that_leaves_logs_nothing_and_sigterm_ends_a_node_with_a_hung_dis
         group.leader()
         for line in (b"POST /v3/kv/put", b"PUT /kv/a"):
             with socket.create_connection(group.http[1]) as link:
-                link.sendall(line + b" HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n{")
+                link.sendall(line + b" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n{")
                 group.leader()
         group.slow_disks(120)
         with socket.create_connection(group.http[1]) as link:
-            link.sendall(b"DELETE /kv/a HTTP/1.1\r\nHost: a\r\n\r\n")
+            link.sendall(b"DELETE /kv/a HTTP/1.1\r\nHost: localhost\r\n\r\n")
             wait_for("a write that hangs", (tmp_path / "dial.waits").exists)
         assert group.stop(1) == 1
     assert "check the disk" in group.log(1).read_text()
