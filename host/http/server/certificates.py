@@ -15,7 +15,7 @@ from host.base.errors import HostError
 from host.base.tls.contexts import tls_context
 from host.base.tls.failures import HandshakeLog
 from host.base.tls.renewal import Renewal, chain_expiry, note_expiry
-from host.http.server.client_certificates import CheckingListener, read_authority
+from host.http.server.client_certificates import CheckingListener, certificates_as_der, read_authority
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +52,9 @@ class Certificates:
         if tls.client_ca is not None:
             files.append(tls.client_ca)
         self._renewal = Renewal(files, self._load_all)
+        self._authorities: set[bytes] = set()
+        self.removed_authorities: set[bytes] = set()
+        """The certificates, in DER, that `client_ca` has had and no longer has."""
         self._load_all()
         self.context = _load(tls, protocols) if tls.client_ca is None else CheckingListener(ssl.PROTOCOL_TLS_SERVER)
         """For every handshake of a listener. `protocols` are offered by ALPN, the most wanted first."""
@@ -87,6 +90,9 @@ class Certificates:
         self._tls.expiries.update(expiries)
         if self._tls.client_ca is not None:
             note_expiry(self._tls.expiries, self._tls.client_ca)
+        authorities = certificates_as_der(authority or "")
+        self.removed_authorities = (self.removed_authorities | self._authorities) - authorities
+        self._authorities = authorities
         self._default = default
         self._by_name = by_name
 

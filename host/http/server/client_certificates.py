@@ -26,6 +26,11 @@ def read_authority(file: Path) -> str:
     return certificates
 
 
+def certificates_as_der(pem: str) -> set[bytes]:
+    """The certificates that `read_authority` has returned."""
+    return {ssl.PEM_cert_to_DER_cert(block[0]) for block in _PEM_BLOCK.finditer(pem)}
+
+
 def _certificates_in(text: str) -> str:
     """OpenSSL alone would skip keys, ignore revocation lists, and overlook a file that ends within a first line."""
     blocks = list(_PEM_BLOCK.finditer(text))

@@ -47,8 +47,8 @@ async def serve(
         drain: once this event is set, the server finishes the running requests and returns.
         certfile, keyfile: turn on TLS. `certfile` may hold the key too. The server picks up renewed files, and raises
             `HostError` if it cannot use them at the start.
-        client_ca: a PEM file of certificate authorities. Each client must show a certificate from one of them. Since
-            plugin API 1.7.
+        client_ca: a PEM file of certificate authorities. Each client must show a certificate from one of them, and
+            loses its connection if its authority leaves the file. Since plugin API 1.7.
         expiries: a dictionary that gets the earliest expiry in `certfile` and in `client_ca`, in Unix seconds, also
             after a renewal. Since plugin API 1.8.
         connections_max: replaces the default limit on open connections. Since plugin API 1.7.

@@ -8,6 +8,7 @@ from contextlib import suppress
 import structlog
 import trio
 
+from host.base.tls import renewal
 from host.descriptors import ASGIApp
 from host.http.server.accept_balance import AcceptBalance
 from host.http.server.certificates import TLS, Certificates
@@ -17,6 +18,7 @@ from host.http.server.native.connection import Address
 from host.http.server.native.http1 import HttpConnection
 from host.http.server.native.http2_unary import UnaryRouter
 from host.http.server.native.server_state import ServerState
+from host.http.server.native.tls_wire import TlsWire
 from host.http.server.native.watch import OpenConnections, run_clocks, run_leaver_search
 from host.http.watched_socket import SocketWatch
 
@@ -73,6 +75,7 @@ class NativeEngine:
                 server_state.tls_context = certificates.context
                 server_state.tls_refusals = certificates.refusals
                 nursery.start_soon(certificates.run_renewals)
+                nursery.start_soon(_abort_for_removed_authorities, certificates, self._connections)
             server_state.note_time()
             nursery.start_soon(run_clocks, server_state, self._connections)
             await nursery.start(self._watch.run)
@@ -181,6 +184,17 @@ async def _abort_after_grace(server_state: ServerState, connections: OpenConnect
     server_state.counts["cut_connections_total"] += len(connections)
     for connection in list(connections.values()):
         connection.abort("the grace period is over")
+
+
+async def _abort_for_removed_authorities(certificates: Certificates, connections: OpenConnections) -> None:
+    """Only a handshake checks a client's certificate, and a gRPC client keeps its connection for ever."""
+    while True:
+        await trio.sleep(renewal.LOOK_S)
+        if removed := certificates.removed_authorities:
+            for connection in list(connections.values()):
+                if isinstance(connection.wire, TlsWire) and connection.wire.client_authority in removed:
+                    log.warning("a client's connection is closed, because its authority was removed")
+                    connection.abort("the client's authority was removed")
 
 
 def _refuse(sock: socket.socket, *, is_plain: bool) -> None:

@@ -53,6 +53,12 @@ class TlsWire(Wire):
     def protocol(self) -> str:
         return self._tls.selected_alpn_protocol() or "http/1.1"
 
+    @property
+    def client_authority(self) -> bytes | None:
+        """The trusted certificate, in DER, at which the client's chain has ended. None before the handshake's end."""
+        chain = self._tls.get_verified_chain() if self._tls.version() else []
+        return chain[-1] if chain else None
+
     async def shake_hands(self) -> bool:
         while True:
             try:

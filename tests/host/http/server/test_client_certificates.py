@@ -38,6 +38,11 @@ class Client:
     async def is_served(self, server: Server) -> bool:
         return await trio.to_thread.run_sync(self._ask, server.port)
 
+    async def connect(self, server: Server) -> trio.SSLStream:
+        return trio.SSLStream(
+            await trio.open_tcp_stream("127.0.0.1", server.port), self._context, https_compatible=True
+        )
+
     def _ask(self, port: int) -> bool:
         with (
             socket.create_connection(("127.0.0.1", port), timeout=30) as plain,
@@ -93,6 +98,33 @@ async def test_no_session_outlives_its_authority(
             while not await new_client.is_served(server):  # noqa: ASYNC110  No event tells.
                 await trio.sleep(0.01)
         assert not await old_client.is_served(server)
+
+
+@every_version
+async def test_open_connection_ends_with_its_authority(
+    version: ssl.TLSVersion, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("host.base.tls.renewal.LOOK_S", 0.01)
+    removed, kept = trustme.CA().create_child_ca(), trustme.CA()
+
+    async def is_answered(stream: trio.SSLStream) -> bool:
+        with suppress(trio.BrokenResourceError):
+            await stream.send_all(GET % b"")
+            return (await stream.receive_some()).startswith(b"HTTP/1.1 200")
+        return False
+
+    async with (
+        serving(hello, engine_name="native", tls=trusting(tmp_path / "ca.pem", removed, kept)) as server,
+        await Client(removed.issue_cert("client"), version).connect(server) as of_removed,
+        await Client(kept.issue_cert("client"), version).connect(server) as of_kept,
+    ):
+        assert await is_answered(of_removed)
+        assert await is_answered(of_kept)
+        trusting(tmp_path / "ca.pem", kept)
+        with trio.fail_after(30):
+            while await is_answered(of_removed):
+                assert await is_answered(of_kept)
+        assert await is_answered(of_kept)
 
 
 async def test_half_written_renewal_is_logged_and_changes_nothing(
