@@ -33,7 +33,7 @@ import httpx
 import trio
 
 from host.api import PoolLimits, TrioTransport
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 
 STREAM_EVERY: Final = 4
 PATIENCE_S: Final = 60.0
@@ -125,7 +125,9 @@ async def _ask(client: httpx.AsyncClient, number: int, due: float, began: float,
     tally.sent += 1
     text, status, provider, is_whole = "", 0, "", True
     try:
-        async with client.stream("POST", "/v1/chat/completions", json=body, headers=_FRESH) as answer:
+        async with client.stream(
+            "POST", "/v1/chat/completions", json=body, headers={**_FRESH, **ADMIN_HEADERS}
+        ) as answer:
             status, provider = answer.status_code, answer.headers.get("x-quartet-provider", "")
             async for part in answer.aiter_text():
                 text += part

@@ -17,18 +17,14 @@ pytestmark = pytest.mark.browser
 
 @pytest.fixture(scope="module")
 def host_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """With a trusted proxy and no token, nobody is the administrator."""
     section = {"providers_from_environment": False, "use_postgres": False, "require_keys": True}
-    sets = (
-        'server.trusted_proxies=["127.0.0.1"]',
-        f"plugins.gateway.providers.real.base_url=http://127.0.0.1:{free_port()}/v1",
-    )
+    sets = (f"plugins.gateway.providers.real.base_url=http://127.0.0.1:{free_port()}/v1",)
     with host_process({"gateway": section}, data_dir=tmp_path_factory.mktemp("host"), sets=sets) as host:
         yield host.url
 
 
 def test_a_visitor_breaks_a_provider_and_asks_without_touching_real_traffic(open_page: Open, host_url: str) -> None:
-    page = open_page("/gateway").page
+    page = open_page("/gateway", is_admin=False).page
     page.locator(".break").scroll_into_view_if_needed()
     page.get_by_role("button", name=re.compile("^Kill connections")).click()
     expect(page.get_by_role("radio", name="Your demo")).to_be_checked()
@@ -44,7 +40,7 @@ def test_a_visitor_breaks_a_provider_and_asks_without_touching_real_traffic(open
 
 
 def test_a_visitor_asks_twice_in_the_article(open_page: Open) -> None:
-    page = open_page("/writing/llm-gateway").page
+    page = open_page("/writing/llm-gateway", is_admin=False).page
     button = page.get_by_role("button", name="Ask", exact=True)
     button.scroll_into_view_if_needed()
     button.click()
@@ -55,7 +51,7 @@ def test_a_visitor_asks_twice_in_the_article(open_page: Open) -> None:
 
 @pytest.mark.parametrize("path", ["/", "/gateway"])
 def test_one_press_shows_a_miss_and_a_hit_and_keeps_the_focus(open_page: Open, path: str) -> None:
-    page = open_page(path).page
+    page = open_page(path, is_admin=False).page
     button = page.get_by_role("button", name="Ask twice")
     for _ in range(2):
         expect(button).to_be_enabled()
@@ -66,9 +62,9 @@ def test_one_press_shows_a_miss_and_a_hit_and_keeps_the_focus(open_page: Open, p
 
 
 def test_a_visitor_is_offered_only_what_answers_a_visitor(open_page: Open) -> None:
-    page = open_page("/gateway").page
+    page = open_page("/gateway", is_admin=False).page
     expect(page.locator(".pages a:visible")).to_have_text(["Live", "How it works"])
-    page = open_page("/-/docs#post_api_gateway_demo_chat_completions").page
+    page = open_page("/-/docs#post_api_gateway_demo_chat_completions", is_admin=False).page
     page.get_by_role("button", name="Send POST").click()
     expect(page.locator(".answer-status")).to_contain_text("200")
     keyed = page.locator("#post_v1_chat_completions")

@@ -18,11 +18,13 @@ from websockets.sync.client import connect
 from wsproto import ConnectionType, WSConnection
 from wsproto.events import AcceptConnection, Ping
 
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import House, open_house
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
 from tests.waiting import eventually
 
+ADMIN = [(b"x-admin-token", TOKEN.encode())]
 KEY_PROTOCOL = "openai-insecure-api-key."
 
 
@@ -69,7 +71,10 @@ async def test_a_configured_beta_and_the_clients_arrive_in_one_header(tmp_path: 
         config = section(tmp_path, url)
         config["providers"]["p0"]["headers"] = {"OpenAI-Beta": "realtime=v1", "OpenAI-Safety-Identifier": "team"}
         asked = [(b"openai-beta", b"other=v2"), (b"openai-safety-identifier", b"user")]
-        async with open_house(tmp_path, **config) as house, open_websocket_url(address(house), extra_headers=asked):
+        async with (
+            open_house(tmp_path, **config) as house,
+            open_websocket_url(address(house), extra_headers=asked + ADMIN),
+        ):
             _, headers = simulated.requests[0]
     assert (headers[b"openai-beta"], headers[b"openai-safety-identifier"]) == (b"realtime=v1,other=v2", b"team")
 
@@ -78,7 +83,7 @@ async def test_a_provider_that_refuses_the_session_is_followed_by_the_next(tmp_p
     away, there = SimulatedRealtime(refuses=503), SimulatedRealtime()
     async with provider(away) as first, provider(there) as second:
         async with open_house(tmp_path, **section(tmp_path, first, second)) as house:
-            async with open_websocket_url(address(house)) as socket:
+            async with open_websocket_url(address(house), extra_headers=ADMIN) as socket:
                 assert json.loads(await socket.get_message())["type"] == "session.created"
             assert (len(away.requests), len(there.requests)) == (1, 1)
         async with open_house(tmp_path, **section(tmp_path, first)) as house:
@@ -101,7 +106,7 @@ async def test_a_providers_ping_that_crosses_the_close_is_no_error(tmp_path):
         url = f"http://127.0.0.1:{listener.socket.getsockname()[1]}/v1"
         async with open_house(tmp_path, **section(tmp_path, url)) as house:
             with capture_logs() as logs, trio.fail_after(30):
-                async with open_websocket_url(address(house)):
+                async with open_websocket_url(address(house), extra_headers=ADMIN):
                     pass
                 while not (await house.http.get("/api/gateway/requests")).json()["requests"]:
                     await house.settled()
@@ -193,7 +198,7 @@ async def test_the_model_the_limits_and_the_revocation_of_a_key_apply_during_a_s
 async def test_a_response_is_billed_when_its_client_leaves_before_the_end(tmp_path: Path) -> None:
     simulated = SimulatedRealtime()
     async with provider(simulated) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
-        async with open_websocket_url(address(house)) as socket:
+        async with open_websocket_url(address(house), extra_headers=ADMIN) as socket:
             assert (await reply_to(socket, "input_audio_buffer.commit"))["type"] == "response.created"
         await eventually(lambda: simulated.ended != [])
         assert [line["output_tokens"] for line in (await house.http.get("/api/gateway/usage")).json()["lines"]] == [10]
@@ -247,7 +252,9 @@ async def test_the_route_header_chooses_the_model_of_a_session(tmp_path: Path) -
     async with (
         provider(simulated) as url,
         open_house(tmp_path, **section(tmp_path, url)) as house,
-        open_websocket_url(address(house, "model=p0/other"), extra_headers=[(b"x-quartet-route", b"voice")]) as socket,
+        open_websocket_url(
+            address(house, "model=p0/other"), extra_headers=[(b"x-quartet-route", b"voice"), *ADMIN]
+        ) as socket,
     ):
         await socket.get_message()
         assert simulated.requests[0][0] == "/v1/realtime?model=m"

@@ -14,6 +14,7 @@ from pydantic_core import to_json
 from plugins.gateway.core.dialects.openai import ResponsesCodec
 from plugins.gateway.responses.state import recall
 from plugins.gateway.responses.store import ResponseStore
+from tests.admin import TOKEN
 from tests.plugins.gateway.kit import House, events_of, open_house
 
 MODELS = [f"{provider}/echo" for provider in ("simulated", "simulated-b", "simulated-c", "simulated-d")]
@@ -205,6 +206,7 @@ async def test_a_stream_in_the_background_goes_on_without_its_client(house: Hous
     body = to_json({"model": "simulated-b/echo", "input": "one two", "stream": True, "background": True})
     address = httpx.URL(house.url)
     head = f"POST /v1/responses HTTP/1.1\r\nhost: {address.netloc.decode()}\r\ncontent-type: application/json\r\n"
+    head += f"x-admin-token: {TOKEN}\r\n"
     async with await trio.open_tcp_stream(address.host, address.port or 80) as client:
         await client.send_all(f"{head}content-length: {len(body)}\r\n\r\n".encode() + body)
         answer = b""

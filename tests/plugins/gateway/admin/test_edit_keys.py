@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from host.testing import host_process
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import House, open_house
 
@@ -90,7 +91,7 @@ async def test_the_page_shows_unsettled_money_only_where_there_is_some(
 @pytest.mark.slow
 def test_the_commands_warn_edit_and_export(tmp_path: Path) -> None:
     def run(command: str, *words: str) -> subprocess.CompletedProcess[str]:
-        line = [sys.executable, "-m", "quartet", "gateway", command, "--url", host.url, *words]
+        line = [sys.executable, "-m", "quartet", "gateway", command, "--url", host.url, "--token", TOKEN, *words]
         return subprocess.run(line, capture_output=True, text=True, timeout=COMMAND_S, check=False)
 
     with host_process({"gateway": {"use_postgres": False}}, data_dir=tmp_path) as host:

@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from host.testing import host_process
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import open_house
 
@@ -90,7 +91,18 @@ async def test_values_of_a_list_count_as_shown(house):
 @pytest.mark.slow
 def test_commands_keep_names_with_commas_and_say_what_they_removed(tmp_path):
     def teams(words):
-        line = [sys.executable, "-m", "quartet", "gateway", "teams", "--url", host.url, *words.split()]
+        line = [
+            sys.executable,
+            "-m",
+            "quartet",
+            "gateway",
+            "teams",
+            "--url",
+            host.url,
+            "--token",
+            TOKEN,
+            *words.split(),
+        ]
         return subprocess.run(line, capture_output=True, text=True, timeout=120, check=True)
 
     with host_process({"gateway": {"use_postgres": False}}, data_dir=tmp_path) as host:

@@ -11,6 +11,7 @@ import trio.testing
 from pydantic_core import to_json
 
 from plugins.gateway.simulated.faults import Fault
+from tests.admin import TOKEN
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
 from tests.waiting import eventually
 
@@ -51,6 +52,7 @@ async def raw_request(port: int, body: dict[str, Any], path: str = "/v1/chat/com
     async with stream:
         content = to_json(body)
         head = f"POST {path} HTTP/1.1\r\nhost: 127.0.0.1\r\nconnection: close\r\ncontent-type: application/json\r\n"
+        head += f"x-admin-token: {TOKEN}\r\n"
         await stream.send_all(f"{head}content-length: {len(content)}\r\n\r\n".encode() + content)
         parts = []
         with trio.fail_after(60):
@@ -206,6 +208,7 @@ async def test_slow_readers_hold_back_their_upstreams_and_not_memory(house: Hous
             stream = await trio.open_tcp_stream("127.0.0.1", port)
             stream.socket.setsockopt(1, 8, 4096)  # SOL_SOCKET, SO_RCVBUF
             head = "POST /v1/chat/completions HTTP/1.1\r\nhost: 127.0.0.1\r\ncontent-type: application/json\r\n"
+            head += f"x-admin-token: {TOKEN}\r\n"
             async with stream:
                 await stream.send_all(f"{head}content-length: {len(content)}\r\n\r\n".encode() + content)
                 await trio.sleep_forever()

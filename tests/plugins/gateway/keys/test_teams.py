@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 import trio
 
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import House, open_house
 
@@ -129,7 +130,7 @@ def test_teams_and_keys_are_administered_from_the_command_line(url: str) -> None
         assert done.returncode == 0, done.stderr
         return json.loads(done.stdout or "null")
 
-    at = ("--url", url)
+    at = ("--url", url, "--token", TOKEN)
     teams = run("teams", *at, "set", "cli-team", "--budget-usd", "5", "--model", "simulated/*")["teams"]
     assert [(team["budget_usd"], team["models"]) for team in teams if team["name"] == "cli-team"] == [
         (5, ["simulated/*"])

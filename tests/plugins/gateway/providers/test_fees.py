@@ -11,7 +11,7 @@ import trio
 from trio_websocket import ConnectionClosed, WebSocketRequest, open_websocket_url, wrap_client_stream
 
 from tests.plugins.gateway.keys.kit import make
-from tests.plugins.gateway.kit import House, open_house
+from tests.plugins.gateway.kit import AS_ADMIN, House, open_house
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider
 from tests.plugins.gateway.scripted import Asked, open_scripted
 
@@ -106,7 +106,8 @@ async def test_realtime_transcripts_are_billed_at_their_own_model(tmp_path: Path
     ]
     async with provider(Echo()) as url, open_house(tmp_path, providers={"openai": {"base_url": url}}) as house:
         await load_prices(house)
-        async with open_websocket_url(f"{house.url.replace('http', 'ws', 1)}/v1/realtime?model=openai/m") as socket:
+        address = f"{house.url.replace('http', 'ws', 1)}/v1/realtime?model=openai/m"
+        async with open_websocket_url(address, extra_headers=[*AS_ADMIN.items()]) as socket:
             for session, usage, expected in cases:
                 before = await totals(house)
                 for event in (

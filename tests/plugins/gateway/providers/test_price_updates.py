@@ -19,6 +19,7 @@ from host.testing import host_process
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers import price_updates
 from plugins.gateway.providers.price_list import PriceList, read_price_list
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import AS_ADMIN, House, open_house
 from tests.plugins.gateway.scripted import Asked, Scripted, open_scripted
@@ -238,7 +239,9 @@ async def test_doctor_names_the_model_and_the_command_prices_it_in_all_workers(
             trio.run(until, lambda: NEW in httpx.get(f"{host.url}/readyz?verbose", timeout=60, headers=AS_ADMIN).text)
             assert httpx.get(f"{host.url}/readyz", timeout=60).status_code == 200
             assert re.search(f"{NEW}.*{REMEDY}", quartet("doctor", "--json", "--config", str(config)))
-            assert '"models": 1' in quartet("gateway", "prices", "--url", host.url, "update", "--file", str(file))
+            assert '"models": 1' in quartet(
+                "gateway", "prices", "--url", host.url, "--token", TOKEN, "update", "--file", str(file)
+            )
             for _ in range(6):
                 assert (
                     httpx.get(f"{host.url}{PRICES}", timeout=60, headers=AS_ADMIN).json()["models_without_price"] == []

@@ -4,6 +4,7 @@ import pytest
 import trio
 
 from tests.plugins.gateway.extension.kit import BOB, open_extended
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.plugins.gateway.scripted import HELLO, open_scripted
 from tests.waiting import eventually
 
@@ -46,7 +47,7 @@ async def test_a_stopped_stream_costs_a_token_per_four_bytes(opened, path, tempe
     body = {"input": "hello"} if "responses" in path else {"messages": HELLO, "max_tokens": 99}
     body |= {"model": "a/m", "stream": True, "temperature": temperature}
     async with await trio.open_tcp_stream("127.0.0.1", house.http.base_url.port) as stream:
-        request, received = house.http.build_request("POST", path, json=body), b""
+        request, received = house.http.build_request("POST", path, json=body, headers=AS_ADMIN), b""
         head = b"".join(b"%b: %b\r\n" % pair for pair in request.headers.raw)
         await stream.send_all(b"POST %b HTTP/1.1\r\n%b\r\n%b" % (path.encode(), head, request.content))
         while b'"last"' not in received:
