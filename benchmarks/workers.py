@@ -22,11 +22,13 @@ import httpx
 from benchmarks.http_load import many_at_once, post
 from benchmarks.rounds import Rounds
 from benchmarks.servers import cpu_seconds
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 
 CONNECTIONS_PER_WORKER = 32
 REQUEST = post(
-    "/v1/chat/completions", b'{"model":"demo","temperature":0,"messages":[{"role":"user","content":"hello"}]}'
+    "/v1/chat/completions",
+    b'{"model":"demo","temperature":0,"messages":[{"role":"user","content":"hello"}]}',
+    **ADMIN_HEADERS,
 )
 GATEWAY = ("use_postgres=true", "use_redis=true", "providers_from_environment=false")
 
@@ -51,7 +53,7 @@ def verdicts_of(host: HostProcess) -> dict[str, str]:
 
 def one_round(host: HostProcess, workers: int, seconds: float, mark: bytes = b"x-quartet-cache: hit") -> Round:
     """Load the host for so many seconds. Each answer must contain `mark`."""
-    state = httpx.get(f"{host.url}/-/plugins.json", timeout=60).json()["host"]
+    state = httpx.get(f"{host.url}/-/plugins.json", headers=ADMIN_HEADERS, timeout=60).json()["host"]
     pids = {host.pid, *(worker["pid"] for worker in state.get("workers", ()))}
     before = {pid: cpu_seconds(pid) for pid in pids}
     port = int(host.url.rpartition(":")[2])

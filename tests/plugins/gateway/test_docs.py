@@ -12,6 +12,7 @@ import pytest
 from host.base.secret import Secret
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.catalog import KNOWN
+from tests.admin import TOKEN
 from tests.manual.pages import blocks, read
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.recorded import open_recorded
@@ -44,7 +45,7 @@ def test_the_start_in_python(url: str, block: str, capsys: pytest.CaptureFixture
 def test_the_batch_in_python(url: str) -> None:
     names: dict[str, Any] = {}
     [block] = blocks("python", read("gateway/batches.md"))
-    exec(compile(block.replace(HOST, url), "docs/gateway/batches.md", "exec"), names)
+    exec(compile(block.replace(HOST, url).replace("KEY", TOKEN), "docs/gateway/batches.md", "exec"), names)
     with names["client"] as client:
         wait_until(lambda: client.batches.retrieve(names["batch"].id).request_counts.completed == 1, "the batch")
 

@@ -20,7 +20,7 @@ from wsproto.events import AcceptConnection, Ping
 
 from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import make
-from tests.plugins.gateway.kit import House, open_house
+from tests.plugins.gateway.kit import AS_ADMIN, House, open_house
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
 from tests.waiting import eventually
 
@@ -146,7 +146,7 @@ async def test_sessions_without_a_good_key_or_model_are_refused_at_the_handshake
 async def test_a_session_ends_with_the_budget_and_with_the_providers_code(tmp_path: Path) -> None:
     simulated = SimulatedRealtime()
     async with provider(simulated) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
-        ended = await trio.to_thread.run_sync(last_words, address(house), "test.close", {})
+        ended = await trio.to_thread.run_sync(last_words, address(house), "test.close", AS_ADMIN)
         assert ended == (4000, "session_expired")
         headers = {"authorization": f"Bearer {await make(house, 'alice', budget_usd=0.000001)}"}
         ended = await trio.to_thread.run_sync(last_words, address(house), "response.create", headers)
@@ -174,7 +174,7 @@ async def reply_to(socket: WebSocketConnection, kind: str, **more: Any) -> Any:
 
 async def test_errors_in_a_session_do_not_quote_the_operators_key(tmp_path: Path) -> None:
     async with provider(SimulatedRealtime()) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
-        async with open_session(house, "any") as socket:
+        async with open_session(house, await make(house, "alice")) as socket:
             assert (await reply_to(socket, "test.fail"))["error"]["message"].endswith("provided: <redacted>")
         assert await trio.to_thread.run_sync(last_words, address(house), "test.fail", {}) == (
             3000,

@@ -60,7 +60,7 @@ async def test_what_is_the_same_keeps_its_health_and_what_was_used_stays_used(tm
         gateway = house.gateway
         house.http.headers["authorization"] = "Bearer a-key"
         assert (await house.chat("once", store=True)).status_code == 200
-        made = (await house.http.post("/api/gateway/keys", json={"name": "made"})).json()["key"]
+        made = (await house.http.post("/api/gateway/keys", json={"name": "made"}, headers=AS_ADMIN)).json()["key"]
         before = gateway.current.targets.target("simulated/echo")
         requests = gateway.admission.by_name["alice"].requests
         assert requests is not None

@@ -56,7 +56,9 @@ async def test_the_matrix_fails_when_something_is_left_over(
 
 async def test_a_request_that_waits_for_a_connection_gives_up_its_place(tmp_path: Path) -> None:
     """The pool is full: the one that holds its only connection is not disturbed by those that wait and leave."""
-    async with open_house(tmp_path, upstream_connections_max=1) as house:
+    (tmp_path / "key").write_text("a-key")
+    keys = {"alice": {"key": {"file": str(tmp_path / "key")}}}
+    async with open_house(tmp_path, upstream_connections_max=1, virtual_keys=keys, require_keys=False) as house:
         house.primary.break_with(Fault(kind="hang", duration=600))
         transport = house.gateway.transport
         port = int(house.url.rpartition(":")[2])

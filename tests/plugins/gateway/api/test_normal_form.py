@@ -40,7 +40,7 @@ async def test_another_keys_file_is_refused_wherever_a_request_names_it(
     tmp_path: Path, provider_name: str, path: str, body: dict[str, Any]
 ) -> None:
     async with open_provider() as provider, open_house(tmp_path, **provider.section(provider_name)) as house:
-        alice, bob = await Caller.named(house, "alice"), await Caller.named(house, "bob")
+        alice, bob = [await Caller.named(house, name, provider_objects=["*"]) for name in ("alice", "bob")]
         await house.gateway._responses.store.owners.record("alice", ["cfile_1"])
         provider.refusals[path] = 400, {"error": {"message": "The provider was asked."}}
         plain = to_json({"model": "m", **body})

@@ -14,6 +14,7 @@ import pytest
 import trio
 
 from host.api import Mount
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import code, make
 from tests.plugins.gateway.kit import AS_ADMIN, open_house
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
@@ -33,7 +34,7 @@ def batch_file(url: str) -> tuple[str, bytes]:
 
 
 def test_groq_sdk_works_unmodified(url: str) -> None:
-    with groq.Groq(base_url=url, api_key="none", max_retries=0) as client:
+    with groq.Groq(base_url=url, api_key=TOKEN, max_retries=0) as client:
         chat = partial(client.chat.completions.create, model="simulated/echo", messages=HELLO)
         assert chat().choices[0].message.content == "Hello there"
         assert "".join(chunk.choices[0].delta.content or "" for chunk in chat(stream=True)) == "Hello there"
@@ -55,7 +56,7 @@ def test_groq_sdk_works_unmodified(url: str) -> None:
 @pytest.mark.parametrize("deployment", [None, "simulated/echo"])
 def test_azure_sdk_works_unmodified(url: str, deployment: str | None) -> None:
     model = "ignored" if deployment else "simulated/echo"
-    with azure(url, azure_deployment=deployment) as client:
+    with azure(url, azure_deployment=deployment, default_headers=AS_ADMIN) as client:
         chat = partial(client.chat.completions.create, model=model, messages=HELLO)
         assert (chat().model, chat().choices[0].message.content) == ("echo", "Hello there")
         assert "".join(chunk.choices[0].delta.content or "" for chunk in chat(stream=True)) == "Hello there"

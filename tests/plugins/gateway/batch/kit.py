@@ -19,6 +19,10 @@ def as_file(lines: list[dict[str, Any]]) -> bytes:
 
 
 async def upload(house: House, key: str, content: bytes, purpose: str = "batch") -> Any:
+    """Without a key, the administrator uploads the file."""
     return await house.http.post(
-        "/v1/files", files={"file": ("a.jsonl", content)}, data={"purpose": purpose}, headers={"x-api-key": key}
+        "/v1/files",
+        files={"file": ("a.jsonl", content)},
+        data={"purpose": purpose},
+        headers={"x-api-key": key} if key else {},
     )

@@ -99,7 +99,7 @@ async def test_files_and_batches_are_their_keys_own_and_cost_it(tmp_path: Path) 
 async def test_a_limit_of_the_upstream_is_waited_for(tmp_path: Path) -> None:
     async with open_house(tmp_path, retries={"rounds": 1}) as house:
         house.primary.break_with(Fault(kind="rate_limit", retry_after=0.01))
-        file = (await upload(house, "any", as_file([line(each) for each in range(3)]))).json()["id"]
+        file = (await upload(house, "", as_file([line(each) for each in range(3)]))).json()["id"]
         asked = {"input_file_id": file, "endpoint": CHAT, "completion_window": "24h"}
         batch = (await house.http.post("/v1/batches", json=asked)).json()
         await eventually(lambda: house.primary.tally.requests > 0)

@@ -96,7 +96,7 @@ async def test_a_cancelled_batch_begins_no_more_and_keeps_what_it_has(tmp_path: 
         providers = {"mine": {"base_url": f"{peer.url}/v1"}}
         async with open_house(tmp_path, providers=providers, batches={"concurrency": AT_ONCE}) as house:
             content = as_file([line(number, "mine/m") for number in range(LINES)])
-            file = (await upload(house, "any", content)).json()["id"]
+            file = (await upload(house, "", content)).json()["id"]
             asked = {"input_file_id": file, "endpoint": CHAT, "completion_window": "24h"}
             batch = (await house.http.post("/v1/batches", json=asked)).json()
             await upstream.wait_paid(ANSWERED + AT_ONCE)

@@ -70,7 +70,7 @@ async def test_media_of_a_stored_turn_are_reserved_again_in_the_next(name, part,
     state = state_of(part)
     await state.store.keep(*state.earlier)
     call = call_of(route_to(name, window=90_000), LIMIT | {"previous_response_id": state.previous}, "responses")
-    await Responses(state.store, 60, SimpleNamespace(register=lambda *_: None)).prepare(call)
+    await Responses(state.store, 60, SimpleNamespace(register=lambda *_: None)).prepare(call, is_granted=lambda _: True)
     for is_rough in (False, True):
         assert (cost_max(call, is_rough=is_rough) / 1000 == 90_000 * 2 + ANSWER) is fills_window
 

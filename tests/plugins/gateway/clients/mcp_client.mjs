@@ -5,7 +5,8 @@ import { StreamableHTTPClientTransport } from "@modelcontextprotocol/sdk/client/
 
 const client = new Client({ name: "test", version: "1" });
 const errors = [];
-await client.connect(new StreamableHTTPClientTransport(new URL(process.argv[2])));
+const requestInit = { headers: { authorization: `Bearer ${process.argv[3]}` } };
+await client.connect(new StreamableHTTPClientTransport(new URL(process.argv[2]), { requestInit }));
 client.onerror = (error) => errors.push(error);
 const echo = await client.callTool({ name: "ref_echo", arguments: { message: "hello" } });
 assert.match(echo.content[0].text, /^Echo: hello/);

@@ -4,7 +4,8 @@ import { test } from "node:test";
 import OpenAI from "openai";
 
 const url = process.env.GATEWAY_URL;
-const client = new OpenAI({ baseURL: `${url}/v1`, apiKey: "anything", maxRetries: 0 });
+const apiKey = process.env.ADMIN_TOKEN;
+const client = new OpenAI({ baseURL: `${url}/v1`, apiKey, maxRetries: 0 });
 /** OpenAI's wire format, Anthropic's and Gemini's. */
 const MODELS = ["simulated/echo", "simulated-b/echo", "simulated-c/echo", "simulated-d/echo"];
 const TOOLS = [
@@ -23,7 +24,7 @@ const ask = (text) => [{ role: "user", content: text }];
 async function setFault(name, fault) {
   const answer = await fetch(`${url}/api/gateway/simulated/${name}/fault`, {
     method: "POST",
-    headers: { "content-type": "application/json" },
+    headers: { "content-type": "application/json", authorization: `Bearer ${apiKey}` },
     body: JSON.stringify(fault),
   });
   assert.equal(answer.status, 200);
@@ -118,7 +119,7 @@ test("errors are the classes that the client has for them", async () => {
 
 test("the client retries a failure as it would without the gateway", async () => {
   await setFault("simulated", { kind: "error" });
-  const eager = new OpenAI({ baseURL: `${url}/v1`, apiKey: "anything", maxRetries: 1 });
+  const eager = new OpenAI({ baseURL: `${url}/v1`, apiKey, maxRetries: 1 });
   let requests = 0;
   const counting = eager.withOptions({ fetch: (...given) => (requests++, fetch(...given)) });
   const failed = await raised(counting.chat.completions.create({ model: "simulated/node-failing", messages: ask("x") }));

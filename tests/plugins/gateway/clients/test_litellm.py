@@ -25,6 +25,7 @@ from host.testing_servers import fresh_database
 from plugins.gateway.litellm.conversion import converted
 from plugins.gateway.litellm.database import TABLES
 from plugins.gateway.litellm.fates import UNKNOWN, Fate, rule_of
+from tests.admin import TOKEN
 from tests.plugins.gateway.clients import real_litellm
 from tests.plugins.gateway.clients.installed import NOT_INSTALLED
 from tests.plugins.gateway.clients.kit import isolated
@@ -94,7 +95,9 @@ def both(folder, config, postgres_server_url, *, has_database=False, handler=Sta
         own.write_text(converted(file) + site)
         environment = stack.enter_context(isolated(folder)) | VARIABLES | {"OURS": ours, "DATABASE_URL": theirs}
         with mock.patch.dict(os.environ, environment, clear=True):
-            sets = ("plugins.gateway.demo=false", "plugins.gateway.clocks.keepalive=0")
+            (folder / "admin-token").write_text(TOKEN)
+            token = f'admin.token={{ file = "{folder / "admin-token"}" }}'
+            sets = ("plugins.gateway.demo=false", "plugins.gateway.clocks.keepalive=0", token)
             host = stack.enter_context(started_host(own, sets=sets))
 
         def import_keys(*words, status=0):
@@ -103,7 +106,7 @@ def both(folder, config, postgres_server_url, *, has_database=False, handler=Sta
             assert done.returncode == status, done.stderr
             printed = done.stdout + done.stderr
             # The list makes the host load its keys at once.
-            return printed, httpx.get(f"{host.url}/api/gateway/keys").json()["keys"]
+            return printed, httpx.get(f"{host.url}/api/gateway/keys", headers={"x-admin-token": TOKEN}).json()["keys"]
 
         http = stack.enter_context(httpx.Client(timeout=90, headers={"authorization": f"Bearer {MASTER}"}))
         yield SimpleNamespace(

@@ -9,6 +9,7 @@ import pytest
 import trio
 
 from plugins.gateway.request_log.entries import Search
+from tests.admin import TOKEN
 from tests.plugins.gateway.clients.installed import NODE, NOT_INSTALLED, program
 from tests.plugins.gateway.kit import open_house
 from tests.ports import free_port
@@ -42,7 +43,7 @@ async def test_the_first_call_after_a_restart_succeeds_and_a_cancellation_arrive
             try:
                 with trio.fail_after(PATIENCE_S):
                     await listening(port)
-                    client = [find_node(), script, f"{house.url}/mcp"]
+                    client = [find_node(), script, f"{house.url}/mcp", TOKEN]
                     running.append(await trio.lowlevel.open_process(client, stdin=subprocess.PIPE))
                     while len(await statuses()) < 2 * starts:
                         assert running[1].poll() is None

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.admin import TOKEN
 from tests.web.kit import ROOT, find_node
 
 RUN_TIMEOUT_S = 100
@@ -16,7 +17,7 @@ RUN_TIMEOUT_S = 100
 def test_the_official_client_of_node_is_satisfied(url: str, fault: Any) -> None:
     """`fault` heals the providers that the script breaks."""
     script = Path(__file__).with_name("openai_node.test.js")
-    environment = {**os.environ, "GATEWAY_URL": url}
+    environment = {**os.environ, "GATEWAY_URL": url, "ADMIN_TOKEN": TOKEN}
     run = subprocess.run(
         [find_node(), "--test", str(script)],
         capture_output=True,

@@ -19,7 +19,7 @@ from plugins.gateway.extension import ModelRequest, Refusal, Text
 from plugins.gateway.filters.texts import Found
 from plugins.gateway.request_log.entries import Search
 from tests.plugins.gateway.extension.kit import ANN, BESIDE, BOB, MAIL, ask_for_session, open_extended, reload, said
-from tests.plugins.gateway.kit import House, events_of, text_of
+from tests.plugins.gateway.kit import AS_ADMIN, House, events_of, text_of
 from tests.plugins.gateway.scripted import Asked
 from tests.waiting import eventually
 
@@ -295,7 +295,10 @@ async def test_nothing_goes_out_while_a_filter_fails(tmp_path: Path) -> None:
         await expect("'broken' is not running")
         assert not scripted.asked
         assert "a secret" not in await logged(house)
-        assert 'extension_failures_total{extension="probe",hook="filter"} 7' in (await house.http.get("/metrics")).text
+        assert (
+            'extension_failures_total{extension="probe",hook="filter"} 7'
+            in (await house.http.get("/metrics", headers=AS_ADMIN)).text
+        )
 
 
 async def test_a_refused_answer_is_an_error_and_is_billed(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ from plugins.gateway.extension import Credentials, ModelError, ModelRequest, Mod
 from plugins.gateway.telemetry import observers
 from tests.manual.pages import blocks, read
 from tests.plugins.gateway.extension.kit import ANN, BOB, MAIL, ask_for_session, open_extended, reload, said
+from tests.plugins.gateway.kit import AS_ADMIN
 from tests.waiting import eventually
 
 
@@ -73,7 +74,7 @@ async def test_observers_learn_every_cost_and_touch_no_request(tmp_path: Path, m
 
         probe.charged = hangs_and_exits
         assert {(await house.chat("hi")).status_code for _turn in range(6)} == {200}
-        assert 'hook="observer"' in (await house.http.get("/metrics")).text
+        assert 'hook="observer"' in (await house.http.get("/metrics", headers=AS_ADMIN)).text
         released.set()
         await eventually(lambda: len(probe.calls) > 4)
 
@@ -100,7 +101,7 @@ async def test_a_plugin_supplies_changing_credentials(tmp_path: Path) -> None:
         # Each rejection leads to new credentials, on every way to the provider.
         scripted.scripts["a"] = lambda asked: asked.error(401, "expired")
         await house.chat("hi", "a/m")
-        await house.http.post("/api/gateway/providers/a/test", json={}, headers={"authorization": ""})
+        await house.http.post("/api/gateway/providers/a/test", json={}, headers=AS_ADMIN)
         await ask_for_session(house, BOB)
         await house.http.get("/v1/models")
         await house.chat("hi", "a/m")

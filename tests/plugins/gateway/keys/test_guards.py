@@ -10,6 +10,7 @@ import trio
 from pydantic_core import to_json
 
 from host.cli import main
+from tests.admin import TOKEN
 from tests.plugins.gateway.keys.kit import STRANGER, make
 from tests.plugins.gateway.kit import House, events_of, open_house
 from tests.plugins.gateway.recorded import Recorded, open_recorded
@@ -130,7 +131,7 @@ async def test_no_error_of_a_provider_hands_its_key_on(
 ) -> None:
     upstream.answer = status, "application/json", to_json(ERRORS[dialect])
     for stream in (False, True):
-        answer = await ask(house, f"my-{dialect}/x", "any", stream=stream)
+        answer = await ask(house, f"my-{dialect}/x", TOKEN, stream=stream)
         assert answer.status_code >= 400
         assert SECRET not in answer.text
         assert SECRET not in str(answer.headers)
@@ -186,7 +187,7 @@ async def test_headers_and_passwords_of_the_configuration_are_sent(tmp_path: Pat
     headers = {"X-Plain": "text", "x-key": {"file": str(tmp_path / "key")}}
     base_url = f"http://user:pass%20word@127.0.0.1:{upstream.port}/v1"
     async with open_house(tmp_path, providers={"mine": {"base_url": base_url, "headers": headers}}) as house:
-        await ask(house, "mine/x", "any")
+        await ask(house, "mine/x", TOKEN)
     sent = upstream.asked[0].headers
     assert (sent["x-plain"], sent["x-key"]) == ("text", "by-reference")
     assert sent["authorization"] == "Basic dXNlcjpwYXNzIHdvcmQ="
@@ -289,7 +290,7 @@ async def test_the_list_of_models_has_what_the_caller_may_use(house: House) -> N
     provider = settings.providers["my-openai"].model_copy(update={"models": ("gpt-4o", "gpt-5")})
     assert house.gateway.reconfigure(settings.model_copy(update={"providers": {"my-openai": provider}}))
     assert await names(house, "any", **STRANGER) == SIMULATED
-    assert {"my-openai/gpt-4o", "my-openai/gpt-5"} <= await names(house, "any")
+    assert {"my-openai/gpt-4o", "my-openai/gpt-5"} <= await names(house, TOKEN)
     bare, full = await make(house, "bare", models=["gpt-4o"]), await make(house, "full", models=["my-openai/*"])
     assert await names(house, bare) == {"gpt-4o"}
     assert await names(house, full) == {"my-openai/gpt-4o", "my-openai/gpt-5"}
@@ -324,7 +325,7 @@ async def test_a_provider_with_nothing_but_a_key_lists_its_models_itself(tmp_pat
     async with open_house(tmp_path, providers=providers, simulated={"enabled": "off"}) as house:
         assert await names(house, "any", **STRANGER) == set()
         assert upstream.asked == []
-        assert await names(house, "any") == {"openai/gpt-5", "gemini/gpt-5", "azure/gpt-5", "mine/chosen"}
+        assert await names(house, TOKEN) == {"openai/gpt-5", "gemini/gpt-5", "azure/gpt-5", "mine/chosen"}
         assert {each.target for each in upstream.asked} == {"/models", "/models?pageSize=1000"}
         count = len(upstream.asked)
         restricted = await make(house, "restricted", models=["openai/*"])

@@ -98,12 +98,12 @@ async def test_the_gateway_wants_no_service_with_storage_off(tmp_path: Path) -> 
         assert house.application.endpoints == {}
 
 
-async def test_break_it_needs_the_administrator_off_loopback_and_behind_a_proxy(tmp_path: Path) -> None:
+async def test_break_it_needs_the_administrator(tmp_path: Path) -> None:
     async with open_house(tmp_path) as house:
         proxied = {"x-forwarded-for": "203.0.113.9"}
         for path in ("simulated/simulated/fault", "heal", "cache/clear", "keys"):
             answer = await house.http.post(f"/api/gateway/{path}", json={}, headers=proxied)
-            assert answer.status_code == 403, path
+            assert answer.status_code == 401, path
         fault = {"kind": "error", "duration": "5s"}
         assert (await house.http.post("/api/gateway/simulated/nobody/fault", json=fault)).status_code == 404
         answer = await house.http.post("/api/gateway/simulated/simulated/fault", json=fault)

@@ -65,7 +65,7 @@ async def test_a_team_with_keys_stays_and_one_that_is_not_there_has_none(tmp_pat
         assert (await house.http.delete("/api/gateway/teams/late")).status_code == 204
         assert (await house.http.delete("/api/gateway/teams/late")).status_code == 404
         strange = await house.http.get("/api/gateway/teams", headers={"x-forwarded-for": "203.0.113.9"})
-        assert strange.status_code == 403
+        assert strange.status_code == 401
 
 
 async def test_a_key_whose_team_left_the_configuration_is_refused(tmp_path: Path) -> None:

@@ -236,6 +236,8 @@ async def test_doctor_names_the_model_and_the_command_prices_it_in_all_workers(
             assert httpx.post(f"{host.url}/v1/messages", json=body, timeout=60, headers=AS_ADMIN).status_code == 200
             config = tmp_path / "doctor.toml"
             config.write_text(f'[server]\nport = {httpx.URL(host.url).port}\n[data]\ndir = "{tmp_path}/doctor"\n')
+            (tmp_path / "doctor").mkdir()
+            (tmp_path / "doctor" / "admin-token").write_text(TOKEN)
             trio.run(until, lambda: NEW in httpx.get(f"{host.url}/readyz?verbose", timeout=60, headers=AS_ADMIN).text)
             assert httpx.get(f"{host.url}/readyz", timeout=60).status_code == 200
             assert re.search(f"{NEW}.*{REMEDY}", quartet("doctor", "--json", "--config", str(config)))

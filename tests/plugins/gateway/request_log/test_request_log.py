@@ -108,7 +108,7 @@ async def test_the_log_is_for_administrators_and_bad_searches_are_refused(tmp_pa
         (found,) = await search(house)
         stranger = {"x-forwarded-for": "203.0.113.9"}
         for path in (LOG, f"{LOG}/{found['number']}"):
-            assert (await house.http.get(path, headers=stranger)).status_code == 403
+            assert (await house.http.get(path, headers=stranger)).status_code == 401
         for path in ("/gateway/requests", f"/gateway/requests/{found['number']}", "/gateway/keys"):
             page = await house.http.get(path, headers=stranger)
             assert page.status_code == 200
