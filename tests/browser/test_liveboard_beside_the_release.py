@@ -101,22 +101,11 @@ def test_both_type_into_a_new_note_and_undo_takes_back_only_ones_own_letters(pag
     assert texts_on_both(pages, tmp_path) == ["green "]
 
 
-def test_unfinished_text_of_the_release_shows_and_an_export_says_that_it_is_missing(pages: Pages, tmp_path) -> None:
-    empty = picture(pages.new)
-    begin_note(pages.old, "forty", 600)
-    pages.new.wait_for_function("(before) => document.getElementById('marks').toDataURL() !== before", arg=empty)
-    assert marks(pages.new, tmp_path) == []
-    expect(pages.new.locator("#say")).to_contain_text("Ask Olga to")
-    pages.old.keyboard.press("Escape")
-    assert texts_on_both(pages, tmp_path) == ["forty"]
-
-
-def test_draft_that_the_release_left_in_the_browser_is_offered(pages: Pages, tmp_path) -> None:
-    begin_note(pages.old, "forty", 600)
-    # The storage as a killed tab leaves it. The two hosts have different addresses, so the test carries it over.
-    stored = pages.old.evaluate("Object.entries(localStorage).filter(([key]) => key.includes('unapplied'))")
-    assert "forty" in json.dumps(stored)
-    pages.new.evaluate("(items) => items.forEach((item) => localStorage.setItem(...item))", stored)
+def test_draft_that_an_earlier_release_left_in_the_browser_is_offered(pages: Pages, tmp_path) -> None:
+    # Pages of 0.3.0 kept a new text in the browser until its author left the field.
+    room = pages.new.url.partition("#")[0].rpartition("/")[2]
+    drafts = json.dumps([{"mark": "draft 1", "reason": "refused", "text": "forty"}])
+    pages.new.evaluate("(item) => localStorage.setItem(...item)", [f"liveboard-unapplied-{room}", drafts])
     pages.new.reload()
     expect(pages.new.get_by_label("Your text")).to_have_text("forty")
     pages.new.get_by_role("button", name="Put back").click()

@@ -142,7 +142,7 @@ def test_failed_keeping_loses_nothing_and_can_be_repeated(open_page: Open) -> No
 def test_every_way_off_the_shared_demo_asks_and_back_returns_to_it(
     open_page: Open, host_url: str, module_postgres_url: str
 ) -> None:
-    make_room(host_url, title="Elsewhere", access="open")
+    make_room(host_url, title="Elsewhere", access="open", listed=True)
     page = visit(open_page, "/liveboard", **PHONE)
     expect(page.locator("#keep")).to_be_in_viewport(ratio=1)
     revision = greeted(page) + 1

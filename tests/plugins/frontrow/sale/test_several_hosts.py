@@ -17,7 +17,7 @@ import trio
 
 from host.api import open_client
 from host.services.postgres import Postgres
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from plugins.frontrow.core.checkout import FINAL
 from tests.waiting import eventually
 
@@ -56,7 +56,7 @@ class Sale:
         for attempt in range(3):
             url = self.urls[(number + attempt) % len(self.urls)]
             try:
-                return await self.client.post(f"{url}{path}", json=body)
+                return await self.client.post(f"{url}{path}", json=body, headers=ADMIN_HEADERS)
             except httpx.HTTPError:
                 continue
         raise AssertionError("no host answers")
@@ -88,7 +88,7 @@ class Sale:
 @pytest.mark.slow
 async def test_three_hosts_sell_one_arena_and_one_is_killed_half_way(hosts, postgres_url):
     async with open_client() as client, Postgres(postgres_url, name="test") as postgres:
-        operator = {"base_url": hosts[1].url, "timeout": 60}
+        operator = {"base_url": hosts[1].url, "headers": ADMIN_HEADERS, "timeout": 60}
         async with httpx.AsyncClient(**operator, transport=client._transport) as office:
             made = await office.post("/api/frontrow/events", json={"name": "Gala", "sample": "arena", "tax_rate": 0})
             event = made.json()["id"]

@@ -8,7 +8,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from plugins.frontrow.stampede.chaos.faults import FAULTS, HOST_KILL, is_ours
 
 pytestmark = pytest.mark.chaos
@@ -25,7 +25,7 @@ def http():
     folder.chmod(0o755)
     with (
         host_process({"frontrow": SECTION}, data_dir=folder) as host,
-        httpx.Client(base_url=host.url, timeout=120) as client,
+        httpx.Client(base_url=host.url, headers=ADMIN_HEADERS, timeout=120) as client,
     ):
         yield client
     shutil.rmtree(folder, ignore_errors=True)
