@@ -24,6 +24,7 @@ from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
 from tests.plugins.gateway.budgets.meter import PRICE, Meter, running_meter
 from tests.plugins.liveboard.conftest import Client
 from tests.ports import free_port
+from tests.released.reading import ADMIN
 from tests.released.releases import Installation
 from tests.servers.smtp import Controller
 from tests.soak import buyers, lab_users, sale, spenders
@@ -89,7 +90,16 @@ class _Balancer(Site):
             self.waiting[host.name] -= 1
 
     def _new_client(self) -> httpx.AsyncClient:
-        return httpx.AsyncClient(base_url="http://127.0.0.1", transport=_Judging(self), timeout=CLIENT_TIMEOUT_S)
+        return _Client(base_url="http://127.0.0.1", headers=ADMIN, transport=_Judging(self), timeout=CLIENT_TIMEOUT_S)
+
+
+class _Client(httpx.AsyncClient):
+    """Makes events without a tax rate, because the last release takes none there."""
+
+    def build_request(self, method: str, url: Any, **options: Any) -> httpx.Request:
+        if url == "/api/frontrow/events" and options.get("json"):
+            options["json"] = {name: value for name, value in options["json"].items() if name != "tax_rate"}
+        return super().build_request(method, url, **options)
 
 
 class _Judging(httpx.AsyncBaseTransport):
@@ -266,6 +276,7 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
             moved = await sale.open_event(site, 10)
             events = [(moved.id, moved.names, moved.area)]
             nursery.start_soon(_ImportingClerk(site, tally, Random(lot.random()), events, form_token).run)
+            await run_sync(_enter_tax_rates, postgres_url)
             nursery.start_soon(run_webhooks, site, tally, stripe)
             await operator.run(old, new)
             await site.close()
@@ -281,6 +292,12 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
     tally.broken += [f"{name}: {tally.counts[name]}" for name in _LOST_STREAMS if tally.counts[name]]
     tally.broken += await run_sync(lambda: [*_losses(postgres_url, records), *_defects(folder)])
     return tally
+
+
+def _enter_tax_rates(conninfo: str) -> None:
+    """The upgrade step for performances that a script has published."""
+    with psycopg.connect(conninfo) as connection:
+        connection.execute("UPDATE frontrow.tiers SET has_tax_rate = true")
 
 
 def _serve_mail(stack: ExitStack) -> dict[str, Any]:

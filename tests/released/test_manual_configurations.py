@@ -1,4 +1,4 @@
-"""Every configuration in the manuals of 0.1.4 to 0.3.0 passes today's check and starts.
+"""Every configuration in the manuals of 0.1.4 to 0.4.0 passes today's check and starts, after the upgrade steps.
 
 The text is that of the release's commit, unchanged. As with `--set`, the test replaces only what belongs to the
 reader's machine: addresses, files and programs. Other machines become a closed port on loopback.
@@ -105,12 +105,17 @@ def for_this_machine(given, postgres_url, redis_url):
     is_unix = str(value_at(given, ("server", "host"))).startswith("unix:")
     own["server.host"] = "unix:socket" if is_unix else "127.0.0.1"
     own |= {"server.port": 0, "data.dir": "data", "postgres.url": postgres_url, "redis.url": redis_url}
-    own |= {"plugins.gateway.price_updates.url": NOWHERE, "overview.prove_at_start": False}
+    own["overview.prove_at_start"] = False
+    if not value_at(given, ("plugins", "gateway", "price_updates", "file")):
+        own["plugins.gateway.price_updates.url"] = NOWHERE
+    # The upgrade step for a sign-in.
+    if "sign_in" in given and "private_paths" not in given["sign_in"]:
+        own["sign_in.private_paths"] = []
     return [f"{key}={toml_value(value)}" for key, value in own.items()]
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("version", "count"), [("0.1.4", 40), ("0.2.0", 45), ("0.3.0", 77)])
+@pytest.mark.parametrize(("version", "count"), [("0.1.4", 40), ("0.2.0", 45), ("0.3.0", 77), ("0.4.0", 75)])
 async def test_each_configuration_of_the_manual_starts(version, count, tmp_path, monkeypatch, postgres_url, redis_url):
     examples = list(examples_of(code_of(version)))
     other_machines = stay_on_this_machine(monkeypatch)

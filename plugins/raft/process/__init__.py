@@ -5,5 +5,5 @@ and with etcd's. The other commands change the members, make and restore backups
 starts such processes for tests, benchmarks and the `chaos` command.
 
 This package must not decide anything about consensus or change the store directly. Every write goes through the log.
-Without a secret, anybody who reaches the peers' port can act as a peer, so that port belongs on a private network.
+Without a secret, anybody who reaches the peers' port can act as a peer, so beyond loopback that needs `--insecure`.
 """
