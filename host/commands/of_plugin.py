@@ -13,7 +13,7 @@ import structlog
 import trio
 
 from host.base.crashes import unwrap_single_error
-from host.base.data_dir import ensure_directory
+from host.base.data_dir import ensure_directory, ensure_private_directory
 from host.commands import Exit
 from host.commands.options import accept_config_options, add_config_options, settings_from
 from host.commands.plugin_help import plugin_parser
@@ -146,7 +146,7 @@ async def _run_command(
             config=config,
             log=structlog.get_logger(f"plugin.{plugin.name}"),
             metrics=plugin_metrics(plugin.name, plugin.call("quartet_metrics"))[1],
-            data_dir=ensure_directory(data_dir / plugin.name),
+            data_dir=ensure_private_directory(data_dir / plugin.name),
             threads=trio.CapacityLimiter(RunSettings().threads_max),
             draining=trio.Event(),
             lent=lent,

@@ -1,18 +1,17 @@
-"""Notices a second host on the same data folder. Without embedded servers, no other lock would notice it."""
+"""Refuses a second host on the same data folder. Without embedded servers, no other lock would notice it."""
 
 import fcntl
 import os
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
-import structlog
 import trio
 
-log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
+from host.base.errors import HostError
 
 
 async def run_marking_use(folder: Path, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-    """Warn if another host uses `folder`, and hold a shared lock on the folder until the cancellation."""
+    """Lock the folder until the cancellation. Raises `HostError` if another host has it."""
     with ExitStack() as stack:
         # A host also runs on a file system that has no locks.
         with suppress(OSError):
@@ -21,11 +20,8 @@ async def run_marking_use(folder: Path, *, task_status: trio.TaskStatus[None] = 
             try:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                log.warning(
-                    "another host uses this data folder, and the two overwrite each other's files: "
-                    "give each host its own data.dir",
-                    folder=str(folder),
-                )
-            fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
+                text = f"another host uses the data folder {folder}, and the two would overwrite each other's files"
+                remedy = "give each host its own data.dir. See /-/manual/operating/upgrades#the-host"
+                raise HostError(f"{text} — {remedy}") from None
         task_status.started()
         await trio.sleep_forever()

@@ -21,7 +21,7 @@ from host.asgi.form_routes import with_form_routes
 from host.asgi.input_guard import guard_inputs
 from host.asgi.whole_app import tasks_of_apps
 from host.base.crashes import crash_in, first_line, leaves
-from host.base.data_dir import ensure_directory
+from host.base.data_dir import ensure_private_directory
 from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.base.extensions import Extensions
 from host.base.other_workers import Siblings
@@ -209,9 +209,9 @@ class PluginRun:
             registry, metrics = plugin_metrics(name, self.plugin.call("quartet_metrics"))
         except ValueError as error:
             raise self.plugin.error("quartet_metrics", error) from error
-        shared_dir = data_dir = ensure_directory(self._services.data_dir / name)
+        shared_dir = data_dir = ensure_private_directory(self._services.data_dir / name)
         if self.plugin.info.workers == "every" and self._services.worker_dir is not None:
-            data_dir = ensure_directory(self._services.worker_dir / name)
+            data_dir = ensure_private_directory(self._services.worker_dir / name)
         self._services.metrics.attach(name, registry)
         return PluginContext(
             name=name,

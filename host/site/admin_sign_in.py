@@ -76,4 +76,4 @@ class AdminSignIn:
             # A session or a group is not enough, or either could outlast its own end.
             self.guard.require_token(request.scope)
         elif not await self.sessions.use_link(link):
-            raise HttpProblem(403, _INVALID_LINK)
+            raise HttpProblem(403, _INVALID_LINK, type="invalid-link")

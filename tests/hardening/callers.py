@@ -7,6 +7,7 @@ from typing import Final
 
 PUBLIC: Final = """
 GET /
+GET /-/admin/sign-in
 GET /-/docs
 GET /-/events
 GET /-/manual
@@ -90,7 +91,6 @@ OPTIONS /readyz
 GET /liveboard
 GET /liveboard/{room}
 GET /livez
-GET /metrics
 GET /openapi.json
 GET /raft-lab
 GET /readyz
@@ -102,6 +102,7 @@ GET /writing/llm-gateway
 GET /writing/raft-from-scratch
 GET /writing/source/{path:path}
 GET /writing/trio-host
+POST /-/admin/sign-in
 POST /-/sign-out
 POST /api/frontrow/comparisons
 POST /api/frontrow/events/{event_id}/best-available
@@ -253,6 +254,7 @@ DELETE /api/liveboard/storage/{room}
 DELETE /api/raft/kv/{key:path}
 GET /-/admin
 GET /-/people.json
+GET /metrics
 GET /api/frontrow/operations
 GET /api/frontrow/reconciliation
 GET /api/frontrow/orders.csv
@@ -291,6 +293,7 @@ PUT /api/raft/kv/{key:path}
 """
 
 WITHOUT_PERSON: Final = """
+GET /-/admin/sign-in
 GET /-/person
 GET /-/sign-out
 GET /health/liveliness
@@ -301,6 +304,7 @@ GET /livez
 GET /readyz
 OPTIONS /healthz
 OPTIONS /readyz
+POST /-/admin/sign-in
 POST /-/sign-out
 """
 """Those of the tables above that a private site answers to anybody."""

@@ -7,6 +7,7 @@ import pytest
 
 from host.testing import HostProcess, host_process
 from host.testing_servers import fresh_database
+from tests.admin import TOKEN
 
 PLUGINS = {
     "frontrow": {"samples": True},
@@ -56,6 +57,6 @@ def _plugins(host: HostProcess) -> dict[str, tuple[str, int]]:
 
 @pytest.fixture
 def http(unharmed: HostProcess) -> Iterator[httpx.Client]:
-    """A client of the host that must come through."""
-    with httpx.Client(base_url=unharmed.url, timeout=60) as client:
+    """An administrator's client of the host that must come through."""
+    with httpx.Client(base_url=unharmed.url, timeout=60, headers={"x-admin-token": TOKEN}) as client:
         yield client

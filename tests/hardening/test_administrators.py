@@ -7,12 +7,13 @@ import pytest
 
 PARAMETER = "0"
 STRANGER = {"x-forwarded-for": "203.0.113.7"}
-REFUSAL = "admin token"
+REFUSAL = "`quartet admin token"
 
 
 @pytest.mark.slow
 def test_strangers_are_refused_what_is_marked_and_nothing_else(http: httpx.Client) -> None:
     document = http.get("/openapi.json").json()
+    del http.headers["x-admin-token"]
     marked, refused = set(), set()
     for path, item in document["paths"].items():
         for method, operation in item.items():
@@ -24,5 +25,6 @@ def test_strangers_are_refused_what_is_marked_and_nothing_else(http: httpx.Clien
             with http.stream(method, url, headers=STRANGER, **body) as answer:
                 if answer.status_code in (401, 403) and REFUSAL in answer.read().decode():
                     refused.add((method, path))
-    assert refused == marked
+    # The sign-in takes a link instead of the token.
+    assert refused - {("post", "/-/admin/sign-in")} == marked
     assert ("post", "/api/frontrow/chaos") in marked

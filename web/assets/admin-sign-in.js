@@ -1,11 +1,11 @@
 // The page to which the administrator's link leads. The link's code stands after `#`, which reaches no log.
 
 import { askForToken, SIGN_IN } from "./admin-token.js";
-import { ProblemNote } from "./components/problem-note.js";
 import { one } from "./dom.js";
-import { requestJson } from "./fetch.js";
+import { inWords, Problem, requestJson } from "./fetch.js";
 
 const startPage = one(".brand", HTMLAnchorElement).href;
+const note = one("main [role=alert]", HTMLElement);
 const button = one("[data-token]", HTMLButtonElement);
 
 async function redeemLink() {
@@ -15,7 +15,9 @@ async function redeemLink() {
     await requestJson(SIGN_IN, { method: "POST", body: { link }, asksForToken: false });
     location.replace(startPage);
   } catch (error) {
-    one("problem-note", ProblemNote).show(error);
+    const isRefused = error instanceof Problem && error.type === "invalid-link";
+    note.textContent = isRefused ? "This link is not valid. It was used already, or has expired." : inWords(error);
+    note.hidden = false;
   }
 }
 

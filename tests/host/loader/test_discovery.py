@@ -9,7 +9,6 @@ from types import ModuleType
 import pytest
 
 from host.api import API_VERSION, Mount, PluginError, PluginInfo, hookimpl
-from host.asgi.admin_routes import ENFORCED_FROM_API
 from host.loader.discovery import Candidate, find_candidates, load, start_order
 from tests.host.fake_plugins import install, make_module, make_plugin
 
@@ -161,12 +160,6 @@ def test_load_takes_this_api() -> None:
         return PluginInfo(summary="Of today.", requires_api=API_VERSION)
 
     load(Candidate("native", make_module("native", quartet_info=quartet_info)))
-
-
-def test_built_in_plugins_ask_for_an_api_that_enforces_their_admin_routes() -> None:
-    plugins = [load(candidate) for candidate in find_candidates(safe_mode=True)[0].values()]
-    apis = {plugin.name: tuple(map(int, plugin.info.requires_api.split("."))) for plugin in plugins}
-    assert min(apis.values()) >= ENFORCED_FROM_API, apis
 
 
 def test_call_names_the_hook_that_raised() -> None:

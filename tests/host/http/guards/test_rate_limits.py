@@ -137,29 +137,10 @@ class Desk:
         return has_passed
 
 
-@pytest.mark.parametrize(
-    ("address", "names", "passes"),
-    [
-        ("192.0.2.1", [], [True, True, False]),
-        ("127.0.0.1", [], [True, True, True]),
-        ("::1", [], [True, True, True]),
-        (None, [], [True, True, True]),
-        ("127.0.0.1", [b"x-forwarded-for"], [True, True, False]),
-        ("127.0.0.1", [b"forwarded"], [True, True, False]),
-        ("127.0.0.1", [b"via"], [True, True, False]),
-        (None, [b"x-forwarded-for"], [True, True, False]),
-    ],
-)
-def test_this_machine_is_exempt_when_nobody_forwards(
-    address: str | None, names: list[bytes], passes: list[bool]
-) -> None:
+@pytest.mark.parametrize("address", ["192.0.2.1", "127.0.0.1", "::1", None])
+def test_no_address_is_exempt(address: str | None) -> None:
     desk = Desk()
-    assert [desk.ask(address, *names) for _ in passes] == passes
-
-
-def test_this_machine_is_counted_when_so_configured() -> None:
-    desk = Desk(exempt_loopback=False)
-    assert [desk.ask("127.0.0.1") for _ in range(3)] == [True, True, False]
+    assert [desk.ask(address) for _ in range(3)] == [True, True, False]
 
 
 def test_clients_are_counted_apart_and_addresses_of_one_network_together() -> None:
@@ -254,15 +235,17 @@ async def test_what_changes_something_is_counted_by_the_client_that_a_proxy_tell
         assert await status(UPGRADE % (b"shop", FOR % b"192.0.2.1")) == 429
         assert await status(forwarded.replace(b"POST", b"GET")) == 200
         assert await status(forwarded.replace(b"/shop", b"/free")) == 200
-        assert [await status(POST % b"") for _ in range(5)] == [200] * 5
-    assert shop.statistics()["shop"].rate_limited_total == 4
+        assert await status(POST % b"") == 429
+    assert shop.statistics()["shop"].rate_limited_total == 5
 
 
 async def test_a_host_is_configured_counts_and_says_so(tmp_path: Any) -> None:
-    sets = ("exempt_loopback=false", "requests_per_s=0.001", "burst_requests=1", "clients_max=7")
+    sets = ("requests_per_s=0.001", "burst_requests=1", "clients_max=7")
     named = tuple(f"server.rate_limit.{item}" for item in sets)
     async with running_host({}, data_dir=tmp_path, sets=named) as host:
-        assert [(await host.http.post("/livez")).status_code for _ in range(2)] == [405, 429]
+        visitor = {"x-forwarded-for": "203.0.113.9"}
+        assert [(await host.http.post("/livez", headers=visitor)).status_code for _ in range(2)] == [405, 429]
+        assert (await host.http.post("/livez")).status_code == 405, "the administrator is exempt"
         assert (await host.http.get("/livez")).status_code == 200
         metrics = (await host.http.get("/metrics")).text
     assert 'quartet_http_rate_limited_total{plugin="host"} 1.0' in metrics
