@@ -59,7 +59,7 @@ _ADMIN_TOKEN = secrets.token_hex(32)
 ADMIN_HEADERS: Mapping[str, str] = MappingProxyType({"authorization": f"Bearer {_ADMIN_TOKEN}"})
 """The headers of an administrator's request to a host of `running_host`, `host_process` or `host_url`.
 
-They do not count if the test sets its own `admin.token`.
+They do not count if the test sets its own `admin.token`. Since plugin API 1.9.
 """
 # A request with one of these headers plays somebody else: a visitor, a person, or the holder of a key.
 _OTHER_CALLERS = ("authorization", "x-admin-token", "x-api-key", "x-test-person", "x-forwarded-for", "forwarded")

@@ -1,17 +1,18 @@
-"""Refuses a second host on the same data folder. Without embedded servers, no other lock would notice it."""
+"""Notices a second host on the same data folder. Without embedded servers, no other lock would notice it."""
 
 import fcntl
 import os
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+import structlog
 import trio
 
-from host.base.errors import HostError
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.host")
 
 
 async def run_marking_use(folder: Path, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-    """Lock the folder until the cancellation. Raises `HostError` if another host has it."""
+    """Warn if another host uses `folder`, and hold a shared lock on the folder until the cancellation."""
     with ExitStack() as stack:
         # A host also runs on a file system that has no locks.
         with suppress(OSError):
@@ -20,8 +21,11 @@ async def run_marking_use(folder: Path, *, task_status: trio.TaskStatus[None] = 
             try:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                text = f"another host uses the data folder {folder}, and the two would overwrite each other's files"
-                remedy = "give each host its own data.dir. See /-/manual/operating/upgrades#the-host"
-                raise HostError(f"{text} — {remedy}") from None
+                log.warning(
+                    "another host uses this data folder, and the two overwrite each other's files: "
+                    "give each host its own data.dir",
+                    folder=str(folder),
+                )
+            fcntl.flock(descriptor, fcntl.LOCK_SH | fcntl.LOCK_NB)
         task_status.started()
         await trio.sleep_forever()

@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 import sysconfig
+import tomllib
 import venv
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -11,6 +12,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from host.testing import HostProcess, started_host
+from tests.admin import give_token
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +57,7 @@ class Scratch:
     @contextmanager
     def host(self) -> Iterator[HostProcess]:
         """Run `quartet run` in the environment for the block."""
+        give_token(Path(tomllib.loads(self.config.read_text())["data"]["dir"]))
         with started_host(self.config, python=str(self.python)) as host:
             yield host
 

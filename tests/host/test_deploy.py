@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from host.config.loading import load_settings
+from host.testing import ADMIN_HEADERS
 
 ROOT = Path(__file__).parents[2]
 DEPLOY = ROOT / "deploy"
@@ -19,7 +20,7 @@ METRIC = re.compile(r"\b(?:quartet|frontrow|raft|liveboard|gateway)_[a-z_]+")
 def exported(host_url: str) -> set[str]:
     """The names of the samples and families on a running host's /metrics."""
     names = set()
-    for line in httpx.get(f"{host_url}/metrics", timeout=30).text.splitlines():
+    for line in httpx.get(f"{host_url}/metrics", headers=ADMIN_HEADERS, timeout=30).text.splitlines():
         names.add(line.split()[2] if line.startswith("#") else re.split(r"[{ ]", line)[0])
     return names
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import httpx
 import pytest
 
+from host.testing import ADMIN_HEADERS
 from tests.host.scratch import Scratch, make_scratch
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
@@ -77,7 +78,7 @@ def test_examples_run_side_by_side_and_a_job_calls_a_hook(scratch: Scratch, post
     for name in ("guestbook", "webhook_inbox", "scheduler"):
         check = scratch.quartet("plugins", "check", name, "--config", str(scratch.config))
         assert check.returncode == 0, check.stdout + check.stderr
-    with scratch.host() as host, httpx.Client(base_url=host.url, timeout=30) as client:
+    with scratch.host() as host, httpx.Client(base_url=host.url, timeout=30, headers=ADMIN_HEADERS) as client:
         job = {"cron": "@daily", "action": {"kind": "notify", "channel": "morning"}}
         assert client.put("/api/scheduler/jobs/morning", json=job).status_code == 200
         assert client.post("/api/scheduler/jobs/morning/run").json()["state"] == "done"

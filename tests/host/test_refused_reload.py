@@ -23,6 +23,7 @@ TOKEN = "a-token-that-nobody-can-guess"
 PLUGIN = """
 from pydantic import BaseModel
 from host.api import PluginInfo, hookimpl
+from host.testing import ADMIN_HEADERS
 
 class Config(BaseModel):
     starts: bool = True
@@ -54,7 +55,7 @@ async def test_a_refusal_shows_until_a_reload_succeeds(tmp_path):
     transport = httpx.AsyncHTTPTransport(uds=f"{tmp_path}/s")
     async with (
         started(path) as application,
-        httpx.AsyncClient(transport=transport, base_url="http://localhost") as http,
+        httpx.AsyncClient(transport=transport, base_url="http://localhost", headers=ADMIN_HEADERS) as http,
     ):
         assert gauges((await http.get("/metrics")).text) == [0]
 
@@ -90,8 +91,11 @@ async def test_every_worker_shows_a_refusal_of_the_manager_or_of_one_worker(tmp_
         good = host.config.read_text()
 
         def wait_for(value):
-            wait_until(lambda: gauges(httpx.get(f"{host.url}/metrics").text) == [value, value], timeout_s=60)
-            answer = httpx.get(f"{host.url}/readyz?verbose")
+            wait_until(
+                lambda: gauges(httpx.get(f"{host.url}/metrics", headers=ADMIN_HEADERS).text) == [value, value],
+                timeout_s=60,
+            )
+            answer = httpx.get(f"{host.url}/readyz?verbose", headers=ADMIN_HEADERS)
             assert (answer.status_code, REFUSED in answer.text) == (200, bool(value))
 
         def apply(text, number=signal.SIGHUP):

@@ -16,7 +16,7 @@ import httpx
 import pytest
 
 from host.commands.new_plugin import write_plugin
-from host.testing import HostProcess
+from host.testing import ADMIN_HEADERS, HostProcess
 from tests.host.scratch import Scratch, make_scratch
 
 CONFIG = """\
@@ -103,7 +103,7 @@ def moon_beats(client: httpx.Client) -> int:
 
 @contextmanager
 def talking_to(host: HostProcess) -> Iterator[httpx.Client]:
-    with httpx.Client(base_url=host.url, timeout=30) as client:
+    with httpx.Client(base_url=host.url, timeout=30, headers=ADMIN_HEADERS) as client:
         yield client
 
 

@@ -30,6 +30,7 @@ LARGE_SNAPSHOT = """
 import pathlib, sys
 from quartet_raft.storage.files import Files
 from quartet_raft.storage.snapshot_files import PART_BYTES, SnapshotWriter
+from host.testing import ADMIN_HEADERS
 writer = SnapshotWriter(pathlib.Path(sys.argv[1]), 1, 1, b"", Files())
 writer.write(bytes(PART_BYTES + 1))
 assert len(writer.finish().data) == PART_BYTES + 1
@@ -102,7 +103,7 @@ def test_a_host_passes_all_four_proofs_and_starts_again_after_kill_9(data_dir, e
 def test_frontrow_recognises_its_own_servers_and_kills_them(data_dir, fault):
     with host_process({"frontrow": {"samples": False, "breaker_pause": "50ms"}}, data_dir=data_dir) as host:
         body = {"fault": fault, "buyers": 1000, "seats": 50}
-        answer = httpx.post(f"{host.url}/api/frontrow/chaos", json=body, timeout=120)
+        answer = httpx.post(f"{host.url}/api/frontrow/chaos", json=body, headers=ADMIN_HEADERS, timeout=120)
     assert (answer.status_code, answer.json().get("verdict")) == (200, "holds"), answer.text
 
 

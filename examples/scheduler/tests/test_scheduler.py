@@ -199,8 +199,8 @@ async def test_jobs_are_bounded_checked_and_for_administrators(hosts: Any) -> No
         assert (await host.http.put(f"{API}/jobs/A", json=NOTIFY)).status_code == 422
         for wrong in ({"cron": "x"}, {"cron": "0 0 30 2 *"}, {"zone": "Mars/Base"}, {"missed": "maybe"}):
             assert (await host.http.put(f"{API}/jobs/a", json=NOTIFY | wrong)).status_code == 422
-        assert (await host.http.get(f"{API}/jobs", headers=stranger)).status_code == 403
-        assert (await host.http.put(f"{API}/jobs/a", json=NOTIFY, headers=stranger)).status_code == 403
+        assert (await host.http.get(f"{API}/jobs", headers=stranger)).status_code == 401
+        assert (await host.http.put(f"{API}/jobs/a", json=NOTIFY, headers=stranger)).status_code == 401
         (job,) = (await host.http.get(f"{API}/jobs")).json()["jobs"]
         assert (job["name"], job["next_due"], job["latest"]) == ("a", None, None)
         assert (await host.http.post(f"{API}/jobs/none/run")).status_code == 404

@@ -97,8 +97,8 @@ async def test_reading_needs_the_admin_token_and_calling_does_not(hosts: Any) ->
     async with hosts() as host:
         assert (await host.http.post("/hooks/a", headers=stranger)).status_code == 202
         for path in (f"{API}/inboxes", f"{API}/inboxes/a", f"{API}/inboxes/a/events"):
-            assert (await host.http.get(path, headers=stranger)).status_code == 403
-        assert (await host.http.delete(f"{API}/inboxes/a", headers=stranger)).status_code == 403
+            assert (await host.http.get(path, headers=stranger)).status_code == 401
+        assert (await host.http.delete(f"{API}/inboxes/a", headers=stranger)).status_code == 401
 
 
 async def test_tail_shows_what_is_there_and_what_arrives_at_either_host(hosts: Any) -> None:

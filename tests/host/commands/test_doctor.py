@@ -101,15 +101,12 @@ def test_unix_socket_needs_a_folder_to_be_in(tmp_path: Path) -> None:
     ("sets", "env", "state"),
     [
         ([], {}, "ok"),
-        (["server.host=0.0.0.0"], {}, "warning"),
+        (["server.host=0.0.0.0"], {}, "ok"),
         (["server.host=0.0.0.0"], {"QUARTET__ADMIN__TOKEN": "x" * 20}, "ok"),
         ([], {"QUARTET__ADMIN__TOKEN": "x" * 19}, "warning"),
-        (["server.host=unix:/tmp/socket"], {}, "warning"),
-        (['server.allowed_hosts=["quartet.example"]'], {}, "warning"),
-        (['server.trusted_proxies=["127.0.0.1"]'], {}, "warning"),
     ],
 )
-def test_site_that_others_reach_wants_an_admin_token(sets: list[str], env: dict[str, str], state: str) -> None:
+def test_only_a_short_admin_token_is_a_weakness(sets: list[str], env: dict[str, str], state: str) -> None:
     assert check_admin(load_settings(None, env, sets)).state == state
 
 

@@ -13,6 +13,7 @@ from host.config.loading import load_settings
 from host.config.settings import Settings
 from host.loader.discovery import find_candidates
 from host.testing import engine_sets
+from tests.admin import give_token
 
 
 @asynccontextmanager
@@ -20,6 +21,7 @@ async def running(
     config: Path, before: Callable[[Application], None] = lambda application: None, **options: Any
 ) -> AsyncIterator[Application]:
     """A host for the block that reads `config` anew at each reload; `before` is called before it starts."""
+    give_token(config.parent / "data")
     sets = [*engine_sets(), "server.port=0", f"data.dir={config.parent / 'data'}"]
     sets += [f"plugins.{name}.enabled=false" for name in find_candidates(safe_mode=True)[0]]
 

@@ -196,8 +196,8 @@ async def test_a_stop_while_a_plugin_starts_does_not_wait_for_it(config: Path) -
     ("host_name", "more", "warnings"),
     [
         ("127.0.0.1", "", []),
-        ("0.0.0.0", "", ["admin.token", "server.allowed_hosts"]),
-        ("0.0.0.0", 'allowed_hosts = ["quartet.example"]', ["admin.token"]),
+        ("0.0.0.0", "", ["server.allowed_hosts"]),
+        ("0.0.0.0", 'allowed_hosts = ["quartet.example"]', []),
     ],
 )
 async def test_a_host_that_others_can_reach_says_what_is_not_set(

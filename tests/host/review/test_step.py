@@ -134,10 +134,16 @@ def test_the_doctor_notices_a_refused_write_on_a_disk_with_room(tmp_path, monkey
 
 
 @pytest.mark.slow
-async def test_a_host_refuses_the_data_folder_of_a_running_host(tmp_path):
+async def test_a_host_warns_if_another_host_uses_its_data_folder(tmp_path):
     path = write(tmp_path, site_with(tmp_path))
-    async with started(path):
-        with pytest.raises(RuntimeError, match="another host uses the data folder"), started_host(path):
-            pass
-    async with started(path):
-        pass
+    with capture_logs() as logged:
+
+        def warnings():
+            return [line for line in logged if "another host uses this data folder" in line["event"]]
+
+        async with started(path):
+            assert warnings() == []
+            async with started(path):
+                assert len(warnings()) == 1
+        async with started(path):
+            assert len(warnings()) == 1

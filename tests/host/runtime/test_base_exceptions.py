@@ -117,6 +117,7 @@ def quartet_routes(ctx):
 """
 SLOW_IMPORT = """
 import signal, time
+from host.testing import ADMIN_HEADERS
 
 # A shell starts background jobs with SIGINT ignored.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -147,7 +148,7 @@ def host(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.Mon
 @pytest.mark.slow
 async def test_each_plugin_fails_alone_and_ctrl_c_drains_the_host(host: HostProcess) -> None:
     expected = dict.fromkeys(FATAL, "failed") | dict.fromkeys(SERVING, "degraded")
-    async with httpx.AsyncClient(base_url=host.url, timeout=PATIENCE_S) as http:
+    async with httpx.AsyncClient(base_url=host.url, timeout=PATIENCE_S, headers=ADMIN_HEADERS) as http:
         states: dict[str, str] = {}
         with trio.move_on_after(PATIENCE_S / 2):
             while states != expected:

@@ -12,6 +12,7 @@ from cryptography import x509
 from prometheus_client.parser import text_string_to_metric_families
 from structlog.testing import capture_logs
 
+from host.testing import ADMIN_HEADERS
 from tests.host.loader.kit import running
 
 
@@ -42,7 +43,10 @@ async def test_the_metric_follows_the_chain_that_is_served(tmp_path: Path, monke
     first_ends = datetime(2100, 1, 1, tzinfo=UTC)
     issue(first_ends).write_to_path(keyfile)
     with capture_logs() as logs:
-        async with running(config) as host, httpx.AsyncClient(base_url=host.urls[0], verify=context) as http:
+        async with (
+            running(config) as host,
+            httpx.AsyncClient(base_url=host.urls[0], verify=context, headers=ADMIN_HEADERS) as http,
+        ):
             assert await expiries() == {str(certfile): first_ends.timestamp()}
             key = issue(intermediate_ends.replace(year=intermediate_ends.year + 4))
             await logged("cannot be used")

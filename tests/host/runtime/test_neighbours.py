@@ -35,7 +35,6 @@ def quartet_routes():
 @pytest.fixture(autouse=True)
 def fresh_loggers(monkeypatch):
     """`capture_logs` misses a logger that an earlier test has cached."""
-    monkeypatch.setattr("host.asgi.admin_routes.log", structlog.get_logger())
     monkeypatch.setattr("host.http.dispatcher.log", structlog.get_logger())
 
 
@@ -88,13 +87,10 @@ async def test_only_an_administrator_reaches_an_admin_operation(host_with):
                 assert b" 401 " in await peer.until(b"\r\n")
 
 
-async def test_an_older_plugin_still_serves_visitors_and_gets_one_warning_per_route(host_with):
-    async with host_with("1.4", vault=guarded_routes()) as host:
-        with capture_logs() as logs:
-            await host.http.get("/app/secret", headers={"authorization": f"Bearer {TOKEN}"})
-            for path in ("/router/secret", "/app/items/7") * 2:
-                assert (await host.http.get(path)).status_code == 200
-    assert [line["route"] for line in logs if "route" in line] == ["GET /router/secret", "GET /app/items/{id}"]
+async def test_admin_operation_is_guarded_whatever_api_the_plugin_requires(host_with):
+    async with host_with("1.0", vault=guarded_routes()) as host:
+        for path in ("/router/secret", "/app/items/7"):
+            assert (await host.http.get(path)).status_code == 401
 
 
 async def test_a_plugin_that_uses_all_its_threads_leaves_the_others_theirs(host_with):

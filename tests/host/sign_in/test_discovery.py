@@ -106,7 +106,7 @@ async def test_the_doctor_the_health_check_and_the_keys_use_the_outbound_proxy(t
         assert ("the proxy answered 407" in finding.found, "NO_PROXY" in finding.mend) == (True, True)
         monkeypatch.setenv("https_proxy", f"http://me:p%40ss@127.0.0.1:{port}")
         assert (await trio.to_thread.run_sync(check_sign_in, settings)).state == "ok"
-        sets = (*issuer.sets, secret_set(tmp_path, "admin.token", ADMIN_TOKEN))
+        sets = (*issuer.sets, "sign_in.private_paths=[]", secret_set(tmp_path, "admin.token", ADMIN_TOKEN))
         async with running_host({}, data_dir=tmp_path, sets=sets) as host:
             seen = await host.http.get("/-/person", headers={"authorization": f"Bearer {issuer.token()}"})
             assert seen.json()["person"]["id"] == "ada"
@@ -124,7 +124,7 @@ def test_an_issuer_with_tls_gets_no_secret_without_tls():
 async def test_the_issuer_of_a_proxys_tokens_has_a_health_check_and_needs_no_database(tmp_path):
     with simulated_issuer() as issuer:
         issuer.is_up = False
-        sets = (*issuer.sets, secret_set(tmp_path, "admin.token", ADMIN_TOKEN))
+        sets = (*issuer.sets, "sign_in.private_paths=[]", secret_set(tmp_path, "admin.token", ADMIN_TOKEN))
         async with running_host({}, data_dir=tmp_path, sets=sets) as host:
             await wait_for_health(host, "it answers 502")
             issuer.is_up = True

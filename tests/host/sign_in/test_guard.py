@@ -11,6 +11,7 @@ import redis
 from trio_websocket import ConnectionClosed
 
 from host.api import HostError, Person
+from host.base.errors import ConfigError
 from host.commands.doctor import front_door
 from host.config.loading import load_settings
 from host.testing import host_process, running_host
@@ -55,9 +56,9 @@ async def test_a_private_site_lets_only_checks_and_the_admin_token_through(tmp_p
             assert (await host.http.get(path, headers={"authorization": f"Bearer {ADMIN_TOKEN}"})).status_code == 200
         for path in ("/livez", "/readyz", "/healthz", "/assets/base.css", "/who/open"):
             assert (await host.http.get(path)).status_code == 200, path
-        wrong = await host.http.get("/metrics", headers={"authorization": "Bearer outdated"})
+        wrong = await host.http.get("/who", headers={"authorization": "Bearer outdated"})
         assert (wrong.status_code, wrong.json()["detail"]) == (401, "this is not the admin token")
-        assert "sign in" in (await host.http.get("/metrics")).text
+        assert "sign in" in (await host.http.get("/who")).text
         assert (await host.http.options("/")).status_code == 204
         assert (await host.http.get("/who/opener")).status_code == 401
         assert (await host.http.get("/keyed")).json()["stranger"]
@@ -136,16 +137,21 @@ async def test_the_manuals_plugin_supplies_the_person_and_lets_nobody_in_when_it
         await host.application.supervisor.stop(["sessions"])
         assert (await host.http.get("/who", headers={"x-session": "good"})).status_code == 503
         assert (await host.http.get("/livez")).status_code == 200
-    async with running_host(plugins, data_dir=tmp_path, redis_url=redis_url) as host:
+    with pytest.raises(ConfigError, match="a sign-in needs this key"):
+        async with running_host(plugins, data_dir=tmp_path, redis_url=redis_url):
+            pass
+    async with running_host(
+        plugins, data_dir=tmp_path, redis_url=redis_url, sets=("sign_in.private_paths=[]",)
+    ) as host:
         assert (await host.http.get("/who", headers={"x-session": "good"})).json()["id"] == "ada"
 
 
-async def test_the_test_kits_person_is_not_the_user_of_this_machine(tmp_path):
+async def test_the_test_kits_person_is_no_administrator(tmp_path):
     async with running_host(plugin_file(tmp_path), data_dir=tmp_path) as host:
         assert host.application.dispatcher.sign_in is None
         bob = host.headers_of(Person("bob"))
         assert (await host.http.get("/app/", headers=bob)).json()["id"] == "bob"
-        assert (await host.http.post("/who/change", headers=bob)).status_code == 403
+        assert (await host.http.post("/who/change", headers=bob)).status_code == 401
         assert (await host.http.post("/who/change")).status_code == 200
 
 

@@ -64,7 +64,7 @@ async def test_groups_that_were_too_many_for_the_token_are_reported(tmp_path, ov
     assert identity_of(overage | {"groups": ["staff"]}).groups_gap == ""
     with simulated_issuer() as issuer, capture_logs() as logs:
         headers = {"authorization": f"Bearer {issuer.token(**overage)}"}
-        async with running_host({}, data_dir=tmp_path, sets=issuer.sets) as host:
+        async with running_host({}, data_dir=tmp_path, sets=(*issuer.sets, "sign_in.private_paths=[]")) as host:
             for _ in range(2):
                 assert "too many" in (await host.http.get("/-/person", headers=headers)).json()["missing_groups"]
     assert [line["event"] for line in logs].count("a person's groups are unknown") == 1

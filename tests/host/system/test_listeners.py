@@ -1,4 +1,4 @@
-"""A host behind proxies that add no header: with a token the token decides, and without one nobody slips in."""
+"""A host behind proxies that add no header: the token decides."""
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -12,6 +12,7 @@ from host.commands.doctor import check_front_door, front_door
 from host.commands.running_host import open_host_client
 from host.config.loading import load_settings
 from host.testing import running_host
+from tests import admin
 from tests.host.http.server.proxies_kit import running
 from tests.host.http.serving import CERTIFICATE
 from tests.host.services.proxy import open_proxy
@@ -83,39 +84,14 @@ async def test_with_a_token_the_token_decides_over_a_unix_socket(tmp_path: Path,
             assert [await asked(url, token) for token in ("", "wrong", TOKEN)] == [401, 403, 200], url
 
 
-async def test_without_a_token_a_plain_proxy_makes_no_administrators(tmp_path: Path) -> None:
+async def test_doctor_finds_a_proxy_that_makes_administrators(tmp_path: Path) -> None:
     async with running_host({}, data_dir=tmp_path) as host:
-        assert await asked(host.url) == 200
-        async with nginx(tmp_path, host.url.removeprefix("http://")) as plain:
-            assert await asked(plain) == 403
-
-
-@pytest.mark.parametrize(
-    "invites", ['server.trusted_proxies=["127.0.0.1"]', 'server.allowed_hosts=["quartet.example"]', "unix"]
-)
-async def test_where_the_configuration_lets_others_in_nobody_administers_without_a_token(
-    tmp_path: Path, invites: str
-) -> None:
-    """Not even through a proxy that leaves no trace at all."""
-    sets = f"server.host=unix:{tmp_path}/socket" if invites == "unix" else invites
-    async with running_host({}, data_dir=tmp_path, sets=(sets,)) as host:
-        target = f"{tmp_path}/socket" if invites == "unix" else ("127.0.0.1", int(host.url.rpartition(":")[2]))
-        async with open_proxy(target) as tcp:
-            assert await asked(f"http://127.0.0.1:{tcp.port}") == 403
-
-
-async def test_doctor_finds_administrators_that_a_proxy_makes(tmp_path: Path, with_token: tuple[str, ...]) -> None:
-    """A host that was started before its token was set, behind a proxy that leaves no trace."""
-    async with running_host({}, data_dir=tmp_path) as host:
-        port = int(host.url.rpartition(":")[2])
-        async with open_proxy(("127.0.0.1", port)) as tcp:
-            url = f"http://127.0.0.1:{tcp.port}"
-            for sets in ((), with_token):
-                settings = load_settings(None, {}, (f"server.port={port}", *sets))
-                answers = await trio.to_thread.run_sync(front_door.ask, settings, url)
-                assert answers == (200, 200, 200)
-                assert check_front_door(settings, answers, url).state == "failure"
-                assert check_front_door(settings, answers).state == ("failure" if sets else "ok")
+        adds_token = f"proxy_set_header X-Admin-Token {admin.TOKEN};"
+        async with nginx(tmp_path, host.url.removeprefix("http://"), adds_token) as url:
+            settings = load_settings(None, {}, (f"data.dir={tmp_path}",))
+            answers = await trio.to_thread.run_sync(front_door.ask, settings, url)
+    assert answers == (200, 200, 200)
+    assert check_front_door(settings, answers, url).state == "failure"
 
 
 async def test_doctor_is_content_where_the_token_decides(tmp_path: Path, with_token: tuple[str, ...]) -> None:

@@ -115,8 +115,7 @@ def test_a_socket_that_systemd_hands_over_is_served_and_left_in_its_place(tmp_pa
     with started_host(config, python=str(python)) as host:
         assert host.url == f"unix:{path}"
         assert get(host, "/livez") == 200
-        # Whoever may use the socket is not this machine's user.
-        assert get(host, "/-/admin") == 403
+        assert get(host, "/-/admin") == 401
     assert path.is_socket()
 
 

@@ -25,6 +25,7 @@ from tests.host.http.serving import hello
 BLOCKING = """
 import os, signal, time
 from host.api import Mount, PluginInfo, Request, Router, hookimpl, json_response
+from host.testing import ADMIN_HEADERS
 
 @hookimpl
 def quartet_info():
@@ -89,7 +90,7 @@ async def test_code_of_another_package_is_blamed_on_the_plugin_that_mounts_it(mo
 
 
 def test_a_plugin_that_blocks_the_loop_is_named_with_its_line(host: HostProcess) -> None:
-    with httpx.Client(base_url=host.url, timeout=60) as client:
+    with httpx.Client(base_url=host.url, timeout=60, headers=ADMIN_HEADERS) as client:
         assert client.get("/api/blocking/sleep").status_code == 200
         assert 'quartet_event_loop_blocked_total{plugin="blocking"} 1.0' in client.get("/metrics").text
     (line,) = [line for line in host.output if "the event loop is blocked" in line]

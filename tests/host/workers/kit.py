@@ -11,7 +11,7 @@ import httpx
 import trio
 
 from host.api import PoolLimits, TrioTransport
-from host.testing import HostProcess
+from host.testing import ADMIN_HEADERS, HostProcess
 from tests.host.services.embedded_kit import until_ended
 
 PATIENCE_S = 120
@@ -21,7 +21,7 @@ UP = {"ready", "degraded"}
 def new_client(host: HostProcess) -> httpx.AsyncClient:
     """A client that keeps one connection, and so one worker."""
     transport = TrioTransport(limits=PoolLimits(connections_max=1, connections_per_origin_max=1))
-    return httpx.AsyncClient(base_url=host.url, transport=transport, timeout=PATIENCE_S)
+    return httpx.AsyncClient(base_url=host.url, transport=transport, timeout=PATIENCE_S, headers=ADMIN_HEADERS)
 
 
 async def whole(host: HostProcess, count: int = 2) -> dict[int, int]:

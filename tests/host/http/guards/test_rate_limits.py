@@ -235,7 +235,7 @@ async def test_what_changes_something_is_counted_by_the_client_that_a_proxy_tell
         assert await status(UPGRADE % (b"shop", FOR % b"192.0.2.1")) == 429
         assert await status(forwarded.replace(b"POST", b"GET")) == 200
         assert await status(forwarded.replace(b"/shop", b"/free")) == 200
-        assert await status(POST % b"") == 429
+        assert [await status(POST % b"") for _ in range(3)] == [200, 200, 429]
     assert shop.statistics()["shop"].rate_limited_total == 5
 
 
