@@ -23,7 +23,7 @@ def url(tmp_path: Path) -> Iterator[str]:
 def test_a_button_for_administrators_asks_for_the_token_once(browser: Browser, url: str) -> None:
     page = browser.new_page()
     page.goto(f"{url}/-/docs")
-    operation = page.locator("details", has_text="/-/admin").last
+    operation = page.locator("details", has_text="Whether you are an administrator").last
     operation.locator("summary").click()
     operation.get_by_role("button", name="Show the form").click()
     operation.get_by_role("button", name="Send").click()
@@ -34,7 +34,7 @@ def test_a_button_for_administrators_asks_for_the_token_once(browser: Browser, u
         if token != TOKEN:
             expect(dialog).to_contain_text("Wrong token.")
     expect(operation).to_contain_text('"administrator": true')
-    # From now on every page of this tab shows it by itself.
+    # From now on the browser has a session.
     page.goto(url)
     assert page.evaluate("import('/assets/fetch.js').then((module) => module.requestJson('/-/admin'))")["status"] == 200
     page.close()
@@ -42,12 +42,9 @@ def test_a_button_for_administrators_asks_for_the_token_once(browser: Browser, u
 
 def test_page_of_plugins_asks_for_the_token_before_it_asks_for_reasons(browser: Browser, url: str) -> None:
     with browser.new_page() as page:
-        statuses = set()
-        page.on("response", lambda response: statuses.add(response.status))
         page.goto(f"{url}/-/plugins")
         page.get_by_role("button", name="Show reasons as administrator").click()
         page.get_by_label("Admin token").last.fill(TOKEN)
-        with page.expect_request("**/-/plugins.json") as asked:
-            page.get_by_role("button", name="Use token").click()
-        assert asked.value.headers["authorization"] == f"Bearer {TOKEN}"
-        assert 401 not in statuses
+        page.get_by_role("button", name="Use token").click()
+        expect(page.get_by_role("button", name="Sign out")).to_be_visible()
+        expect(page.get_by_role("button", name="Show reasons as administrator")).to_be_hidden()

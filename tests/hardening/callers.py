@@ -126,6 +126,7 @@ POST /api/liveboard/demo
 POST /api/liveboard/lookups
 POST /api/liveboard/proof
 POST /api/liveboard/rooms
+POST /api/raft/actions
 POST /api/raft/failover
 POST /api/raft/figures/commit
 POST /api/raft/figures/partition
@@ -282,7 +283,6 @@ POST /api/gateway/providers/{name}/test
 POST /api/liveboard/faults/crash
 POST /api/liveboard/storage/{room}/owner-link
 POST /api/gateway/simulated/{name}/fault
-POST /api/raft/actions
 POST /api/raft/kv/sessions
 PUT /api/frontrow/events/{event_id}/queue
 PUT /api/frontrow/events/{event_id}/sale

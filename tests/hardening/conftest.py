@@ -1,13 +1,19 @@
 """One host process with all built-in plugins, for every test here; at the end it must have come through unharmed."""
 
+import subprocess
+import sys
 from collections.abc import Iterator
 
 import httpx
 import pytest
+from quart_trio import QuartTrio
 
+from host.api import Router
 from host.testing import HostProcess, host_process
 from host.testing_servers import fresh_database
 from tests.admin import TOKEN
+from tests.hardening.kit import Route
+from tests.plugins.frontrow.office.app.visitor import OFFICE
 
 PLUGINS = {
     "frontrow": {"samples": True},
@@ -60,3 +66,32 @@ def http(unharmed: HostProcess) -> Iterator[httpx.Client]:
     """An administrator's client of the host that must come through."""
     with httpx.Client(base_url=unharmed.url, timeout=60, headers={"x-admin-token": TOKEN}) as client:
         yield client
+
+
+@pytest.fixture
+def routes(monkeypatch):
+    """Collects each route that is added while the test runs."""
+    found = set()
+    add_route = Router.add
+    add_rule = QuartTrio.add_url_rule
+
+    def note_route(router, method, template, handler):
+        found.add(Route(template, method))
+        add_route(router, method, template, handler)
+
+    def note_rule(app, rule, *arguments, **options):
+        found.update(Route(OFFICE + rule, method) for method in options.get("methods") or ())
+        add_rule(app, rule, *arguments, **options)
+
+    monkeypatch.setattr(Router, "add", note_route)
+    monkeypatch.setattr(QuartTrio, "add_url_rule", note_rule)
+    return found
+
+
+@pytest.fixture
+def provider_url():
+    """A provider in a process of its own, which the gateway takes for a real one."""
+    command = [sys.executable, "-m", "plugins.gateway.simulated"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as provider:
+        yield provider.stdout.readline().strip()
+        provider.terminate()

@@ -4,20 +4,16 @@ The walk learns the routes as routers and Quart receive them. So it also finds a
 """
 
 import re
-from dataclasses import dataclass
 
-import pytest
-from quart_trio import QuartTrio
-
-from host.api import Router
 from host.testing import running_host
 from tests.hardening.conftest import PLUGINS
-from tests.plugins.frontrow.office.app.visitor import OFFICE, PASSWORD
+from tests.hardening.kit import Route, enter_office
+from tests.plugins.frontrow.office.app.visitor import OFFICE
 from tests.plugins.raft.process.nodes import nodes_in
 
 CHANGING = {"POST", "PUT", "PATCH", "DELETE"}
 UNKNOWN = "never_heard_of"
-NO_ID = "00000000-0000-4000-8000-000000000000"
+
 
 # These keep the rules of OpenAI's API, of MCP and of payment providers. A starting node answers everything with 503.
 OWN_RULES = re.compile(r"/v1/|/mcp$|/api/frontrow/payments/|/\{rest:path\}$")
@@ -34,42 +30,6 @@ OWN_BODIES = {
 PLAN_BODIES = re.compile(f"{OFFICE}/plans")
 # Without these members, the route cannot choose the model that names the unknown one.
 NEEDED_MEMBERS = {"POST /api/raft/actions": {"action": "heal"}}
-
-
-@dataclass(frozen=True, order=True)
-class Route:
-    template: str
-    method: str
-
-    def __str__(self):
-        return f"{self.method} {self.template}"
-
-    def path(self, values):
-        path = re.sub(r"<uuid:\w+>|\{order_id\}", NO_ID, self.template)
-        path = re.sub(r"<any\((\w+)[^>]*>", r"\1", path)
-        for placeholder, value in values.items():
-            path = path.replace(placeholder, value)
-        return re.sub(r"\{[^}]*\}|<[^>]*>", "1", path)
-
-
-@pytest.fixture
-def routes(monkeypatch):
-    """Collects each route that is added while the test runs."""
-    found = set()
-    add_route = Router.add
-    add_rule = QuartTrio.add_url_rule
-
-    def note_route(router, method, template, handler):
-        found.add(Route(template, method))
-        add_route(router, method, template, handler)
-
-    def note_rule(app, rule, *arguments, **options):
-        found.update(Route(OFFICE + rule, method) for method in options.get("methods") or ())
-        add_rule(app, rule, *arguments, **options)
-
-    monkeypatch.setattr(Router, "add", note_route)
-    monkeypatch.setattr(QuartTrio, "add_url_rule", note_rule)
-    return found
 
 
 def changing(routes):
@@ -95,17 +55,6 @@ async def not_refused(http, route, url):
         if answer.status_code != 422 or UNKNOWN not in answer.text:
             missed.append(f"{route} answers an unknown {way} with {answer.status_code}")
     return missed
-
-
-async def enter_office(http):
-    async def take_token():
-        page = await http.get(f"{OFFICE}/", follow_redirects=True)
-        http.headers["x-form-token"] = re.search(r'name="form_token" value="([^"]+)"', page.text)[1]
-
-    await take_token()
-    made = await http.post(f"{OFFICE}/first-account", data={"name": "Ada", "password": PASSWORD})
-    assert made.status_code == 303
-    await take_token()
 
 
 async def unreadable_values_that_pass(http, document, values):

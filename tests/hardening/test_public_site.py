@@ -7,7 +7,6 @@ bounded.
 import os
 import re
 import subprocess
-import sys
 from collections import Counter
 from contextlib import AsyncExitStack
 from functools import partial
@@ -37,22 +36,14 @@ CHAT = {"model": "real/m", "messages": [{"role": "user", "content": "Hello"}]}
 
 
 @pytest.fixture
-def provider_url():
-    """A provider in a process of its own, which the gateway takes for a real one."""
-    command = [sys.executable, "-m", "plugins.gateway.simulated"]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as provider:
-        yield provider.stdout.readline().strip()
-        provider.terminate()
-
-
-@pytest.fixture
 def site(tmp_path, postgres_url, redis_url, provider_url):
     (tmp_path / "token").write_text(TOKEN)
     config = re.search(r"```toml\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1]
-    config = config.replace("quartet.example", "127.0.0.1").replace("/etc/quartet/admin-token", f"{tmp_path}/token")
+    config = config.replace("quartet.example", "127.0.0.1")
     (tmp_path / "config.toml").write_text(config)
     sets = (
         "server.port=0",
+        f'admin.token={{ file = "{tmp_path}/token" }}',
         f"data.dir={tmp_path}/data",
         f"postgres.url={postgres_url}",
         f"redis.url={redis_url}",
@@ -115,7 +106,7 @@ class RealWork:
         venues = (await call(self._admin, "GET", "/api/frontrow/venues"))["venues"]
         wish = {"name": "A real concert", "venue_id": venues[0]["id"], "tax_rate": 0}
         self.event = await call(self._admin, "POST", "/api/frontrow/events", json=wish)
-        self.order = await buy(self._customer, self.event["id"], "customer")
+        self.order = await buy(self._admin, self.event["id"], "customer")
         assert self.order["state"] == "confirmed"
         self._key = (await call(self._admin, "POST", "/api/gateway/keys", json={"name": "alice"}))["key"]
         board = await call(self._customer, "POST", "/api/liveboard/rooms", json={"title": "Plans"})

@@ -11,7 +11,7 @@ import trio
 
 from host.commands.doctor.access import check_listener
 from host.config.loading import load_settings
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from tests.host.commands.kit import quartet
 from tests.host.review.kit import reload, site_with, started, write
 from tests.host.sign_in.kit import plugin_file
@@ -23,7 +23,6 @@ TOKEN = "a-token-that-nobody-can-guess"
 PLUGIN = """
 from pydantic import BaseModel
 from host.api import PluginInfo, hookimpl
-from host.testing import ADMIN_HEADERS
 
 class Config(BaseModel):
     starts: bool = True

@@ -15,7 +15,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from plugins.raft.process.local import local_group
 from tests.host.services.embedded_kit import is_running
 from tests.platforms.simulation import OPEN_MAX, WRITE_THROUGH
@@ -30,7 +30,6 @@ LARGE_SNAPSHOT = """
 import pathlib, sys
 from quartet_raft.storage.files import Files
 from quartet_raft.storage.snapshot_files import PART_BYTES, SnapshotWriter
-from host.testing import ADMIN_HEADERS
 writer = SnapshotWriter(pathlib.Path(sys.argv[1]), 1, 1, b"", Files())
 writer.write(bytes(PART_BYTES + 1))
 assert len(writer.finish().data) == PART_BYTES + 1

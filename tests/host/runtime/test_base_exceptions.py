@@ -15,7 +15,7 @@ import trio
 import trio_websocket
 
 from host.base.crashes import PASSING, crash_in
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from tests.host.fake_plugins import install
 from tests.host.workers.kit import PATIENCE_S, logged
 
@@ -117,7 +117,6 @@ def quartet_routes(ctx):
 """
 SLOW_IMPORT = """
 import signal, time
-from host.testing import ADMIN_HEADERS
 
 # A shell starts background jobs with SIGINT ignored.
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -1,7 +1,5 @@
 """A host behind proxies that add no header: the token decides."""
 
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from pathlib import Path
 
 import httpx
@@ -13,43 +11,12 @@ from host.commands.running_host import open_host_client
 from host.config.loading import load_settings
 from host.testing import running_host
 from tests import admin
-from tests.host.http.server.proxies_kit import running
 from tests.host.http.serving import CERTIFICATE
 from tests.host.services.proxy import open_proxy
-from tests.needs import needed
 from tests.ports import free_port
+from tests.servers.nginx import nginx
 
 TOKEN = "a-token-that-nobody-guesses"
-NGINX = """daemon off;
-user root;
-worker_processes 1;
-pid {folder}/pid;
-error_log stderr;
-events {{}}
-http {{
-    access_log off;
-    client_body_temp_path {folder}/client_body;
-    proxy_temp_path {folder}/proxy;
-    fastcgi_temp_path {folder}/fastcgi;
-    uwsgi_temp_path {folder}/uwsgi;
-    scgi_temp_path {folder}/scgi;
-    server {{
-        listen 127.0.0.1:{port};
-        location / {{ {more} proxy_pass http://{upstream}; }}
-    }}
-}}
-"""
-
-
-@asynccontextmanager
-async def nginx(folder: Path, upstream: str, more: str = "") -> AsyncIterator[str]:
-    """The URL of an nginx with a plain `proxy_pass`."""
-    needed("nginx", "apt install nginx-light")
-    port = free_port()
-    conf = folder / "nginx.conf"
-    conf.write_text(NGINX.format(folder=folder, port=port, upstream=upstream, more=more))
-    async with running(["nginx", "-p", str(folder), "-e", "stderr", "-c", str(conf)], port, folder):
-        yield f"http://127.0.0.1:{port}"
 
 
 async def asked(url: str, token: str = "") -> int:

@@ -17,7 +17,7 @@ from host.api import Mount, Receive, Scope, Send
 from host.http.dispatcher import Dispatcher
 from host.system import watchdog
 from host.system.process import EXIT_FORCED
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from tests.host.fake_plugins import install
 from tests.host.http.memory import exchange
 from tests.host.http.serving import hello
@@ -25,7 +25,6 @@ from tests.host.http.serving import hello
 BLOCKING = """
 import os, signal, time
 from host.api import Mount, PluginInfo, Request, Router, hookimpl, json_response
-from host.testing import ADMIN_HEADERS
 
 @hookimpl
 def quartet_info():
