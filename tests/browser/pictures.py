@@ -18,7 +18,8 @@ from pathlib import Path
 import httpx
 from playwright.sync_api import Browser, Page, expect, sync_playwright
 
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
+from tests.admin import sign_in_browser
 from tests.browser.conftest import ARGUMENTS, find_chromium
 from tests.browser.frontrow_kit import with_camera
 from tests.browser.liveboard import draw
@@ -63,6 +64,7 @@ def main() -> None:
 def take(browser: Browser, url: str, stop: Stop) -> None:
     """Take the picture of one stop."""
     context = browser.new_context(base_url=url, viewport={"width": 1280, "height": 800}, color_scheme="light")
+    sign_in_browser(context, url)
     page = context.new_page()
     page.goto(stop.at(url))
     ready(page)
@@ -81,6 +83,7 @@ def save(page: Page, name: str) -> None:
 def take_office(browser: Browser, url: str, folder: Path) -> None:
     """Draw a hall, sell its seats at the desk, and scan a ticket with a phone."""
     with browser.new_context(base_url=url, viewport={"width": 1280, "height": 800}) as context:
+        sign_in_browser(context, url)
         page = context.new_page()
         page.goto(OFFICE)
         sign_in(page)
@@ -132,7 +135,7 @@ def publish(page: Page, hall: str) -> int:
 
 def buy_online(url: str, event: int) -> str:
     """Buy four seats, and return the code of one ticket."""
-    with httpx.Client(base_url=f"{url}/api/frontrow", timeout=60) as client:
+    with httpx.Client(base_url=f"{url}/api/frontrow", headers=ADMIN_HEADERS, timeout=60) as client:
         seats = [seat["id"] for seat in client.get(f"/events/{event}/seats").json()["seats"][6:10]]
         token = client.post("/holds", json={"event_id": event, "seats": seats}).json()["token"]
         order = client.post("/orders", json={"token": token, "name": "Maria Okafor"}).json()["id"]

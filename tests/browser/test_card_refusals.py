@@ -97,7 +97,7 @@ def test_proof_for_administrators_asks_for_the_token_only_on_request(browser: Br
     with browser.new_page() as page:
         page.goto(url)
         card = press(page, "guarded")
-        expect(card.locator("[data-outcome]")).to_contain_text("This needs the admin token. Ask this site's")
+        expect(card.locator("[data-outcome]")).to_contain_text("This needs the admin token")
         expect(page.get_by_role("dialog")).to_have_count(0)
         card.get_by_role("button", name="I am the administrator").click()
         page.get_by_role("dialog").get_by_label("Admin token").fill(ADMIN_TOKEN)

@@ -15,6 +15,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 from host.site.writing import ARTICLES
 from host.testing import host_process
 from host.testing_servers import fresh_database
+from tests.admin import sign_in_browser
 from tests.browser.conftest import TIMEOUT_MS, Visit, watch
 from tests.browser.tour import ADMIN_TOKEN, STOPS, Stop, ready
 from tests.host.http.server.proxies_kit import nginx_conf
@@ -86,7 +87,7 @@ def wait_for(url: str) -> None:
 def context(browser: Browser) -> Iterator[BrowserContext]:
     context = browser.new_context(viewport={"width": 1280, "height": 800}, reduced_motion="reduce")
     context.set_default_timeout(TIMEOUT_MS)
-    context.add_init_script(f"sessionStorage.setItem('quartet-admin-token', '{ADMIN_TOKEN}')")
+    sign_in_browser(context, "http://127.0.0.1", ADMIN_TOKEN)
     yield context
     context.close()
 

@@ -28,9 +28,7 @@ EVERYTHING_STORED = """async () => {
   return JSON.stringify(found);
 }"""
 HAS_STORED = f"async (text) => (await ({EVERYTHING_STORED})()).includes(text)"
-KEEP_TOKEN = (
-    "import('/team/assets/person.js').then((m) => m.remember('quartet-admin-token', 'a-token', sessionStorage))"
-)
+KEEP_IN_TAB = "import('/team/assets/person.js').then((m) => m.remember('a-draft', 'a-token', sessionStorage))"
 
 
 @pytest.fixture(scope="module")
@@ -110,12 +108,12 @@ def test_sign_out_leaves_no_key_and_ends_the_other_tabs(open_page):
     wait_until(page, HAS_STORED, f'"room":"{made["room"]} {key}"')
     wait_until(page, HAS_STORED, "/liveboard/lobby")
     away = page.context.new_page()
-    enter(away, made["edit_url"]).evaluate(KEEP_TOKEN)
+    enter(away, made["edit_url"]).evaluate(KEEP_IN_TAB)
     away.goto("/team/healthz")
     other = page.context.new_page()
     with other.expect_websocket() as opened:
         enter(other, made["edit_url"])
-    other.evaluate(KEEP_TOKEN)
+    other.evaluate(KEEP_IN_TAB)
     errors = []
     other.on("pageerror", lambda error: errors.append(error.message))
 
@@ -150,12 +148,10 @@ def test_a_reload_works_for_the_person_and_gives_the_next_one_nothing_after_an_e
     expect(viewing.locator(BOARD)).to_have_attribute("data-role", "view")
     marked = enter(page.context.new_page(), bookmark)
     assert shared_link(marked) == f"{bookmark}?key={made['edit_key']}"
-    page.evaluate(KEEP_TOKEN)
 
     sign_in(page, "bob")
     page.reload()
     expect_no_access(page)
-    assert page.evaluate("import('/team/assets/admin-token.js').then((m) => m.adminHeaders())") == {}
 
 
 def test_an_owner_link_is_claimed_and_its_board_returns_after_a_sign_out(open_page):

@@ -14,6 +14,7 @@ import httpx
 from playwright.sync_api import Locator, Page, expect
 
 from host.site.writing import ARTICLES
+from tests.admin import TOKEN as ADMIN_TOKEN
 
 PROOF_TIMEOUT_MS = 60_000
 PROOF_TRIES = 20
@@ -30,7 +31,6 @@ OUTCOMES = {
 OFFICE = "/frontrow/office"
 ACCOUNT = {"name": "Ada", "password": "correct horse battery"}
 """The office's first account, for all tests that share a host."""
-ADMIN_TOKEN = "an-admin-token-that-nobody-guesses"
 """Of the hosts on the tour that have one."""
 WITHOUT_LEADER = (409, 503)
 """How the lab refuses to kill a leader that there is not, on a machine so busy that it has lost its own."""
@@ -172,7 +172,9 @@ def api_opened(page: Page) -> None:
 
 
 def _post(url: str, path: str, body: dict[str, Any]) -> Any:
-    return httpx.post(url + path, json=body, timeout=60).raise_for_status().json()
+    return (
+        httpx.post(url + path, json=body, headers={"x-admin-token": ADMIN_TOKEN}, timeout=60).raise_for_status().json()
+    )
 
 
 def _run(url: str) -> str:

@@ -41,7 +41,8 @@ def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
 
     with machine.serving("quartet run") as client:
         assert_four_proofs_pass(client)
-        second_host = client.post("/api/frontrow/chaos", json={"fault": "host-kill"})
+        admin = {"authorization": f"Bearer {machine.run('quartet admin token').strip()}"}
+        second_host = client.post("/api/frontrow/chaos", json={"fault": "host-kill"}, headers=admin)
         assert second_host.status_code == 200, second_host.text
         assert second_host.json()["verdict"] == "holds"
     programs = machine.path("/home/visitor/.cache/quartet/programs")
@@ -50,7 +51,7 @@ def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.run("quartet new-plugin weather && quartet plugins install ./weather && quartet plugins check weather")
     with machine.serving("quartet run --set server.workers=2 --set plugins.weather.enabled=true") as client:
         assert_four_proofs_pass(client)
-        assert "\nquartet_workers 2" in client.get("/metrics").text
+        assert "\nquartet_workers 2" in client.get("/metrics", headers=admin).text
         assert client.get("/api/weather").status_code == 200
 
     machine.run("quartet doctor --set server.port=0")

@@ -14,7 +14,7 @@ from psycopg.conninfo import make_conninfo
 
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from tests.manual.left_out import LEFT_OUT
 from tests.manual.machines import Machines
 from tests.manual.pages import blocks, commands, read
@@ -33,7 +33,9 @@ def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HostProcess]:
 @pytest.fixture
 def api(host: HostProcess) -> Iterator[httpx.Client]:
     hooks = {"response": [httpx.Response.raise_for_status]}
-    with httpx.Client(base_url=f"{host.url}/api", timeout=PATIENCE_S, trust_env=False, event_hooks=hooks) as client:
+    with httpx.Client(
+        base_url=f"{host.url}/api", timeout=PATIENCE_S, trust_env=False, headers=ADMIN_HEADERS, event_hooks=hooks
+    ) as client:
         yield client
 
 

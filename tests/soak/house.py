@@ -13,6 +13,7 @@ import trio
 from host.api import TrioTransport
 from host.config.toml_text import toml_value
 from host.testing import HostProcess, started_host
+from tests.admin import TOKEN, give_token
 from tests.soak.site import CLIENT_LIMITS, CLIENT_TIMEOUT_S, PATIENCE_S, Site
 
 PLUGINS = 4
@@ -49,6 +50,7 @@ class House(Site):
     async def start(self) -> None:
         """Start the process, and wait until every plugin is ready."""
         self._write_config()
+        give_token(self.folder / "data")
         self._process = await trio.to_thread.run_sync(
             lambda: self._stack.enter_context(
                 started_host(self.folder / "config.toml", sets=(f"server.workers={self.workers}",))
@@ -143,7 +145,9 @@ class House(Site):
 
     def _new_client(self) -> httpx.AsyncClient:
         transport = TrioTransport(limits=CLIENT_LIMITS)
-        return httpx.AsyncClient(base_url=self.url, transport=transport, timeout=CLIENT_TIMEOUT_S)
+        # `Authorization` is for the gateway's keys.
+        headers = {"x-admin-token": TOKEN}
+        return httpx.AsyncClient(base_url=self.url, transport=transport, headers=headers, timeout=CLIENT_TIMEOUT_S)
 
     def _write_config(self, changed: dict[str, dict[str, Any]] | None = None) -> None:
         sections = {"data": {"dir": str(self.folder / "data")}, **self.sections, **(changed or {})}

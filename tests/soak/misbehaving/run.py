@@ -15,7 +15,7 @@ import httpx
 import trio
 
 from host.api import TrioTransport
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from tests.host.fake_plugins import install
 from tests.soak.misbehaving.plugin import DEEDS, PLACES
 
@@ -93,7 +93,7 @@ class _Soak:
 
     async def run(self) -> Outcome:
         async with httpx.AsyncClient(
-            base_url=self._host.url, transport=TrioTransport(), timeout=ANSWER_TIMEOUT_S
+            base_url=self._host.url, transport=TrioTransport(), headers=ADMIN_HEADERS, timeout=ANSWER_TIMEOUT_S
         ) as http:
             await self._wait_for_samples(http)
             with trio.move_on_after(self._outcome.seconds):
