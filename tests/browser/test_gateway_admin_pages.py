@@ -123,16 +123,12 @@ def test_a_team_keeps_its_other_limits(open_page: Open, host_url: str) -> None:
     assert next(team for team in teams if team["name"] == "kept").items() >= limits.items()
 
 
-@pytest.mark.parametrize("has_token", [False, True])
-def test_spend_is_narrowed_to_a_model_and_exported(open_page: Open, host_url: str, has_token: bool) -> None:
+def test_spend_is_narrowed_to_a_model_and_exported(open_page: Open, host_url: str) -> None:
     for model in ("simulated/spent", "simulated-b/echo"):
         httpx.post(
             f"{host_url}/v1/chat/completions", json={"model": model, "messages": HELLO}, timeout=30, headers=AS_ADMIN
         )
-    visit = open_page("/gateway/spend")
-    page = visit.page
-    if has_token:
-        page.evaluate("sessionStorage.setItem('quartet-admin-token', 'a-token')")
+    page = open_page("/gateway/spend").page
     page.get_by_role("link", name="simulated/spent").click()
     expect(page.get_by_role("textbox", name="Model")).to_have_value("simulated/spent")
     page.wait_for_load_state()
@@ -141,7 +137,6 @@ def test_spend_is_narrowed_to_a_model_and_exported(open_page: Open, host_url: st
     text = download.value.path().read_text()
     assert ("simulated/spent" in text, "simulated-b" in text) == (True, False)
     assert download.value.suggested_filename.startswith("gateway-spend-")
-    assert any(".csv" in each.url and "authorization" in each.headers for each in visit.requests) == has_token
     page.get_by_role("textbox", name="Model").fill("simulated-b/echo")
     page.get_by_label("First day").fill(str(datetime.now(UTC).date() - timedelta(days=3)))
     first_day = page.get_by_label("First day").input_value()

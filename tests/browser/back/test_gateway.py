@@ -4,12 +4,18 @@ import secrets
 
 import pytest
 
+from tests.admin import sign_in_browser
 from tests.browser.back.hand import Enter
 
 pytestmark = pytest.mark.browser
 
 API = "/api/gateway"
 KINDS = pytest.mark.parametrize("kind", ["key", "team"])
+
+
+@pytest.fixture(autouse=True)
+def administrator(page, site_url):
+    sign_in_browser(page.context, site_url)
 
 
 @pytest.fixture

@@ -174,9 +174,10 @@ async def reply_to(socket: WebSocketConnection, kind: str, **more: Any) -> Any:
 
 async def test_errors_in_a_session_do_not_quote_the_operators_key(tmp_path: Path) -> None:
     async with provider(SimulatedRealtime()) as url, open_house(tmp_path, **section(tmp_path, url)) as house:
-        async with open_session(house, await make(house, "alice")) as socket:
+        key = await make(house, "alice")
+        async with open_session(house, key) as socket:
             assert (await reply_to(socket, "test.fail"))["error"]["message"].endswith("provided: <redacted>")
-        assert await trio.to_thread.run_sync(last_words, address(house), "test.fail", {}) == (
+        assert await trio.to_thread.run_sync(last_words, address(house), "test.fail", {"x-api-key": key}) == (
             3000,
             "<redacted> is wrong",
         )

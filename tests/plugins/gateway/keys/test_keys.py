@@ -12,6 +12,7 @@ from plugins.gateway.core.usage import Price, Usage, usage_of_anthropic, usage_o
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.providers.targets import Member, Route
 from plugins.gateway.simulated.faults import Fault
+from tests.admin import session_cookie
 from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.keys.kit import ask, code, make
 from tests.plugins.gateway.kit import open_house
@@ -126,6 +127,11 @@ async def test_an_open_gateway_spends_no_money_for_strangers(tmp_path: Path) -> 
         assert await status({"origin": "https://evil.example"}) == 403
         assert await status({"x-forwarded-for": "203.0.113.9"}) == 401
         assert await status({"origin": "https://evil.example"}, "simulated/echo") == 200
+        placeholder = {"authorization": "Bearer anything"}
+        refusal = await house.http.post("/v1/chat/completions", json=body, headers=placeholder)
+        assert "quartet gateway keys create NAME" in refusal.json()["error"]["message"]
+        signed_in = {"cookie": "=".join(session_cookie()), "origin": house.url, "sec-fetch-site": "same-origin"}
+        assert await status(placeholder | signed_in) == 502
 
 
 async def test_requests_that_are_none_are_refused_in_openais_shape(tmp_path: Path) -> None:
