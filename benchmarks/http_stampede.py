@@ -101,7 +101,8 @@ def booking_requests(holds: Answers) -> list[bytes]:
 
 def free_seats(url: str, event_id: int) -> list[int]:
     """The ids of the event's free seats."""
-    seats = httpx.get(f"{url}/api/frontrow/events/{event_id}/seats").raise_for_status().json()["seats"]
+    answer = httpx.get(f"{url}/api/frontrow/events/{event_id}/seats", headers=ADMIN_HEADERS)
+    seats = answer.raise_for_status().json()["seats"]
     return [seat["id"] for seat in seats if not seat["sold"]]
 
 
@@ -123,7 +124,8 @@ class Contestant:
     def of_host(cls, stack: ExitStack, host: HostProcess, clients: int) -> "Contestant":
         """A host, with the free seats of its first event."""
         contestant = cls(stack, int(host.url.rpartition(":")[2]), host.pid, clients)
-        contestant.event_id = httpx.get(f"{host.url}/api/frontrow/events").raise_for_status().json()["events"][0]["id"]
+        listed = httpx.get(f"{host.url}/api/frontrow/events", headers=ADMIN_HEADERS).raise_for_status()
+        contestant.event_id = listed.json()["events"][0]["id"]
         contestant.seats = free_seats(host.url, contestant.event_id)
         return contestant
 
