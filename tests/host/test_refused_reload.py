@@ -20,6 +20,7 @@ from tests.waiting import wait_until
 
 REFUSED = "[-] the host refused its last reload"
 TOKEN = "a-token-that-nobody-can-guess"
+BEARER = {"authorization": f"Bearer {TOKEN}"}
 PLUGIN = """
 from pydantic import BaseModel
 from host.api import PluginInfo, hookimpl
@@ -54,18 +55,18 @@ async def test_a_refusal_shows_until_a_reload_succeeds(tmp_path):
     transport = httpx.AsyncHTTPTransport(uds=f"{tmp_path}/s")
     async with (
         started(path) as application,
-        httpx.AsyncClient(transport=transport, base_url="http://localhost", headers=ADMIN_HEADERS) as http,
+        httpx.AsyncClient(transport=transport, base_url="http://localhost") as http,
     ):
-        assert gauges((await http.get("/metrics")).text) == [0]
+        assert gauges((await http.get("/metrics", headers=BEARER)).text) == [0]
 
         write(tmp_path, good | {"log": {"level": "debug"}})
         assert (await reload(application)).is_refused
         assert (await http.get("/readyz")).text == "ready\n"
-        assert gauges((await http.get("/metrics")).text) == [1]
+        assert gauges((await http.get("/metrics", headers=BEARER)).text) == [1]
         assert REFUSED in (await http.get("/readyz?host&verbose")).text
         for address in ("/readyz?verbose", "/-/plugins.json"):
             assert "log.level" not in (await http.get(address)).text
-            assert "log.level" in (await http.get(address, headers={"authorization": f"Bearer {TOKEN}"})).text
+            assert "log.level" in (await http.get(address, headers=BEARER)).text
         assert "log.level" in (await findings_about_reload(path))[0]
 
         write(tmp_path, good | {"server": {"host": f"unix:{tmp_path}/other"}})
@@ -74,7 +75,7 @@ async def test_a_refusal_shows_until_a_reload_succeeds(tmp_path):
 
         write(tmp_path, good)
         assert not (await reload(application)).is_refused
-        assert gauges((await http.get("/metrics")).text) == [0]
+        assert gauges((await http.get("/metrics", headers=BEARER)).text) == [0]
         assert REFUSED not in (await http.get("/readyz?verbose")).text
         assert await findings_about_reload(path) == []
 
@@ -94,7 +95,7 @@ async def test_every_worker_shows_a_refusal_of_the_manager_or_of_one_worker(tmp_
                 lambda: gauges(httpx.get(f"{host.url}/metrics", headers=ADMIN_HEADERS).text) == [value, value],
                 timeout_s=60,
             )
-            answer = httpx.get(f"{host.url}/readyz?verbose", headers=ADMIN_HEADERS)
+            answer = httpx.get(f"{host.url}/readyz?verbose")
             assert (answer.status_code, REFUSED in answer.text) == (200, bool(value))
 
         def apply(text, number=signal.SIGHUP):

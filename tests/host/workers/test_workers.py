@@ -180,7 +180,7 @@ async def test_a_sale_goes_back_and_forth_and_its_mail_arrives(host: HostProcess
             assert answer.is_success, answer.text
             return answer.json()
 
-        event = (await post(one, "events", name="Across", sample="theatre", state="open"))["id"]
+        event = (await post(one, "events", name="Across", sample="theatre", state="open", tax_rate=0))["id"]
         seat = (await other.get(f"/api/frontrow/events/{event}/seats")).json()["seats"][0]["id"]
         hold = await post(other, "holds", event_id=event, seats=[seat], buyer="Ada")
         order = await post(one, "orders", token=hold["token"], buyer="Ada", email="ada@example.org")
