@@ -183,7 +183,7 @@ class TestVisitorWhoMayOnlyWatch:
         expect(page.locator("#replay-where")).not_to_contain_text("step 0 of")
 
     def test_signing_in_brings_the_buttons(self, open_page: Open) -> None:
-        page = visit(open_page)
+        page = visit(open_page, allowed=(*REFUSED, "403"))
         page.get_by_role("button", name="Sign in").click()
         page.get_by_role("textbox", name="Admin token").fill("a wrong one")
         page.keyboard.press("Enter")

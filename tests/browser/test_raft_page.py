@@ -8,7 +8,7 @@ from urllib.request import urlopen
 import pytest
 from playwright.sync_api import Locator, Page, Route, expect
 
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from tests.browser.conftest import Open
 from tests.browser.network import without_sockets
 from tests.browser.raft_kit import REFUSED
@@ -200,7 +200,8 @@ def test_setting_a_delay_keeps_the_loss_that_somebody_else_has_set(open_page: Op
     page = live(open_page, "Network")
     page.get_by_label("and back").uncheck()
     page.get_by_label("Delay, ms").fill("40")
-    page.request.post(f"{host_url}/api/raft/actions", data={"action": "link", "from": 1, "to": 2, "loss": 100})
+    loss = {"action": "link", "from": 1, "to": 2, "loss": 100}
+    assert page.request.post(f"{host_url}/api/raft/actions", data=loss, headers=ADMIN_HEADERS).ok
     page.get_by_role("button", name="Set", exact=True).click()
     expect(page.locator("#links")).to_contain_text("n1→n2 40 ms, loses 10 %")
     expect(page.get_by_label("Loss, %")).to_have_value("10")
