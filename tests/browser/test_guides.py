@@ -38,7 +38,7 @@ def host_url(postgres_server_url, redis_server_url, tmp_path_factory):
     token.write_text(TOKEN)
     sets = (f'admin.token={{file="{token}"}}', "plugins.raft.election_timeout=0.6", "plugins.gateway.require_keys=true")
     (token.parent / "cookies.py").write_text(COOKIES)
-    sets += (f"plugins.cookies.file={token.parent / 'cookies.py'}",)
+    sets += (f"plugins.cookies.file={token.parent / 'cookies.py'}", "sign_in.private_paths=[]")
     with (
         fresh_database(postgres_server_url) as url,
         host_process(postgres_url=url, redis_url=redis_server_url, data_dir=folder, sets=sets) as host,

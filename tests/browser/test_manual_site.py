@@ -5,6 +5,7 @@ from playwright.sync_api import expect
 
 from host.site.manual.places import Places
 from host.testing import host_process
+from tests.admin import sign_in_browser
 from tests.test_manual import ROOT
 
 pytestmark = pytest.mark.browser
@@ -78,6 +79,7 @@ def test_plugins_reason_links_to_the_section_that_it_names(browser, tmp_path):
         host_process(plugins, data_dir=tmp_path, sets=('server.path_prefix="/below"',)) as host,
         browser.new_page() as page,
     ):
+        sign_in_browser(page.context, host.url)
         page.goto(f"{host.url}/below/-/plugins")
         page.locator('article[data-plugin="waiter"]').get_by_role("link", name="/-/manual/").click()
         expect(page.locator("h2:target")).to_have_text("Libraries for asyncio")

@@ -35,14 +35,14 @@ KEEP_IN_TAB = "import('/team/assets/person.js').then((m) => m.remember('a-draft'
 def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
     folder = tmp_path_factory.mktemp("host")
     plugins = {"liveboard": {}, "frontrow": {"roles": {"organiser": ["staff"]}}}
-    sets = ("server.path_prefix=/team",)
+    sets = ("server.path_prefix=/team", "sign_in.private_paths=[]")
     servers = {"postgres_url": module_postgres_url, "redis_url": redis_server_url}
     with host_process(plugins | plugin_file(folder, "cookies", COOKIES), data_dir=folder, sets=sets, **servers) as host:
         yield host.url
 
 
 def begin(open_page, name, **options):
-    page = open_page("/team/", allowed=ALLOWED, **options).page
+    page = open_page("/team/", allowed=ALLOWED, is_admin=False, **options).page
     sign_in(page, name)
     return page
 

@@ -22,7 +22,7 @@ def host_url(module_postgres_url, redis_server_url, tmp_path_factory):
 
 
 def visit(open_page, name, path):
-    page = open_page("/team/", allowed=("401", "Authentication failed")).page
+    page = open_page("/team/", allowed=("401", "Authentication failed"), is_admin=False).page
     sign_in(page, name)
     page.goto(path)
     return page

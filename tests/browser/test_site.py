@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from host.testing import host_process
+from tests.admin import sign_in_browser
 from tests.browser.conftest import MOVING, Open, Visit, watch
 from tests.browser.killed_host import CUT_OFF, KilledHost
 from tests.browser.tour import STOPS, prove, ready
@@ -70,7 +71,7 @@ def test_card_plays_its_proof_up_to_the_check(open_page: Open, plugin: str) -> N
 
 
 def test_first_proof_is_in_sight_on_a_phone_and_next_after_the_navigation(open_page: Open) -> None:
-    page = open_page("/", width=360, height=740).page
+    page = open_page("/", width=360, height=740, is_admin=False).page
     button = page.get_by_role("button", name="Send 1,000 buyers")
     expect(button).to_be_in_viewport(ratio=1)
     expect(button).to_be_enabled()
@@ -179,6 +180,7 @@ def test_plugin_that_is_off_or_down_says_so_and_how_to_turn_it_on(browser: Brows
         nowhere = f"postgresql://nobody@127.0.0.1:{nobody.getsockname()[1]}/none?connect_timeout=1"
     with host_process({"frontrow": {}}, postgres_url=nowhere, redis_url=NO_REDIS, data_dir=tmp_path) as host:
         context = browser.new_context(base_url=host.url)
+        sign_in_browser(context, host.url)
         page = context.new_page()
         page.goto("/")
         expect(page.locator("proof-card")).to_have_count(1)

@@ -8,7 +8,7 @@ import httpx
 import pytest
 import trio
 
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from host.testing_servers import fresh_database
 from tests.needs import missing
 from tests.plugins.frontrow.small_venue import hold, open_house
@@ -55,8 +55,8 @@ def urls(cluster, postgres_server_url, tmp_path_factory):
 @pytest.fixture
 async def hosts(urls):
     async with (
-        httpx.AsyncClient(base_url=urls[0], timeout=PATIENCE_S) as one,
-        httpx.AsyncClient(base_url=urls[1], timeout=PATIENCE_S) as two,
+        httpx.AsyncClient(base_url=urls[0], headers=ADMIN_HEADERS, timeout=PATIENCE_S) as one,
+        httpx.AsyncClient(base_url=urls[1], headers=ADMIN_HEADERS, timeout=PATIENCE_S) as two,
     ):
         yield one, two
 
