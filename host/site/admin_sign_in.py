@@ -53,7 +53,13 @@ class AdminSignIn:
         ADMIN_SIGN_IN,
         "Begin a session of the administrator in this browser",
         request=AdminSecret,
-        responses={200: "the session's cookie is set", 403: "the link or the token is not valid"},
+        responses={
+            200: "the session's cookie is set",
+            401: "there is neither a link nor a token",
+            403: "the link or the token is not valid",
+            429: "too many wrong tokens",
+            503: "the host cannot record that the link is used",
+        },
     )
     async def sign_in(self, request: Request) -> Response:
         scope = request.scope

@@ -13,6 +13,7 @@ import httpx
 import pytest
 
 from host.testing import HostProcess
+from tests.admin import TOKEN
 from tests.hardening.callers import LEFT_OUT
 
 CHECKS = (
@@ -32,6 +33,7 @@ SUBSCRIPTIONS = r"^/api/frontrow/subscriptions$"
 def test_every_operation_answers_as_the_document_says(unharmed: HostProcess, tmp_path: Path) -> None:
     arguments = ["--phases=examples,coverage,fuzzing", f"--max-examples={EXAMPLES}", f"--seed={SEED}"]
     arguments += [f"--checks={','.join(CHECKS)}", "--continue-on-failure", "--warnings=off", "--request-timeout=60"]
+    arguments += ["--header", f"X-Admin-Token: {TOKEN}"]
     arguments += ["--exclude-path-regex", "|".join([*LEFT_OUT, SUBSCRIPTIONS])]
     command = [sys.executable, "-m", "schemathesis.cli", "run", f"{unharmed.url}/openapi.json", *arguments]
     run = subprocess.run(

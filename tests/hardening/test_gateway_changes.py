@@ -10,7 +10,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from host.testing import HostProcess, host_process
+from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from tests.closed_port import CLOSED
 from tests.plugins.gateway.price_kit import listed_at
 from tests.waiting import wait_until
@@ -43,7 +43,7 @@ def pids_of(host: HostProcess) -> list[int]:
     """The process ids of both workers, once both have started."""
 
     def of_both() -> list[int]:
-        document = httpx.get(f"{host.url}/-/plugins.json", timeout=PATIENCE_S).json()["host"]
+        document = httpx.get(f"{host.url}/-/plugins.json", headers=ADMIN_HEADERS, timeout=PATIENCE_S).json()["host"]
         pids = [worker["pid"] for worker in document["workers"]]
         return pids if len(pids) == 2 else []
 
@@ -61,7 +61,7 @@ def stopped(pid: int) -> Iterator[None]:
 
 def priced_in_each_worker(host: HostProcess) -> list[set[str]]:
     def state() -> object:
-        answer = httpx.get(f"{host.url}{PRICES}", timeout=PATIENCE_S)
+        answer = httpx.get(f"{host.url}{PRICES}", headers=ADMIN_HEADERS, timeout=PATIENCE_S)
         return answer.is_success and answer.json()
 
     found = []
@@ -74,12 +74,14 @@ def priced_in_each_worker(host: HostProcess) -> list[set[str]]:
 
 def test_each_change_of_prices_reaches_both_workers(host: HostProcess, file: Path) -> None:
     assert priced_in_each_worker(host) == [{"first"}] * 2
-    httpx.put(f"{host.url}{PRICES}", json=listed_at(1, "own"), timeout=PATIENCE_S).raise_for_status()
+    httpx.put(
+        f"{host.url}{PRICES}", json=listed_at(1, "own"), headers=ADMIN_HEADERS, timeout=PATIENCE_S
+    ).raise_for_status()
     assert priced_in_each_worker(host) == [{"first", "own"}] * 2
     file.write_text(json.dumps(listed_at(1, "second")))
-    httpx.post(f"{host.url}{PRICES}/update", timeout=PATIENCE_S).raise_for_status()
+    httpx.post(f"{host.url}{PRICES}/update", headers=ADMIN_HEADERS, timeout=PATIENCE_S).raise_for_status()
     assert priced_in_each_worker(host) == [{"second", "own"}] * 2
-    httpx.delete(f"{host.url}{PRICES}", timeout=PATIENCE_S).raise_for_status()
+    httpx.delete(f"{host.url}{PRICES}", headers=ADMIN_HEADERS, timeout=PATIENCE_S).raise_for_status()
     assert priced_in_each_worker(host) == [{"second"}] * 2
 
     file.write_text(json.dumps(listed_at(1, "first")))
@@ -107,8 +109,10 @@ def test_a_change_is_refused_while_a_worker_does_not_answer(host: HostProcess) -
     silent = pids_of(host)[1]
     for method, path, body in changes:
         with stopped(silent):
-            answer = httpx.request(method, f"{host.url}{path}", json=body, timeout=PATIENCE_S)
+            answer = httpx.request(method, f"{host.url}{path}", json=body, headers=ADMIN_HEADERS, timeout=PATIENCE_S)
         assert (answer.status_code, "Nothing has changed" in answer.text) == (503, True), path
         assert priced_in_each_worker(host) == [{"first"}] * 2
     for method, path, body in changes:
-        httpx.request(method, f"{host.url}{path}", json=body, timeout=PATIENCE_S).raise_for_status()
+        httpx.request(
+            method, f"{host.url}{path}", json=body, headers=ADMIN_HEADERS, timeout=PATIENCE_S
+        ).raise_for_status()

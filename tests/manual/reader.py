@@ -19,7 +19,7 @@ from tests.manual.pages import commands, pages, read
 from tests.waiting import PATIENCE_S, wait_until
 
 PLAIN_QUARTET = re.compile(r"quartet [^$|&;<>*]*")
-ADDRESS = re.compile(r"(?<=://)[^/\s\"']+|\d+\.\d+\.\d+\.\d+:\d+")
+ADDRESS = re.compile(r"(?<=://)(?<!gs://)[^/\s\"']+|\d+\.\d+\.\d+\.\d+:\d+")
 
 
 class Reader:

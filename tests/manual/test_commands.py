@@ -115,6 +115,7 @@ def test_raft(reader: Reader, api: httpx.Client) -> None:
 
 
 def test_liveboard(reader: Reader, api: httpx.Client) -> None:
+    reader.environment["TOKEN"] = reader.run("quartet admin token").strip()
     room = api.post("/liveboard/rooms", json={}).json()
     key = {"x-liveboard-key": room["edit_key"]}
     certificate = api.get(f"/liveboard/rooms/{room['room']}/certificate", headers=key)
