@@ -3,7 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from host.testing import host_process
+from host.testing import ADMIN_HEADERS, host_process
 from tests.browser.axe import Axe
 from tests.browser.conftest import FRUGAL, KEEPING, NOTHING_AHEAD
 from tests.browser.liveboard import BOARD, choose, draw, settle, wait_until
@@ -242,7 +242,8 @@ def test_one_sign_out_also_ends_the_offices_account(open_page, path):
     office = "/team/frontrow/office"
     for form in ("first-account", "sign-in"):
         token = page.request.get(f"{office}/{form}").text().partition('name="form_token" value="')[2].partition('"')[0]
-        page.request.post(f"{office}/{form}", form={"form_token": token, "name": "Box", "password": "a long password"})
+        account = {"form_token": token, "name": "Box", "password": "a long password"}
+        page.request.post(f"{office}/{form}", form=account, headers=dict(ADMIN_HEADERS))
         # An account's session counts only for the person who has begun it.
         sign_in(page, "guest")
     assert "Performances" in page.request.get(f"{office}/").text()
