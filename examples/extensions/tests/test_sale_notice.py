@@ -44,7 +44,7 @@ async def sell(http, name):
         return (await http.post(f"/api/frontrow/{path}", json=body)).raise_for_status().json()
 
     venue = await post("venues", name=name, **PLAN)
-    event = await post("events", name=name, venue_id=venue["id"])
+    event = await post("events", name=name, venue_id=venue["id"], tax_rate=0)
     hold = await post(f"events/{event['id']}/best-available", tier="all", count=1, buyer="ann")
     order = await post("orders", token=hold["token"], buyer="ann")
     await post(f"orders/{order['id']}/payment")

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.admin import sign_in_browser
 from tests.browser.back.hand import Enter
 from tests.browser.liveboard import make_room
 
@@ -71,8 +72,9 @@ def test_store_of_the_raft_lab(hand):
     twice(hand, "/raft-lab", use)
 
 
-def test_network_of_the_raft_lab(hand):
+def test_network_of_the_raft_lab(hand, page, site_url):
     """Forms: raft-lab:link-form raft-lab:split"""
+    sign_in_browser(page.context, site_url)
 
     def use(number):
         unfold_lab(hand, "network")

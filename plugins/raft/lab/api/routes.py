@@ -177,6 +177,7 @@ class LabRoutes:
         request=actions.Wish,
         responses={
             200: actions.ActionResult,
+            401: "This action needs an administrator",
             409: "It cannot be done now; `detail` says why",
             422: "Not an action, or no such node",
             429: _BUSY,
