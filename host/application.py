@@ -293,7 +293,8 @@ class Application:
     def _build_admin(self, services: trio.Nursery, pages: Pages) -> AdminSignIn:
         """Let the dispatcher recognise administrators. Returns their way in."""
         settings = self.settings
-        workers, groups = settings.server.worker_count, settings.sign_in.admin_groups
+        workers = settings.server.worker_count
+        groups = settings.sign_in.admin_groups
         guard = AdminGuard(self._admin_token, self._passes.metrics_token, workers=workers, groups=groups)
         sessions = AdminSessions(self._passes, open_ended_passes(settings))
         services.start_soon(sessions.run)

@@ -8,6 +8,7 @@ from tests.plugins.frontrow.office.app.reductions_kit import reduce
 from tests.plugins.frontrow.office.app.test_tax_rates import set_rate
 from tests.plugins.frontrow.office.app.test_vouchers import create
 from tests.plugins.frontrow.small_venue import PLAN, open_house
+from tests.waiting import eventually
 
 
 async def test_voucher_that_nobody_could_use_is_refused(organiser, shop):
@@ -69,5 +70,12 @@ async def test_reservation_that_loses_its_voucher_says_so(organiser, shop):
     await create(organiser, "ONCE", uses_max="1")
     order = await sell(organiser, shop, 0, method="reserved", name="School", until="2091-01-01T12:00", voucher="once")
     await shop.expire({"id": order, "url": f"/api/frontrow/orders/{order}"})
+
+    async def is_at_rest():
+        """The voucher stays with an order whose row is locked, as it is while FrontRow finishes the expiry."""
+        sql = "SELECT try_at IS NULL FROM frontrow.orders WHERE id = %s"
+        return await shop.front_row.ctx.postgres.fetch_value(sql, [order])
+
+    await eventually(is_at_rest, timeout_s=30)
     await sell(organiser, shop, 1, voucher="once")
     assert "another order has used its voucher" in await organiser.see(f"/orders/{order}")
