@@ -4,6 +4,7 @@ import httpx
 import pytest
 
 from host.testing import host_process
+from tests.admin import sign_in_browser
 from tests.browser.back.office_forms import field, press
 from tests.browser.people import COOKIES, sign_in
 from tests.browser.tour import ACCOUNT, OFFICE
@@ -47,3 +48,13 @@ def test_person_is_removed_and_signs_out_after_back(hand, page, site_url):
     page.context.clear_cookies()
     hand.back()
     assert "Root" not in hand.text("body")
+
+
+def test_administrators_page_is_gone_after_a_sign_out_and_back(hand, page, site_url):
+    """Forms: layout:sign-out"""
+    sign_in_browser(page.context, site_url)
+    hand.visit("/-/people")
+    hand.send(".sign-out button")
+    hand.wait_for_text("You are signed out")
+    hand.back()
+    hand.wait_for_text("Enter the admin token")
