@@ -119,8 +119,8 @@ async def _loaded_by(host, pages):
 async def _paths_of_buyers(host, prefix):
     host.http.headers["x-admin-token"] = ADMIN_TOKEN
     shop = Shop(None, host.http, *await open_house(host.http))
-    del host.http.headers["x-admin-token"]
     order = await shop.order(0)
+    del host.http.headers["x-admin-token"]
     pages = ("programme", "lost-tickets", f"events/{shop.event_id}", f"orders/{order['id']}")
     found = await _loaded_by(host, [f"{prefix}/frontrow/{page}" for page in pages])
     found.add(order["url"])
