@@ -14,6 +14,7 @@ from typing import Any
 from playwright.sync_api import Browser, sync_playwright
 
 from host.testing import host_process
+from tests.admin import sign_in_browser
 from tests.browser.conftest import ARGUMENTS, find_chromium
 from tests.browser.network import Traffic
 from tests.browser.tour import STOPS, ready
@@ -52,6 +53,7 @@ def main() -> None:
 def visit(browser: Browser, url: str, path: str) -> dict[str, Any]:
     """One visit with an empty cache."""
     context = browser.new_context(base_url=url)
+    sign_in_browser(context, url)
     context.add_init_script(WATCH_LIVE)
     page = context.new_page()
     traffic = Traffic(page)

@@ -4,10 +4,12 @@ import threading
 from functools import partial
 from http.server import HTTPServer, SimpleHTTPRequestHandler
 
+import pytest
 from playwright.sync_api import expect
 
 from host.sign_in.admin.passes import Passes
 from tests.admin import TOKEN
+from tests.browser.axe import Axe
 
 KEYS = "/gateway/keys"
 
@@ -57,3 +59,14 @@ def test_page_on_another_port_cannot_use_the_session(open_page, host_url, tmp_pa
         page.close()
         neighbour.shutdown()
     assert context.request.get("/-/admin").status == 200
+
+
+@pytest.mark.parametrize("scheme", ["light", "dark"])
+def test_sign_in_page_and_its_dialog_are_accessible_on_a_phone(open_page, scheme):
+    page = open_page("/-/admin/sign-in#used", width=360, color_scheme=scheme, is_admin=False, allowed=("403",)).page
+    expect(page.locator("main [role=alert]")).to_be_visible()
+    axe = Axe()
+    assert axe.violations(page) == []
+    page.get_by_role("button", name="Enter the admin token").click()
+    assert axe.violations(page) == []
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")

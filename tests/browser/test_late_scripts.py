@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import Browser, Route, expect
 
+from tests.admin import sign_in_browser
 from tests.browser.conftest import FRUGAL, TIMEOUT_MS, Open
 from tests.browser.tour import STOPS, Stop, ready
 
@@ -22,9 +23,14 @@ USELESS = f"""[...document.querySelectorAll("{SCRIPTED}")]
 
 
 @pytest.mark.parametrize("stop", STOPS, ids=lambda stop: stop.name)
+@pytest.mark.parametrize("is_admin", [False, True], ids=["visitor", "administrator"])
 @pytest.mark.long
-def test_no_button_leads_astray_before_its_script_is_there(browser: Browser, host_url: str, stop: Stop) -> None:
+def test_no_button_leads_astray_before_its_script_is_there(
+    browser: Browser, host_url: str, stop: Stop, is_admin: bool
+) -> None:
     context = browser.new_context(base_url=host_url, **FRUGAL)
+    if is_admin:
+        sign_in_browser(context, host_url)
     context.set_default_timeout(TIMEOUT_MS)
     page = context.new_page()
     held: list[Route] = []

@@ -15,6 +15,7 @@ import pytest
 from playwright.sync_api import Browser, Locator, Page, expect
 
 from host.site.writing import ARTICLES
+from tests.admin import sign_in_browser
 from tests.browser.axe import Axe
 from tests.browser.conftest import FRUGAL, NOTHING_AHEAD, TIMEOUT_MS, Visit, watch
 from tests.browser.network import Traffic
@@ -65,6 +66,7 @@ def arrival(request: pytest.FixtureRequest, browser: Browser, host_url: str) -> 
     stop: Stop = request.param
     path = stop.at(host_url)
     context = browser.new_context(base_url=host_url, viewport=WIDE, color_scheme="light", reduced_motion="reduce")
+    sign_in_browser(context, host_url)
     context.set_default_timeout(TIMEOUT_MS)
     context.add_init_script(WATCH_SHIFTS)
     context.add_init_script(NOTHING_AHEAD)
@@ -97,11 +99,12 @@ def test_nothing_moves_while_the_page_comes_alive(arrival: Arrival) -> None:
 
 @of_its_own
 @pytest.mark.long
-def test_nothing_moves_in_narrower_and_wider_windows(arrival: Arrival) -> None:
+def test_nothing_moves_in_narrower_and_wider_windows(arrival: Arrival, host_url: str) -> None:
     browser = arrival.page.context.browser
     assert browser is not None
     for width in (360, 768, 1920):
         context = browser.new_context(viewport={"width": width, "height": 800}, **FRUGAL)
+        sign_in_browser(context, host_url)
         context.add_init_script(WATCH_SHIFTS)
         page = context.new_page()
         page.goto(arrival.page.url)

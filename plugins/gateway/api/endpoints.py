@@ -480,7 +480,8 @@ class Api:
     def _call(
         self, exchange: Exchange, key: Key, body: dict[str, Any], raw: bytes, parsed: ParsedRequest, media: Media
     ) -> Call:
-        headers, route = exchange.headers, parsed.route
+        headers = exchange.headers
+        route = parsed.route
         call = Call(
             exchange.request_id,
             exchange.endpoint,

@@ -46,7 +46,9 @@ export class Lab {
     this.#heard = heard;
     this.#rewind = rewind;
     this.#deck = new Deck(model, rewind);
-    one("#sign-in", HTMLButtonElement).addEventListener("click", async () => {
+    const signInButton = one("#sign-in", HTMLButtonElement);
+    signInButton.disabled = false;
+    signInButton.addEventListener("click", async () => {
       await signIn().catch(heard.showProblem);
       this.#granted();
       one("[data-prove]", HTMLButtonElement).focus();
