@@ -42,7 +42,7 @@ class _Lists:
                 yield Remark(("private_paths",), self._mismatch(path), refuses=self._leaves_open(path))
             elif path and path == self._prefix and "" not in self._private:
                 text = f'these paths leave out server.path_prefix, so "{path}" protects only {path}{path}'
-                yield Remark(("private_paths",), f'{text} — write "/" for the whole site', refuses=True)
+                yield Remark(("private_paths",), f'{text} — write "/" for the whole site')
             elif self._has_forgotten_api(path):
                 text = f'"{path}" is private, but its data at "/api{path}" are public'
                 remedy = "add that path here or to public_paths. See /-/manual/operating/upgrades#the-host"

@@ -57,6 +57,7 @@ def site(folder, private, public="", prefix="", enabled=BUILT_IN):
         ("/team/liveboard", "", "x-forwarded-prefix", 'write "/liveboard"'),
         ("/intranet", "", "", "quartet routes"),
         ("", "/frontrow", "", 'private_paths = ["/"]'),
+        ("/liveboard", "", "", '"/api/liveboard" are public'),
     ],
 )
 async def test_an_entry_that_leaves_something_open_is_refused(tmp_path, private, public, prefix, advice):
@@ -71,7 +72,6 @@ async def test_an_entry_that_leaves_something_open_is_refused(tmp_path, private,
         ("/ /livebord", "", "", "matches no path"),
         ("/metrics /mcp", "", "", "matches no path"),
         ("/", "/frontrw", "", 'write "/frontrow"'),
-        ("/liveboard", "", "", '"/api/liveboard" are public'),
         ("/metrics", "/frontrow", "", "no private path is above it"),
         ("/metrics", "/metrics", "", "stays private"),
         ("/shop", "", "/shop", "server.path_prefix"),

@@ -1,5 +1,6 @@
 """What the host does around a plugin's routes: administrators, threads, shadowed paths and the stop."""
 
+import stat
 import sys
 import threading
 
@@ -17,6 +18,7 @@ from host.http.dispatcher import Dispatcher
 from host.testing import running_host
 from tests.host.fake_plugins import install
 from tests.host.http.serving import UPGRADE, Peer, hello
+from tests.host.sign_in.kit import plugin_file
 
 TOKEN = "0123456789abcdef0123456789abcdef"
 PLUGIN = """
@@ -91,6 +93,14 @@ async def test_admin_operation_is_guarded_whatever_api_the_plugin_requires(host_
     async with host_with("1.0", vault=guarded_routes()) as host:
         for path in ("/router/secret", "/app/items/7"):
             assert (await host.http.get(path)).status_code == 401
+
+
+async def test_start_closes_a_plugins_folder_to_other_users(tmp_path):
+    folder = tmp_path / "data" / "witness"
+    folder.mkdir(parents=True)
+    folder.chmod(0o755)
+    async with running_host(plugin_file(tmp_path), data_dir=folder.parent):
+        assert stat.S_IMODE(folder.stat().st_mode) == 0o700
 
 
 async def test_a_plugin_that_uses_all_its_threads_leaves_the_others_theirs(host_with):

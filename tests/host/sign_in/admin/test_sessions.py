@@ -140,6 +140,12 @@ async def test_sign_out_ends_copies_of_the_cookie_and_their_streams_but_no_other
     assert await is_admin(host.url, other)
 
 
+async def test_new_sign_in_ends_the_session_that_the_browser_had(host):
+    cookie = new_cookie()
+    await ask(host.url, SIGN_IN, "POST", {"link": new_code()}, cookie=cookie, origin=host.url)
+    assert not await is_admin(host.url, cookie)
+
+
 async def test_person_of_an_admin_group_cannot_begin_a_session_that_would_outlast_the_group(tmp_path):
     async with running_host({}, data_dir=tmp_path, sets=proxy_sets(tmp_path)) as host:
         answer = await host.http.post(SIGN_IN, json={}, headers=signed_in("Ada", "admins"))
