@@ -4,8 +4,11 @@ import re
 
 from playwright.sync_api import expect
 
-from tests.browser.frontrow_kit import ready, said
+from tests.browser.frontrow_kit import ready
 from tests.plugins.frontrow.small_venue import PLAN
+
+# The site has no payment provider, so a visitor can book only free places.
+FREE_PLAN = PLAN | {"tiers": [tier | {"price": 0} for tier in PLAN["tiers"]]}
 
 
 def sign_out(page):
@@ -15,7 +18,7 @@ def sign_out(page):
 def put_on_sale(page, site):
     """The page's person must be an administrator. Returns the performance's id."""
     origin = {"origin": page.evaluate("location.origin")}
-    venue = page.request.post(f"{site}/api/frontrow/venues", data=PLAN, headers=origin)
+    venue = page.request.post(f"{site}/api/frontrow/venues", data=FREE_PLAN, headers=origin)
     assert venue.ok, venue.text()
     event = page.request.post(
         f"{site}/api/frontrow/events",
@@ -42,9 +45,7 @@ def buy_ticket(page, site, event):
     page.get_by_role("button", name=re.compile("^Hold 1 seat")).click()
     page.get_by_label("Your name").fill("Nora Feld")
     page.get_by_label("Your e-mail address").fill("nora@example.org")
-    page.locator('input[name=card][value="ok"]').check(force=True)
-    page.get_by_role("button", name=re.compile("^Pay ")).click()
-    expect(said(page)).to_contain_text("Paid and confirmed.")
+    page.get_by_role("button", name="Book", exact=True).click()
     page.get_by_role("link", name="Show ticket").click()
     expect(page.locator(".ticket")).to_contain_text("Nora Feld")
     assert failed == []

@@ -8,6 +8,7 @@ import pytest
 import trio
 
 from plugins.gateway.api import keepalive
+from tests.admin import TOKEN
 from tests.plugins.gateway.clients.installed import FOLDER, GO_SDKS, JAVA_SDK, NOT_INSTALLED
 from tests.plugins.gateway.clients.kit import RUN_S, isolated, run
 from tests.plugins.gateway.lossless.providers import HEAD, sse
@@ -27,7 +28,7 @@ def ask(request, tmp_path):
     if request.param not in GO_SDKS:
         command = [Path(shutil.which("java")), "-cp", f"{JAVA_SDK}:{JAVA_SDK}/*", request.param]
     with isolated(tmp_path) as environment:
-        program = partial(run, *command, folder=tmp_path, environment=environment)
+        program = partial(run, *command, folder=tmp_path, environment=environment | {"QUARTET_KEY": TOKEN})
         yield lambda house: trio.to_thread.run_sync(program, f"{house.url}/v1", "a/m")
 
 

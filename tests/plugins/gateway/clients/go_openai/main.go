@@ -11,7 +11,7 @@ import (
 )
 
 func main() {
-	config := openai.DefaultConfig("any")
+	config := openai.DefaultConfig(os.Getenv("QUARTET_KEY"))
 	config.BaseURL = os.Args[1]
 	messages := []openai.ChatCompletionMessage{{Role: "user", Content: "hello"}}
 	request := openai.ChatCompletionRequest{Model: os.Args[2], Messages: messages}

@@ -11,7 +11,7 @@ import (
 )
 
 func main() {
-	client := openai.NewClient(option.WithBaseURL(os.Args[1]), option.WithAPIKey("any"), option.WithMaxRetries(0))
+	client := openai.NewClient(option.WithBaseURL(os.Args[1]), option.WithAPIKey(os.Getenv("QUARTET_KEY")), option.WithMaxRetries(0))
 	stream := client.Chat.Completions.NewStreaming(context.Background(), openai.ChatCompletionNewParams{
 		Model:       os.Args[2],
 		Messages:    []openai.ChatCompletionMessageParamUnion{openai.UserMessage("hello")},

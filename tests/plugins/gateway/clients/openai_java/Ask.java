@@ -5,7 +5,7 @@ import com.openai.models.chat.completions.ChatCompletionCreateParams;
 /** Streams one answer with openai-java, and prints each tool call or the error. */
 public class Ask {
     public static void main(String[] arguments) {
-        var client = OpenAIOkHttpClient.builder().baseUrl(arguments[0]).apiKey("any").maxRetries(0).build();
+        var client = OpenAIOkHttpClient.builder().baseUrl(arguments[0]).apiKey(System.getenv("QUARTET_KEY")).maxRetries(0).build();
         var request = ChatCompletionCreateParams.builder().model(arguments[1]).addUserMessage("hello").temperature(0);
         var answer = ChatCompletionAccumulator.create();
         try (var chunks = client.chat().completions().createStreaming(request.build())) {

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletableFuture;
 /** Streams one answer with LangChain4j, and prints each tool call or the first error. */
 public class LangChain {
     public static void main(String[] arguments) {
-        var model = OpenAiStreamingChatModel.builder().baseUrl(arguments[0]).apiKey("any").modelName(arguments[1]);
+        var model = OpenAiStreamingChatModel.builder().baseUrl(arguments[0]).apiKey(System.getenv("QUARTET_KEY")).modelName(arguments[1]);
         var answer = new CompletableFuture<ChatResponse>();
         model.temperature(0.0).build().chat("hello", new StreamingChatResponseHandler() {
             public void onPartialResponse(String text) {}
