@@ -1,7 +1,8 @@
-"""All that a plugin may import from the host. Everything here follows semantic versioning by `API_VERSION`.
+"""All that a plugin may import from the host. The documented names follow semantic versioning by `API_VERSION`.
 
 The manual's pages of the plugin API are generated from the docstrings of these names, so write those docstrings for a
-plugin's author. `tests/manual/generated/plugin_api_parts/topics.py` says which page has a name.
+plugin's author. `tests/manual/generated/plugin_api_parts/topics.py` says which page has a name, and which names only
+the built-in plugins may use.
 
 A plugin is a module whose functions, marked `@hookimpl`, have the names of `host.hookspecs`: they return descriptors
 (what there is), and the host runs what the descriptors hold. A smallest plugin:
@@ -54,11 +55,13 @@ from host.asgi.websocket import WebSocketFrame as WebSocketFrame
 from host.asgi.whole_app import mount_app as mount_app
 from host.base.belongings import Belongings as Belongings
 from host.base.belongings import Holder as Holder
+from host.base.cookies import read_cookie as read_cookie
 from host.base.crashes import crash_in as crash_in
 from host.base.crashes import first_error as first_error
 from host.base.crashes import first_line as first_line
 from host.base.durable import sync_file as sync_file
 from host.base.durable import sync_folder as sync_folder
+from host.base.durations import Durations as Durations
 from host.base.edits import EditConflict as EditConflict
 from host.base.edits import FieldConflict as FieldConflict
 from host.base.edits import merge_edit as merge_edit
@@ -87,11 +90,13 @@ from host.base.remarks import Source as Source
 from host.base.remarks import Surroundings as Surroundings
 from host.base.remarks import nearest_name as nearest_name
 from host.base.remarks import without_effect as without_effect
+from host.base.restart_policy import backoff_s as backoff_s
 from host.base.results import print_result as print_result
 from host.base.secret import Secret as Secret
 from host.base.text_files import decode_text as decode_text
 from host.base.ticks import next_tick as next_tick
 from host.base.token_bucket import TokenBucket as TokenBucket
+from host.base.truth_values import refuse_truth_value as refuse_truth_value
 from host.base.units import Duration as Duration
 from host.base.units import Retention as Retention
 from host.base.units import Size as Size
@@ -120,6 +125,7 @@ from host.hookspecs import hookimpl as hookimpl
 from host.hookspecs import plugin_hookspec as _plugin_hookspec
 
 if TYPE_CHECKING:
+    from host.base.header_values import media_type as media_type
     from host.base.tls.contexts import tls_context as tls_context
     from host.base.tls.failures import HandshakeLog as HandshakeLog
     from host.base.tls.failures import handshake_failure as handshake_failure
@@ -143,6 +149,7 @@ if TYPE_CHECKING:
     from host.http.guards.turns import Turns as Turns
     from host.http.pages.cached_document import CachedDocument as CachedDocument
     from host.http.pages.cached_document import KeptDocument as KeptDocument
+    from host.http.pages.cached_document import knows_tag as knows_tag
     from host.http.pages.template_cache import TemplateCache as TemplateCache
     from host.http.server.client_certificates import read_authority as read_authority
     from host.http.server.native.http2_unary import UnaryCall as UnaryCall
@@ -190,6 +197,8 @@ _LATE = {
     "https_context": ".http.client.tls",
     "directly": ".http.client.proxies",
     "is_redis_installed": ".services.embedded.binaries",
+    "knows_tag": ".http.pages.cached_document",
+    "media_type": ".base.header_values",
     "open_client": ".http.client.transport",
     "open_outbound_client": ".http.client.proxies",
     "proxy_of": ".http.client.proxies",

@@ -37,7 +37,12 @@ class RestartSchedule:
         return backoff_s(failures, jitter)
 
 
-def backoff_s(attempt: int, jitter: float, max_s: float = BACKOFF_MAX_S, first_s: float = BACKOFF_FIRST_S) -> float:
-    """The delay in seconds before attempt number `attempt` (from 1), between half and the whole of a doubling step."""
+def backoff_s(
+    attempt: int, jitter: float = 1.0, max_s: float = BACKOFF_MAX_S, first_s: float = BACKOFF_FIRST_S
+) -> float:
+    """The delay in seconds before attempt number `attempt` (from 1). It doubles from `first_s` up to `max_s`.
+
+    A random `jitter` from 0 to 1 keeps several callers apart: 0 halves the delay, and 1 leaves it whole.
+    """
     step = min(max_s, first_s * 2.0 ** min(attempt - 1, 30))
     return step * (0.5 + jitter / 2)

@@ -9,6 +9,8 @@ from collections.abc import Callable, Collection
 from functools import partial
 from typing import Final
 
+from host.base.header_values import media_type
+
 _PREFIX: Final = re.compile(r"(/[A-Za-z0-9._~-]+)+", re.ASCII)
 _ATTRIBUTE: Final = re.compile(
     rb"""(\s(?:href|src|action|formaction|poster|data-(?:[a-z-]+-)?(?:url|href|src))\s*=\s*["'])(/[^"'/][^"'?#]*|/(?=["'?#]))"""
@@ -39,21 +41,21 @@ class Links:
         self.prefix = prefix.encode()
         self._mounts = [path.encode() for path in mounts if path != "/"]
 
-    def by_media_type(self, media_type: bytes, origin: bytes) -> Change | None:
+    def by_media_type(self, content_type: bytes, origin: bytes) -> Change | None:
         """The rewriter for response bodies of this media type; None if they are sent unchanged.
 
         `origin` is the site's, as in https://quartet.example.
         """
-        kind = media_type.partition(b";")[0].strip().lower()
-        if kind == b"text/html":
+        kind = media_type(content_type.decode("latin-1"))
+        if kind == "text/html":
             return partial(self.page, origin=origin)
-        if kind in (b"text/javascript", b"application/javascript"):
+        if kind in ("text/javascript", "application/javascript"):
             return self.script
-        if kind == b"text/css":
+        if kind == "text/css":
             return self.style
-        if kind in (b"application/json", b"text/event-stream"):
+        if kind in ("application/json", "text/event-stream"):
             return self.document
-        return self.problem if kind == b"application/problem+json" else None
+        return self.problem if kind == "application/problem+json" else None
 
     def page(self, html: bytes, origin: bytes) -> bytes:
         """A page: its links, forms, pictures and scripts, and the whole addresses of the site that it shows."""

@@ -10,6 +10,7 @@ import structlog
 from host.base.crashes import crash_in
 from host.base.errors import ConfigError
 from host.base.remarks import Remark, Surroundings
+from host.base.truth_values import read_as_numbers
 from host.config.errors import invisible_in_values, place
 from host.config.settings import Settings
 from host.config.sources import RawConfig
@@ -20,7 +21,6 @@ from host.review.private_paths import review_paths
 from host.review.retentions import doubtful_retentions
 from host.review.sections import knows_groups, review_sections
 from host.review.site_map import RoutesByPlugin
-from host.review.truth_values import read_as_numbers
 from host.review.variables import misspelt_variables
 from host.services.migrations import ignored_files
 

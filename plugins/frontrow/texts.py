@@ -15,8 +15,7 @@ from babel.languages import get_official_languages
 from babel.localedata import exists
 from babel.numbers import format_currency
 
-from host.api import Request
-from plugins.frontrow.core.cookies import read_cookie
+from host.api import Request, read_cookie
 from plugins.frontrow.core.money import decimals_of
 
 Language = Literal["en", "de", "fr", "es"]

@@ -1,7 +1,6 @@
 """Limits how often one client may guess a secret or start expensive work.
 
-The same algorithm as in `rate_limits`. Each thing is counted for itself and for each client, so that nobody is kept out
-of anything by what others do elsewhere.
+Each thing has a token bucket for each client, so that nobody is kept out of anything by what others do elsewhere.
 """
 
 import time
@@ -11,8 +10,9 @@ from typing import Final
 from cachetools import LRUCache
 
 from host.base.errors import HttpProblem
+from host.base.token_bucket import TokenBucket
 from host.descriptors import RateLimit, Scope
-from host.http.guards.rate_limits import SECOND_NS, client_of, judge
+from host.http.guards.rate_limits import SECOND_NS, client_of, whole_seconds
 
 GUESSES: Final = RateLimit(per_s=1 / 30, burst=10)
 """Ten failures at once, and one more every half a minute: some 3,000 a day from one address."""
@@ -37,16 +37,16 @@ class ClientLimiter:
         self._limit = limit
         self._what = what
         self._now_ns = now_ns
-        self._paid_at_ns: LRUCache[Hashable, int] = LRUCache(_COUNTED_MAX)
+        self._buckets: LRUCache[Hashable, TokenBucket] = LRUCache(_COUNTED_MAX)
 
     def check(self, scope: Scope, thing: Hashable = "") -> None:
         """Raise `HttpProblem` 429 with Retry-After if the request's client is above the limit."""
-        self._allow((thing, client_in(scope)), 1)
+        if bucket := self._buckets.get((thing, client_in(scope))):
+            self._refuse_for(bucket.wait_s(1, self._now()))
 
     def count(self, scope: Scope, thing: Hashable = "") -> None:
         """Count one attempt of the request's client."""
-        key = (thing, client_in(scope))
-        self._paid_at_ns[key] = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns()).paid_at_ns
+        self._bucket(scope, thing).try_take(1, self._now())
 
     def take(self, scope: Scope, amount: int = 1, thing: Hashable = "") -> None:
         """Check and count `amount` at once, such as the bytes of an upload. A refusal counts nothing.
@@ -58,22 +58,26 @@ class ClientLimiter:
         """
         if amount > self._limit.burst:
             raise HttpProblem(403, f"too many {self._what} at once; the limit is {self._limit.burst:,}")
-        key = (thing, client_in(scope))
-        self._paid_at_ns[key] = self._allow(key, amount)
+        self._refuse_for(self._bucket(scope, thing).take_or_wait_s(amount, self._now()))
 
     def charge(self, scope: Scope, amount: float, thing: Hashable = "") -> None:
         """Count an amount that is known only afterwards. It may exceed the limit; the client then waits longer."""
-        key = (thing, client_in(scope))
-        begins_ns = max(self._paid_at_ns.get(key, 0), self._now_ns())
-        self._paid_at_ns[key] = begins_ns + round(amount * SECOND_NS / self._limit.per_s)
+        self._bucket(scope, thing).take(amount, self._now())
 
-    def _allow(self, key: Hashable, amount: int) -> int:
-        verdict = judge(self._limit, self._paid_at_ns.get(key, 0), self._now_ns(), amount)
-        if verdict.wait_ns:
-            wait_s = -(-verdict.wait_ns // SECOND_NS)
+    def _now(self) -> float:
+        return self._now_ns() / SECOND_NS
+
+    def _bucket(self, scope: Scope, thing: Hashable) -> TokenBucket:
+        key = (thing, client_in(scope))
+        if key not in self._buckets:
+            self._buckets[key] = TokenBucket(self._limit.per_s, self._limit.burst, self._now())
+        return self._buckets[key]
+
+    def _refuse_for(self, exact_wait_s: float) -> None:
+        if exact_wait_s:
+            wait_s = whole_seconds(exact_wait_s)
             detail = f"too many {self._what} from your address; try again in {wait_s} s"
             raise HttpProblem(429, detail, headers={"Retry-After": str(wait_s)})
-        return verdict.paid_at_ns
 
 
 def client_in(scope: Scope) -> str:

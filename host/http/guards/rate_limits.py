@@ -1,15 +1,11 @@
-"""Limits the state-changing requests of each client with a token bucket, stored as one number.
-
-The generic cell rate algorithm (ITU-T I.371, as in ATM's traffic policing): for each client it keeps the moment at
-which everything that it sent would be paid for at the steady rate. A request moves that moment on by one interval, and
-is refused when the moment would lie further ahead than a full burst takes. That equals a token bucket, without a clock
-that refills it.
+"""Limits the state-changing requests of each client with a token bucket.
 
 A client is an address, the one that a trusted proxy tells where one stands in between; of IPv6 the network of 64 bits,
 for a site gets no less (RFC 6177). The memory is bounded by `clients_max`: beyond, who has been silent
 longest is forgotten, and begins with a full burst again.
 """
 
+import math
 import time
 from collections import OrderedDict
 from collections.abc import Callable, Mapping
@@ -18,6 +14,7 @@ from ipaddress import IPv4Address, IPv6Address, ip_address
 
 from host.asgi import RawHeaders
 from host.base.errors import HttpProblem
+from host.base.token_bucket import TokenBucket
 from host.descriptors import RateLimit, Scope
 from host.http.mounts import Entry
 
@@ -28,6 +25,10 @@ SITE = "site"
 
 _ADDRESSES_MAX = 1024
 _HERE = "loopback"
+_ROUNDING = 1e-9
+
+type _Key = tuple[str, str, float, int]
+"""A mount's path, a client, and the limit, which a restarted plugin may change."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,37 +43,12 @@ class RateLimits:
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
-    """The decision on one request. `paid_at_ns` is the client's new timestamp; `wait_ns` is 0 if allowed.
-
-    `remaining` requests may follow at once; after `reset_ns` without any, a full burst may.
-    """
-
-    paid_at_ns: int
-    wait_ns: int
-    remaining: int
-    reset_ns: int
-
-
-@dataclass(frozen=True, slots=True)
 class RateLimiterStatistics:
     """`clients` are remembered, at most `clients_max`; `forgotten_total` were not, for want of room."""
 
     clients: int
     clients_max: int
     forgotten_total: int
-
-
-def judge(limit: RateLimit, paid_at_ns: int, now_ns: int, amount: int = 1) -> Verdict:
-    """Whether `amount` requests may pass now. `paid_at_ns` is the client's moment, any that is past for a new one."""
-    interval_ns = max(1, round(SECOND_NS / limit.per_s))
-    burst_ns = interval_ns * limit.burst
-    begins_ns = max(paid_at_ns, now_ns)
-    after_ns = begins_ns + interval_ns * amount
-    wait_ns = max(0, after_ns - burst_ns - now_ns)
-    if wait_ns:
-        return Verdict(paid_at_ns, wait_ns, 0, begins_ns - now_ns)
-    return Verdict(after_ns, 0, (burst_ns - (after_ns - now_ns)) // interval_ns, after_ns - now_ns)
 
 
 def client_of(address: str) -> str:
@@ -93,15 +69,15 @@ IsExempt = Callable[[Scope, Mapping[bytes, bytes]], bool]
 
 
 class RateLimiter:
-    """The clients' moments. Synchronous; belongs to one dispatcher."""
+    """The clients' buckets. Synchronous; belongs to one dispatcher."""
 
-    __slots__ = ("_clients", "_forgotten", "_now_ns", "_paid_at_ns", "_rates", "is_exempt")
+    __slots__ = ("_buckets", "_clients", "_forgotten", "_now_ns", "_rates", "is_exempt")
 
     def __init__(self, rates: RateLimits, now_ns: Callable[[], int] = time.monotonic_ns) -> None:
         self.is_exempt: IsExempt = lambda scope, headers: False
         self._rates = rates
         self._now_ns = now_ns
-        self._paid_at_ns: OrderedDict[tuple[str, str], int] = OrderedDict()
+        self._buckets: OrderedDict[_Key, TokenBucket] = OrderedDict()
         self._forgotten = 0
         self._clients: dict[str, str] = {}
 
@@ -120,19 +96,21 @@ class RateLimiter:
         # A unix socket's peer has no address.
         who = self._client(client[0]) if client else _HERE
         if entry.rate_limit == "site":
-            limit, name, bucket = site, SITE, ""
+            limit, name, path = site, SITE, ""
         else:
-            limit, name, bucket = entry.rate_limit, entry.owner.name, entry.path
-        verdict = self._take(limit, (bucket, who))
-        fields = _fields(limit, name, verdict)
-        if verdict.wait_ns:
+            limit, name, path = entry.rate_limit, entry.owner.name, entry.path
+        now = self._now_ns() / SECOND_NS
+        bucket = self._bucket((path, who, limit.per_s, limit.burst), limit, now)
+        wait_s = bucket.take_or_wait_s(1, now)
+        fields = _fields(limit, name, bucket.level(now))
+        if wait_s:
             entry.owner.rate_limited += 1
-            raise _refused(limit, verdict, fields)
+            raise _refused(limit, whole_seconds(wait_s), fields)
         return [(key.encode(), value.encode()) for key, value in fields.items()]
 
     def statistics(self) -> RateLimiterStatistics:
         """How full the memory is."""
-        return RateLimiterStatistics(len(self._paid_at_ns), self._rates.clients_max, self._forgotten)
+        return RateLimiterStatistics(len(self._buckets), self._rates.clients_max, self._forgotten)
 
     def _client(self, address: str) -> str:
         known = self._clients
@@ -142,28 +120,30 @@ class RateLimiter:
             known[address] = client_of(address)
         return known[address]
 
-    def _take(self, limit: RateLimit, key: tuple[str, str]) -> Verdict:
-        known = self._paid_at_ns
-        verdict = judge(limit, known.get(key, 0), self._now_ns())
-        known[key] = verdict.paid_at_ns
-        known.move_to_end(key)
+    def _bucket(self, key: _Key, limit: RateLimit, now: float) -> TokenBucket:
+        known = self._buckets
+        bucket = known.get(key)
+        if bucket is not None:
+            known.move_to_end(key)
+            return bucket
+        bucket = known[key] = TokenBucket(limit.per_s, limit.burst, now)
         if len(known) > self._rates.clients_max:
             known.popitem(last=False)
             self._forgotten += 1
-        return verdict
+        return bucket
 
 
-def _fields(limit: RateLimit, name: str, verdict: Verdict) -> dict[str, str]:
+def _fields(limit: RateLimit, name: str, level: float) -> dict[str, str]:
     """The header fields of draft-ietf-httpapi-ratelimit-headers-10: quota and window, remainder and reset."""
     window_s = max(1, round(limit.burst / limit.per_s))
+    reset_s = whole_seconds((limit.burst - level) / limit.per_s)
     return {
         "ratelimit-policy": f'"{name}";q={limit.burst};w={window_s}',
-        "ratelimit": f'"{name}";r={verdict.remaining};t={_whole_seconds(verdict.reset_ns)}',
+        "ratelimit": f'"{name}";r={int(level + _ROUNDING)};t={reset_s}',
     }
 
 
-def _refused(limit: RateLimit, verdict: Verdict, fields: Mapping[str, str]) -> HttpProblem:
-    wait_s = _whole_seconds(verdict.wait_ns)
+def _refused(limit: RateLimit, wait_s: int, fields: Mapping[str, str]) -> HttpProblem:
     often = f"{limit.per_s:g} a second, {limit.burst} at once"
     return HttpProblem(
         429,
@@ -172,5 +152,6 @@ def _refused(limit: RateLimit, verdict: Verdict, fields: Mapping[str, str]) -> H
     )
 
 
-def _whole_seconds(span_ns: int) -> int:
-    return -(-span_ns // SECOND_NS)
+def whole_seconds(span_s: float) -> int:
+    """Round a wait up to whole seconds. An error of rounding adds no second."""
+    return math.ceil(span_s - _ROUNDING)

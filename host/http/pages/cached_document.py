@@ -2,6 +2,8 @@
 
 import hashlib
 
+from werkzeug.http import parse_etags
+
 from host.asgi import RawHeaders, Request, Response
 from host.http.pages.compression import ENCODED, VARY, accepts_gzip, gzipped
 
@@ -38,5 +40,5 @@ KeptDocument = CachedDocument
 
 def knows_tag(request: Request, etag: str) -> bool:
     """Whether the client has the version with this ETag (If-None-Match, RFC 9110 §13.1.2)."""
-    tags = request.headers.get("if-none-match", "")
-    return tags.strip() == "*" or any(tag.strip().removeprefix("W/") == etag for tag in tags.split(","))
+    known = request.headers.get("if-none-match")
+    return known is not None and parse_etags(known).contains_weak(etag.strip('"'))

@@ -8,6 +8,7 @@ import gzip
 from typing import Final
 
 from host.asgi import Request, Response
+from host.base.header_values import accepts_coding
 
 # On the loop while somebody waits: a third of the time of level 6, and a tenth larger.
 FAST_LEVEL: Final = 1
@@ -16,15 +17,13 @@ KEPT_LEVEL: Final = 6
 # Less fits into a packet or two either way.
 COMPRESSED_BYTES_MIN: Final = 1024
 
-_REFUSED: Final = {"gzip;q=0", "gzip;q=0.0", "gzip;q=0.00", "gzip;q=0.000"}
 ENCODED: Final = (b"content-encoding", b"gzip")
 VARY: Final = (b"vary", b"accept-encoding")
 
 
 def accepts_gzip(request: Request) -> bool:
-    """Whether the client explicitly accepts gzip; otherwise it gets uncompressed content."""
-    codings = [coding.strip().replace(" ", "") for coding in request.headers.get("accept-encoding", "").split(",")]
-    return any(coding == "gzip" or (coding.startswith("gzip;q=") and coding not in _REFUSED) for coding in codings)
+    """Whether the client says that it accepts gzip; otherwise it gets uncompressed content."""
+    return accepts_coding(request.headers.get("accept-encoding", ""), "gzip")
 
 
 def gzipped(content: bytes, level: int = KEPT_LEVEL) -> bytes:

@@ -12,6 +12,7 @@ import structlog
 import trio
 
 from host.asgi import Request
+from host.base.header_values import preferred_type
 from host.base.person import SIGN_IN_NEEDED
 from host.descriptors import Message
 from host.http.pages.rendering import Pages
@@ -22,20 +23,12 @@ PLUGIN_PAGE_TIMEOUT_S: Final = 2.0
 """How long a plugin may take to draw its own page for a problem."""
 
 _PROBLEM: Final = b"application/problem+json"
-_JSON: Final = (b"application/problem+json", b"application/json", b"application/*", b"*/*")
-_HTML: Final = (b"text/html", b"text/*", b"*/*")
+_OFFERED: Final = ("application/problem+json", "application/json", "text/html")
 
 
 def prefers_html(accept: bytes) -> bool:
     """Whether an Accept header (RFC 9110 §12.5.1) ranks a page above JSON. No browser's `fetch` does by itself."""
-    accept = accept.lower()
-    if b"text/" not in accept:
-        return False
-    weights: dict[bytes, float] = {}
-    for item in accept.split(b","):
-        kind, *parameters = (part.strip() for part in item.split(b";"))
-        weights[kind] = next((_weight(p[2:]) for p in parameters if p.startswith(b"q=")), 1.0)
-    return _best(weights, _HTML) > _best(weights, _JSON)
+    return preferred_type(accept.decode("latin-1"), _OFFERED) == "text/html"
 
 
 def is_navigation(method: str, headers: Mapping[bytes, bytes]) -> bool:
@@ -103,15 +96,3 @@ class ProblemPage:
         except Exception:
             log.exception("a plugin's page of a problem cannot be drawn", path=self._path)
             return None
-
-
-def _best(weights: dict[bytes, float], kinds: tuple[bytes, ...]) -> float:
-    """The weight of the most specific range that is named."""
-    return next((weights[kind] for kind in kinds if kind in weights), 0.0)
-
-
-def _weight(text: bytes) -> float:
-    try:
-        return float(text)
-    except ValueError:
-        return 0.0

@@ -21,6 +21,7 @@ from jinja2.exceptions import TemplateError, TemplateNotFound
 from host.asgi import Handler, Request, Response, Router, empty_response, html_response, json_response
 from host.base.authorization import ADMIN_SESSION
 from host.base.errors import HostError
+from host.base.header_values import preferred_type
 from host.base.person import Person
 from host.descriptors import ASGIApp, Page, Receive, Scope, Send
 from host.http.pages.cached_document import CachedDocument
@@ -150,7 +151,7 @@ class Pages:
             accept = request.headers.get("accept", "")
             is_signed_in = request.person is not None or ADMIN_SESSION in request.scope
             headers = _PERSON_HEADERS if is_signed_in else _HEADERS
-            if "application/json" in accept and "text/html" not in accept:
+            if preferred_type(accept, ("text/html", "application/json")) == "application/json":
                 return compressed(json_response(context, headers=headers), request)
             if page.is_shared and request.person is None:
                 answer = shared.of(context, _origin(request)).answer(request, [_NO_CACHE])

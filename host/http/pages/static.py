@@ -11,11 +11,12 @@ import hashlib
 import os
 import stat
 from dataclasses import dataclass
-from email.utils import formatdate, parsedate_to_datetime
+from email.utils import formatdate
 from pathlib import Path
 
 import trio
 from cachetools import LRUCache
+from werkzeug.http import parse_date
 
 from host.asgi import RawHeaders, Request, Response, problem_response
 from host.base.errors import HttpProblem
@@ -211,10 +212,5 @@ def _is_current(request: Request, file: _File) -> bool:
     """Whether the client's copy still holds (RFC 9110 §13.2.2: the tag decides when there is one)."""
     if "if-none-match" in request.headers:
         return knows_tag(request, file.etag.decode())
-    since = request.headers.get("if-modified-since")
-    if since is None:
-        return False
-    try:
-        return file.mtime_ns // 10**9 <= parsedate_to_datetime(since).timestamp()
-    except ValueError, OverflowError:
-        return False
+    since = parse_date(request.headers.get("if-modified-since"))
+    return since is not None and file.mtime_ns // 10**9 <= since.timestamp()

@@ -15,6 +15,7 @@ from typing import Protocol
 import trio
 
 from host.base.errors import HostError
+from host.base.restart_policy import backoff_s
 from host.services.embedded.child import Child
 from host.services.embedded.directories import ServerDirectories
 
@@ -94,7 +95,7 @@ class Supervisor:
     def __init__(self, server: Server, on_restart: Callable[[Restart], None] | None = None) -> None:
         self._server = server
         self._on_restart = on_restart
-        self._backoff_s = BACKOFF_FIRST_S
+        self._attempts = 0
         self.child: Child | None = None
         self.restarts = 0
 
@@ -102,6 +103,10 @@ class Supervisor:
     def pid(self) -> int | None:
         """The pid of the server that answers, None while it is down."""
         return self.child.pid if self.child is not None else None
+
+    @property
+    def _next_pause_s(self) -> float:
+        return backoff_s(self._attempts + 1, first_s=BACKOFF_FIRST_S, max_s=BACKOFF_MAX_S)
 
     def endpoint(self, url: str, version: str, program: Path) -> Endpoint:
         """The endpoint of the supervised server."""
@@ -134,16 +139,16 @@ class Supervisor:
         service = self._server.directories.service
         reason = f"signal {-status}" if status < 0 else f"exit code {status}"
         log.warning("%s (pid %d) ended by itself: %s; starting it again", service, child.pid, reason)
-        backoff_s = self._backoff_s if ended_at - started_at < STABLE_S else BACKOFF_FIRST_S
+        if ended_at - started_at >= STABLE_S:
+            self._attempts = 0
         while True:
-            await trio.sleep(backoff_s)
-            backoff_s = min(2 * backoff_s, BACKOFF_MAX_S)
+            await trio.sleep(self._next_pause_s)
+            self._attempts += 1
             try:
                 self.child = await self._server.start()
                 break
             except HostError as error:
-                log.error("%s does not start again, next try in %.1f s: %s", service, backoff_s, error)
-        self._backoff_s = backoff_s
+                log.error("%s does not start again, next try in %.1f s: %s", service, self._next_pause_s, error)
         self.restarts += 1
         event = Restart(service, reason, self.restarts, trio.current_time() - ended_at)
         log.warning("%s is up again (pid %d) after %.2f s", service, self.child.pid, event.down_s)

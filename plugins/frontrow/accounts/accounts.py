@@ -14,9 +14,8 @@ from typing import Final, Literal, cast
 
 from psycopg import errors as sql_error
 
-from host.api import GuessLimiter, HostError, Person, Postgres, Scope, person_of
+from host.api import GuessLimiter, HostError, Person, Postgres, Scope, person_of, read_cookie
 from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX, PasswordHasher
-from plugins.frontrow.core.cookies import read_cookie
 
 COOKIE: Final = "frontrow_session"
 API_COOKIE: Final = "frontrow_api_session"

@@ -15,6 +15,7 @@ from host.api import (
     Response,
     client_in,
     json_response,
+    knows_tag,
 )
 from plugins.frontrow import problems
 from plugins.frontrow.core.best_available import Found, best_available, why_none
@@ -238,9 +239,9 @@ class EventRoutes:
         if found is None:
             raise HttpProblem(404, "this event has no picture")
         picture_id, content_type, content = found
-        etag = f'"{picture_id}"'.encode()
-        headers = [(b"etag", etag), (b"cache-control", b"no-cache"), (b"x-content-type-options", b"nosniff")]
-        if request.headers.get("if-none-match", "").encode() == etag:
+        etag = f'"{picture_id}"'
+        headers = [(b"etag", etag.encode()), (b"cache-control", b"no-cache"), (b"x-content-type-options", b"nosniff")]
+        if knows_tag(request, etag):
             return Response(304, b"", headers)
         return Response(200, content, [*headers, (b"content-type", content_type.encode())])
 

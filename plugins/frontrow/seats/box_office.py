@@ -18,7 +18,7 @@ from typing import Final
 import psycopg
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
+from host.api import OutcomeUnknown, ServiceUnavailable, backoff_s
 from plugins.frontrow.core.payment import Payment
 from plugins.frontrow.core.tokens import NONCE_BYTES, Hold
 from plugins.frontrow.seats.claims import BatchedClaims, Claim, DoubleSalePrevented, is_retryable
@@ -160,7 +160,7 @@ class BoxOffice:
         """Claim, and ask again while there is no answer."""
         may_be_done = is_repeated
         deadline = trio.current_time() + self.settings.claim_patience
-        pause_s = _RETRY_S
+        attempts = 0
         while True:
             answer = await self._attempt(claim, may_be_done)
             if answer == UNKNOWN and not may_be_done:
@@ -169,10 +169,11 @@ class BoxOffice:
             elif answer in (BOOKED, SOLD, GONE, LIMIT):
                 self.tally.unknowns_resolved += may_be_done and not is_repeated
                 return answer
+            attempts += 1
+            pause_s = backoff_s(attempts, first_s=_RETRY_S, max_s=_RETRY_S_MAX)
             if trio.current_time() + pause_s > deadline:
                 return UNKNOWN if may_be_done else UNAVAILABLE
             await trio.sleep(pause_s)
-            pause_s = min(pause_s * 2, _RETRY_S_MAX)
 
     async def _attempt(self, claim: Claim, may_be_done: bool) -> str:
         async with self.line:

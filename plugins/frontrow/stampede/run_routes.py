@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import trio
+from werkzeug.http import parse_list_header, parse_options_header
 
 from host.api import (
     ClientLimiter,
@@ -88,8 +89,8 @@ class RunRoutes:
         else:
             live = await self._demos.stampede(request.scope, wanted)
         url = f"{RUNS}/{live.run_id}"
-        preferences = request.headers.get("prefer", "").split(",")  # RFC 7240 §4.1
-        if "respond-async" in (part.split(";")[0].split("=")[0].strip().lower() for part in preferences):
+        preferences = parse_list_header(request.headers.get("prefer", "").lower())  # RFC 7240 §4.1
+        if "respond-async" in (parse_options_header(preference)[0] for preference in preferences):
             started = {key: live.head[key] for key in ("run_id", "url", "api_url")} | {"events_url": f"{url}/events"}
             return json_response(started, 202, {"Location": url, "Preference-Applied": "respond-async"})
         return json_response(await _result_of(live), 200, {"Content-Location": url})

@@ -6,7 +6,7 @@ from contextlib import closing, suppress
 from email.message import EmailMessage
 from typing import Any, Final
 
-from host.api import tls_context
+from host.api import backoff_s, tls_context
 from plugins.frontrow.settings import Settings
 
 STEP_S_MAX: Final = 300.0
@@ -51,7 +51,7 @@ def deliver(written: EmailMessage, settings: Settings, tries: int = 1, receipt_s
     Each try waits twice as long for a step. So a wrong port shows soon, and a slow server gets its time.
     """
     host, _, port = settings.mail_server.rpartition(":")
-    timeout_s = min(settings.mail_timeout * 2 ** min(tries - 1, 20), STEP_S_MAX)
+    timeout_s = backoff_s(tries, first_s=settings.mail_timeout, max_s=STEP_S_MAX)
     tls: dict[str, Any] = {"context": tls_context()} if settings.mail_security == "tls" else {}
     try:
         server = (_TlsClient if tls else _Client)(host.strip("[]"), int(port), timeout=timeout_s, **tls)

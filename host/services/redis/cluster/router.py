@@ -13,6 +13,7 @@ from redis.exceptions import AskError, ExecAbortError, MovedError, ResponseError
 from trio.lowlevel import checkpoint_if_cancelled
 
 from host.base.errors import HostError, OutcomeUnknown, ServiceError, ServiceUnavailable
+from host.base.restart_policy import backoff_s
 from host.services.redis.cluster.node import Node
 from host.services.redis.cluster.nodes import Nodes
 from host.services.redis.cluster.plans import (
@@ -110,8 +111,8 @@ class Router:
                 _give_up_overtaken(requests)
             if not (requests := [request for request in requests if request.is_open]):
                 return
-            pauses = min(attempt - ATTEMPTS_AT_ONCE, 16)
-            await trio.sleep(min(PAUSE_FIRST_S * 2**pauses, PAUSE_MAX_S) if pauses >= 0 else 0)
+            pauses = attempt - ATTEMPTS_AT_ONCE + 1
+            await trio.sleep(backoff_s(pauses, first_s=PAUSE_FIRST_S, max_s=PAUSE_MAX_S) if pauses > 0 else 0)
         for request in requests:
             self._settings.counters.timeouts_total += 1
             self._fail(

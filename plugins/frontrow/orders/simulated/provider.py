@@ -18,7 +18,7 @@ import httpx
 import trio
 from pydantic_core import from_json, to_json
 
-from host.api import ServiceError
+from host.api import ServiceError, backoff_s
 from plugins.frontrow.core.demo_ids import DEMO_PAYMENT_PREFIX, is_demo
 from plugins.frontrow.core.signature import HEADER, sign
 from plugins.frontrow.orders.payments import PATH
@@ -241,12 +241,10 @@ class SimulatedProvider:
                     self._nursery.start_soon(self._deliver_later, url, some)
 
     async def _deliver_later(self, url: str, events: list[dict[str, Any]]) -> None:
-        pause_s = _RETRY_S
-        for _ in range(_TRIES_MAX):
-            await trio.sleep(pause_s)
+        for attempt in range(1, _TRIES_MAX + 1):
+            await trio.sleep(backoff_s(attempt, first_s=_RETRY_S, max_s=_RETRY_S_MAX))
             if await self._deliver(url, events):
                 return
-            pause_s = min(pause_s * 2, _RETRY_S_MAX)
 
     async def _deliver(self, url: str, events: list[dict[str, Any]]) -> bool:
         body = to_json(events[0] if len(events) == 1 else {"events": events})

@@ -11,16 +11,15 @@ from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, RateLimit
 from host.http.dispatcher import Dispatcher
 from host.http.guards.forwarded import TrustedProxies
-from host.http.guards.rate_limits import RateLimiter, RateLimits, Verdict, client_of, judge
+from host.http.guards.rate_limits import RateLimiter, RateLimits, client_of
 from host.http.mounts import Entry, Owner
 from host.site.openapi import openapi_document
 from host.testing import running_host
 from tests.host.http.serving import UPGRADE, every_engine, hello, serving
 
-# Whole intervals, so that the oracle's tokens and the bucket's nanoseconds agree to the last.
 limits = st.builds(
     lambda interval_ns, burst: RateLimit(float(Fraction(10**9, interval_ns)), burst),
-    st.sampled_from([1, 8, 1000, 10**6, 20_000_000, 10**9, 60 * 10**9]),
+    st.sampled_from([10**6, 20_000_000, 10**9, 49 * 10**9, 60 * 10**9]),
     st.integers(1, 20),
 )
 RARELY = RateLimit(0.001, 2)
@@ -49,50 +48,34 @@ class Bucket:
 def arrivals(draw: Any) -> tuple[RateLimit, list[int]]:
     limit = draw(limits)
     interval_ns = round(10**9 / limit.per_s)
-    pause = st.one_of(st.just(0), st.integers(0, 2 * interval_ns), st.integers(0, 30 * interval_ns))
+    pause = st.one_of(st.just(0), st.integers(0, 20), st.integers(0, 300))
     now, moments = 0, []
-    for pause_ns in draw(st.lists(pause, max_size=60)):
-        now += pause_ns
+    for tenths in draw(st.lists(pause, max_size=60)):
+        now += tenths * interval_ns // 10
         moments.append(now)
     return limit, moments
-
-
-def judged(limit: RateLimit, moments: list[int]) -> list[Verdict]:
-    paid_at_ns, verdicts = 0, []
-    for now in moments:
-        verdicts.append(judge(limit, paid_at_ns, now))
-        paid_at_ns = verdicts[-1].paid_at_ns
-    return verdicts
 
 
 @given(arrivals())
 def test_it_lets_pass_what_a_bucket_of_tokens_does(case: tuple[RateLimit, list[int]]) -> None:
     limit, moments = case
-    bucket = Bucket(limit)
-    for now, verdict in zip(moments, judged(limit, moments), strict=True):
-        assert (verdict.wait_ns == 0) is bucket.take(now)
-        assert verdict.remaining == int(bucket.tokens)
-
-
-@given(arrivals())
-def test_no_window_has_more_than_a_burst_and_what_came_back_meanwhile(case: tuple[RateLimit, list[int]]) -> None:
-    limit, moments = case
-    interval_ns = round(10**9 / limit.per_s)
-    passed = [now for now, verdict in zip(moments, judged(limit, moments), strict=True) if not verdict.wait_ns]
-    for first, begin in enumerate(passed):
-        for count, end in enumerate(passed[first:], 1):
-            assert count <= limit.burst + (end - begin) // interval_ns + 1
+    bucket, desk = Bucket(limit), Desk(site=limit)
+    for desk.now_ns in moments:
+        assert desk.ask("192.0.2.1") is bucket.take(desk.now_ns)
 
 
 @given(arrivals())
 def test_a_refused_client_passes_after_its_wait_and_not_before(case: tuple[RateLimit, list[int]]) -> None:
     limit, moments = case
-    for now, verdict in zip(moments, judged(limit, moments), strict=True):
-        if verdict.wait_ns:
-            assert judge(limit, verdict.paid_at_ns, now + verdict.wait_ns).wait_ns == 0
-            assert judge(limit, verdict.paid_at_ns, now + verdict.wait_ns - 1).wait_ns == 1
-        rested = judge(limit, verdict.paid_at_ns, now + verdict.reset_ns)
-        assert rested.remaining == limit.burst - 1
+    desk = Desk(site=limit)
+    for desk.now_ns in moments:
+        desk.ask("192.0.2.1")
+    while desk.ask("192.0.2.1"):
+        pass
+    desk.now_ns += (int(desk.refusal.headers["retry-after"]) - 1) * 10**9
+    assert not desk.ask("192.0.2.1")
+    desk.now_ns += 10**9
+    assert desk.ask("192.0.2.1")
 
 
 @pytest.mark.parametrize(

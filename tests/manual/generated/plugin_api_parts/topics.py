@@ -17,6 +17,9 @@ class Topic:
     hooks_from: str = ""
 
 
+FOR_BUILT_IN_PLUGINS = {"Durations", "backoff_s", "knows_tag", "media_type", "read_cookie", "refuse_truth_value"}
+"""The names of `host.api` that no page shows. They may change in any release."""
+
 HIDDEN_MEMBERS = {
     "EventStream": "scope",
     "Form": "text_fields file_fields",
@@ -29,6 +32,7 @@ HIDDEN_MEMBERS = {
     "RequestTemplate": "fill origin",
     "TemplateCache": "get_bucket load_bytecode dump_bytecode",
     "Timer": "deadline expired",
+    "TokenBucket": "burst per_s level wait_s",
     "WebSocket": "scope",
 }
 """The public members that are not meant for plugins. The pages show all others."""

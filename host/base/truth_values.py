@@ -1,4 +1,4 @@
-"""Finds a `true` or `false` in a plugin's section that the plugin's model has read as a number."""
+"""Pydantic reads `true` as the number 1 and `false` as 0. A model can refuse that, and the review reports the rest."""
 
 from collections.abc import Iterator, Mapping
 from decimal import Decimal
@@ -8,10 +8,17 @@ from pydantic import BaseModel
 from host.base.remarks import Remark
 
 
+def refuse_truth_value(given: object) -> object:
+    """A validator for a number. Unlike Pydantic's strict mode, it still allows a number in quotation marks."""
+    if isinstance(given, bool):
+        raise ValueError("expected a number, not true or false")
+    return given
+
+
 def read_as_numbers(written: object, read: object, key: tuple[str | int, ...] = ()) -> Iterator[Remark]:
     """Compare what the operator has written with what the model has made of it.
 
-    Pydantic reads true as 1 and false as 0. These are notes and no refusals, because `retries = false` may be meant.
+    These are notes and no refusals, because `retries = false` may be meant.
     """
     if isinstance(read, BaseModel):
         read = _by_written_name(read)
