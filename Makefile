@@ -225,9 +225,10 @@ bench-peers: setup $(VENV)/.benchmarks
 	@$(BIN)/python -m benchmarks.pretix --install
 	@$(BIN)/python -m benchmarks --peers
 
-## lock: move the tested versions forward (nothing published within the last 7 days), then run the tests on them
+## lock: move the tested versions forward to releases that are at least DAYS=7 days old, then run the tests on them
+DAYS ?= 7
 lock: $(VENV)/.ready
-	@$(BIN)/python -m tests.dependencies.lock
+	@$(BIN)/python -m tests.dependencies.lock $(DAYS)
 	@$(MAKE) --no-print-directory setup
 	@$(BIN)/python -m tests.example_models
 	@$(MAKE) --no-print-directory test-all

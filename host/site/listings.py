@@ -8,10 +8,12 @@ from pathlib import PurePath
 from typing import Any, Final
 
 from markupsafe import Markup, escape
-from pygments.lexers import get_lexer_by_name
+from pygments.lexers import find_lexer_class, get_all_lexers
 from pygments.token import Comment, Keyword, Name, Number, Operator, String
 
 _LANGUAGES: Final = {".py": "python", ".js": "javascript", ".sql": "postgresql", ".toml": "toml", ".lua": "lua"}
+_LEXER_NAMES: Final = {alias: name for name, aliases, *_ in get_all_lexers(plugins=False) for alias in aliases}
+"""Pygments 2 and 3 have no lookup by alias in common."""
 _CLASSES: Final = (
     (Comment, "c"),
     (String.Doc, "c"),
@@ -100,7 +102,8 @@ def coloured(text: str, language: str) -> tuple[Line, ...]:
 
 def _pieces(text: str, language: str) -> Iterator[tuple[str, str]]:
     """The text in pieces of one colour, each after the name of its class."""
-    tokens = get_lexer_by_name(language, stripnl=False, ensurenl=False).get_tokens(text)
+    lexer = find_lexer_class(_LEXER_NAMES.get(language, "Text only"))
+    tokens = lexer(stripnl=False, ensurenl=False).get_tokens(text)
     for name, same in groupby(tokens, _class_of):
         yield name, "".join(value for _, value in same)
 

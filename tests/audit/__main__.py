@@ -7,6 +7,7 @@ not answer, the audit says that it could not run, and the release check counts i
 """
 
 import json
+import re
 import socket
 import subprocess
 import sys
@@ -23,6 +24,8 @@ AUDITOR = "pip-audit>=2.10,<3"
 FOLDER = Path(".cache/audit")
 REACH_TIMEOUT_S = 5
 TIMEOUT_S = 300
+# tests/dependencies/overrides.txt gives the reason.
+OVERRIDDEN = re.compile(r"rich \S+ has requirement pygments")
 
 
 def main() -> None:
@@ -42,7 +45,8 @@ def main() -> None:
 def _pins() -> list[str]:
     """What `pip check` says is missing or does not fit."""
     run = subprocess.run([sys.executable, "-m", "pip", "check"], capture_output=True, text=True, check=False)
-    return [] if run.returncode == 0 else run.stdout.splitlines()
+    problems = [] if run.returncode == 0 else run.stdout.splitlines()
+    return [problem for problem in problems if not OVERRIDDEN.match(problem)]
 
 
 def _vulnerabilities() -> tuple[list[str], str]:

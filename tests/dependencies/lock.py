@@ -3,13 +3,14 @@
 Writes `run.lock` (what `make run` installs), `requirements.lock` (that, and what tests need), `benchmarks.lock`,
 `package-lock.json`, the extra `tested` in `pyproject.toml`, and for this machine's platform the builds of the embedded
 servers in `servers.lock`. Leaves out what is younger than a week, because most broken and malicious releases are
-withdrawn within days.
+withdrawn within days. `make lock DAYS=0` takes the very latest releases.
 """
 
 import asyncio
 import json
 import re
 import subprocess
+import sys
 import tomllib
 from datetime import UTC, datetime, timedelta
 
@@ -20,30 +21,30 @@ from host.services.embedded.conda_forge import LOCK
 from host.services.embedded.download import solve
 from tests.dependencies import uv
 
-AGE_MIN_DAYS = 7
 PYPROJECT = uv.ROOT / "pyproject.toml"
 LOWEST_PYTHON = tomllib.loads(PYPROJECT.read_text())["project"]["requires-python"].removeprefix(">=")
 TESTED = re.compile(r"(\ntested = \[\n).*?(\]\n)", re.DOTALL)
 
 
-def main() -> None:
+def main(age_min_days: int) -> None:
     """Write all lock files."""
+    oldest = datetime.now(UTC) - timedelta(days=age_min_days)
     hashed = "--generate-hashes"
-    resolve("requirements.lock", "pyproject.toml", "--group", "dev", hashed, "--upgrade")
+    latest = ("--upgrade", "--override", "tests/dependencies/overrides.txt")
+    resolve("requirements.lock", oldest, "pyproject.toml", "--group", "dev", hashed, *latest)
     as_tested = ("--constraint", "requirements.lock")
-    resolve("run.lock", "pyproject.toml", "--group", "install", hashed, *as_tested)
-    resolve("benchmarks.lock", "--group", "benchmarks", hashed, *as_tested)
+    resolve("run.lock", oldest, "pyproject.toml", "--group", "install", hashed, *as_tested)
+    resolve("benchmarks.lock", oldest, "--group", "benchmarks", hashed, "--upgrade", *as_tested)
     pins = uv.FOLDER / "tested.txt"
-    resolve(str(pins), "pyproject.toml", *as_tested)
+    resolve(str(pins), oldest, "pyproject.toml", *as_tested)
     PYPROJECT.write_text(with_tested(PYPROJECT.read_text(), pins.read_text()))
-    oldest = datetime.now(UTC) - timedelta(days=AGE_MIN_DAYS)
-    subprocess.run(["npm", "update", "--package-lock-only", f"--before={oldest:%Y-%m-%d}"], cwd=uv.ROOT, check=True)
+    subprocess.run(["npm", "update", "--package-lock-only", f"--before={oldest.isoformat()}"], cwd=uv.ROOT, check=True)
     asyncio.run(lock_servers(oldest))
 
 
-def resolve(output: str, *options: str) -> None:
+def resolve(output: str, published_before: datetime, *options: str) -> None:
     """Write the versions for every platform and every supported Python, without an address of any index."""
-    everywhere = ("--universal", "--python-version", LOWEST_PYTHON, "--exclude-newer", f"{AGE_MIN_DAYS} days")
+    everywhere = ("--universal", "--python-version", LOWEST_PYTHON, "--exclude-newer", published_before.isoformat())
     plain = ("--quiet", "--no-header", "--no-annotate", "--output-file", output)
     uv.run("pip", "compile", *everywhere, *plain, *options)
 
@@ -72,4 +73,4 @@ def with_tested(pyproject: str, pins: str) -> str:
 
 
 if __name__ == "__main__":
-    main()
+    main(int(sys.argv[1]))

@@ -30,12 +30,12 @@ def main(*arguments: str) -> int:
     uv.run("venv", "--quiet", "--clear", "--seed", "--python", base, folder)
     # The tests' own tools may ask for newer versions. They must not move the versions under test.
     under_test = folder / "under-test.txt"
-    extras = ("--extra", "kafka", "--extra", "mcp", "--extra", "otel", "--extra", "vertex")
+    extras = ("--extra", "bedrock", "--extra", "kafka", "--extra", "mcp", "--extra", "otel", "--extra", "vertex")
     (folder / "pins.txt").write_text("\n".join(options.pins))
     resolve = ("pip", "compile", "--python", python, "--resolution", RESOLUTIONS[options.end], "--no-annotate")
     uv.run(*resolve, "pyproject.toml", *extras, "--constraint", folder / "pins.txt", "--output-file", under_test)
     install = ("pip", "install", "--quiet", "--python", python, "--override", under_test)
-    uv.run(*install, "--editable", ".[kafka,mcp,otel,vertex]", "--group", "dev")
+    uv.run(*install, "--editable", ".[bedrock,kafka,mcp,otel,vertex]", "--group", "dev")
     environment = os.environ | {"QUARTET_TEST_EXAMPLES": "few"}
     return subprocess.run([python, "-m", "pytest", *FIRST_TIER], cwd=uv.ROOT, env=environment, check=False).returncode
 

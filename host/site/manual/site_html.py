@@ -8,7 +8,6 @@ from markdown_it.token import Token
 from markdown_it.tree import SyntaxTreeNode
 from markupsafe import Markup, escape
 from PIL import Image
-from pygments.util import ClassNotFound
 
 from host.site.listings import coloured
 from host.site.manual.passages import text_of
@@ -112,9 +111,6 @@ def _without_markup(html: str) -> str:
 
 
 def _listing(token: Token) -> str:
-    try:
-        lines = coloured(token.content, token.info.strip())
-    except ClassNotFound:
-        lines = coloured(token.content, "text")
+    lines = coloured(token.content, token.info.strip())
     code = Markup("\n").join(line.html for line in lines)
     return str(Markup('<pre class="listing" tabindex="0"><code>{}</code></pre>\n').format(code))
