@@ -14,7 +14,6 @@ import ast
 import pkgutil
 import platform
 import re
-import runpy
 import tempfile
 from pathlib import Path
 from typing import Any, Final
@@ -82,10 +81,8 @@ class WheelHook(BuildHookInterface[Any]):
 
 
 def short_names(root: Path) -> list[str]:
-    """The modules and packages directly in `host` and `plugins`, today and in earlier releases."""
-    today = [module.name for top in MOVED for module in pkgutil.iter_modules([str(root / top)], f"{top}.")]
-    earlier = [name for name in runpy.run_path(str(root / "quartet" / "moved.py"))["MOVED"] if name.count(".") == 1]
-    return sorted({*today, *earlier})
+    """The modules and packages directly in `host` and `plugins`."""
+    return [module.name for top in MOVED for module in pkgutil.iter_modules([str(root / top)], f"{top}.")]
 
 
 def with_long_names(source: str) -> str:

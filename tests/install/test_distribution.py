@@ -24,9 +24,9 @@ from tests.host.site.manual_kit import assert_manual_is_whole
 from tests.install.building import Built
 from tests.install.machine import network_variables
 from tests.plugins.raft.etcd.grpc_kit import connected
+from tests.released import interface
 
 STOP_TIMEOUT_S = 60
-RELEASED_MODULES = Path(__file__).parents[1] / "released" / "modules"
 MODULE_IN_STRING = re.compile(r"(?:^|-m |from |import )((?:host|plugins)(?:\.\w+)+)(?=$|:|\.$| import| -|;|\n)")
 NAMES_THAT_IMPORT_NOTHING = {
     # What another plugin failed to import.
@@ -217,21 +217,19 @@ def test_documented_modules_keep_their_short_names(scratch: Scratch) -> None:
         assert (done.returncode, done.stdout[:6]) == (0, "usage:"), module + done.stderr
 
 
-@pytest.mark.parametrize("installation", ["checkout", pytest.param("wheel", marks=pytest.mark.slow)])
-def test_every_released_module_imports_and_none_is_loaded_twice(installation: str, scratch: Scratch) -> None:
-    names = [name for file in sorted(RELEASED_MODULES.glob("*.txt")) for name in file.read_text().split()]
-    short = [re.sub(r"^quartet\.(?=host|plugins)", "", name) for name in names]
-    python, wanted = (sys.executable, short) if installation == "checkout" else (scratch.python, short + names)
-    done = subprocess.run(
-        [python, "-c", IMPORT_ALL, *wanted], cwd=scratch.folder, capture_output=True, text=True, check=False
-    )
+@pytest.mark.slow
+def test_every_module_imports_under_both_names_and_none_is_loaded_twice(scratch: Scratch, built: Built) -> None:
+    files = [file for top in ("host", "plugins") for file in (built.source / top).rglob("*.py")]
+    paths = [file.relative_to(built.source).with_suffix("") for file in files]
+    short = [".".join(path.parts) for path in paths if not {"__init__", "__main__", "template"} & set(path.parts)]
+    done = scratch.run("-c", IMPORT_ALL, *short, *(f"quartet.{name}" for name in short))
     assert done.returncode == 0, done.stderr
     assert int(done.stdout) > 700
 
 
 @pytest.mark.slow
 def test_wheel_keeps_every_released_name_and_public_signature(scratch: Scratch) -> None:
-    done = scratch.run("-P", str(RELEASED_MODULES.parent / "interface.py"))
+    done = scratch.run("-P", interface.__file__)
     assert (done.returncode, done.stdout) == (0, ""), done.stderr
 
 
@@ -272,7 +270,7 @@ def test_no_string_names_a_module_that_the_wheel_renames(built: Built) -> None:
                     target = built.source / name.replace(".", "/")
                     if target.is_dir() or target.with_suffix(".py").is_file():
                         found.add((str(path.relative_to(built.source)), name))
-    assert {(file, name) for file, name in found if file != "quartet/moved.py"} == NAMES_THAT_IMPORT_NOTHING
+    assert found == NAMES_THAT_IMPORT_NOTHING
 
 
 def our_modules(source: Path) -> list[Path]:

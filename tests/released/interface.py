@@ -1,12 +1,10 @@
-"""Pins the modules, names and signatures of a release, and finds those that today's code breaks.
+"""Pins the names and signatures that a release's manual documents, and finds those that today's code breaks.
 
-`python -P tests/released/interface.py FOLDER VERSION` pins the release whose files are in FOLDER. It leaves out what
-the files of earlier releases hold. Without arguments, the program prints each break in the installed code.
+`python -P tests/released/interface.py FOLDER` pins the release whose files are in FOLDER. Without arguments, the
+program prints each break in the installed code.
 
-Releases up to 0.3.0 offered every public name. Of a later release, only what its manual documents is pinned.
-
-A line in `names/` has a module, and then the public names that it defined or exported. A line in `signatures/` has a
-name, its kind and its parameters, separated by tabs.
+A line in `names.txt` has a module, and then its documented names. A line in `signatures.txt` has a name, its kind and
+its parameters, separated by tabs.
 """
 
 import ast
@@ -19,12 +17,11 @@ import sys
 from annotationlib import Format
 from pathlib import Path
 
-HERE = Path(__file__).parent
+NAMES = Path(__file__).with_name("names.txt")
+SIGNATURES = Path(__file__).with_name("signatures.txt")
 PACKAGES = ("host", "plugins", "quartet", "quartet_raft")
-PUBLIC_MODULES = ("host.api", "host.hookspecs", "host.testing", "quartet_raft")
 NOT_CALLED = ("typing", "types", "collections", "_pytest")
 PROTOCOL_METHODS = ("__call__", "__enter__", "__aenter__", "__iter__", "__aiter__", "__getitem__", "__len__")
-LAST_TO_OFFER_ALL = (0, 3, 0)
 # These folders of the manual describe Quartet's own code and its measurements.
 NOT_FOR_USERS = ("development", "reports")
 CODE = re.compile(r"^ *```.*?^ *```|`[^`\n]+`", re.DOTALL | re.MULTILINE)
@@ -150,31 +147,27 @@ def break_between(released, today, *, is_hook=False):
     return f"`{required[0]}` is new and has no default" if required and not is_hook else None
 
 
-def _lines(folder, but=None):
-    files = [file for file in sorted((HERE / folder).glob("*.txt")) if file.stem != but]
-    return [line for file in files for line in file.read_text().splitlines()]
-
-
 def breaks():
     """One line for each released name that is gone, and each public signature that refuses a released call."""
-    for module, *names in map(str.split, _lines("names")):
+    for module, *names in map(str.split, NAMES.read_text().splitlines()):
         yield from (f"{module}:{name}: it is gone" for name in names if look_up(f"{module}:{name}") is None)
-    for path, *released in (line.split("\t") for line in _lines("signatures")):
+    for path, *released in (line.split("\t") for line in SIGNATURES.read_text().splitlines()):
         if reason := break_between(released, look_up(path), is_hook=path.startswith("host.hookspecs:quartet_")):
             yield f"{path}: {reason}"
 
 
-def signatures_in(module, names):
-    """The lines of `signatures/` for names of a module."""
+def signatures_in(module, names, documented_words):
+    """The lines of `signatures.txt` for names of a module, and for their documented members."""
     for name in names:
         members = members_of(pkgutil.resolve_name(f"{module}:{name}"))
-        for path in (f"{module}:{name}", *(f"{module}:{name}.{member}" for member in members)):
+        paths = [f"{module}:{name}.{member}" for member in members if member in documented_words]
+        for path in (f"{module}:{name}", *paths):
             yield "\t".join([path, *look_up(path)])
 
 
 def modules_in(root):
     """Map the name of each module below `root` to its public names."""
-    files = [file for package in PACKAGES for file in (root / package).rglob("*.py") if file.parent.name != "former"]
+    files = [file for package in PACKAGES for file in (root / package).rglob("*.py")]
     modules = {".".join(file.relative_to(root).with_suffix("").parts).removesuffix(".__init__"): file for file in files}
     return {module: names_in(file.read_text("utf-8")) for module, file in sorted(modules.items())}
 
@@ -211,43 +204,18 @@ def documented(modules, pages):
     return found
 
 
-def offered_signatures(lines, modules, pages, earlier_lines):
-    """The signatures that were pinned before, and those of documented names and their documented members."""
-    pinned = {line.partition("\t")[0] for line in earlier_lines}
-    members = {"", *PROTOCOL_METHODS}.union(*(page.names for page in pages))
-    offered = []
-    for line in lines:
-        path = line.partition("\t")[0]
-        module, _, name = path.partition(":")
-        name, _, member = name.partition(".")
-        is_offered = name in modules.get(module, ()) or f"{module}:{name}" in pinned
-        if path in pinned or (is_offered and member in members):
-            offered.append(line)
-    return offered
-
-
-def pin(root, version):
+def pin(root):
     sys.path.insert(0, str(root))
-    modules = modules_in(root)
-    known = {(module, name) for module, *names in map(str.split, _lines("names", version)) for name in names}
-    public = [module for module in PUBLIC_MODULES if module in modules]
-    signatures = [line for module in public for line in signatures_in(module, modules[module])]
-    if tuple(map(int, version.split("."))) > LAST_TO_OFFER_ALL:
-        pages = list(manual_in(root))
-        modules = documented(modules, pages)
-        signatures = offered_signatures(signatures, modules, pages, _lines("signatures", version))
-    new_names = {module: [name for name in names if (module, name) not in known] for module, names in modules.items()}
-    for folder, lines in {
-        "modules": sorted(name if name.startswith("quartet") else f"quartet.{name}" for name in modules),
-        "names": [" ".join([module, *names]) for module, names in new_names.items() if names],
-        "signatures": signatures,
-    }.items():
-        earlier = set(_lines(folder, version))
-        (HERE / folder / f"{version}.txt").write_text("".join(f"{line}\n" for line in lines if line not in earlier))
+    pages = list(manual_in(root))
+    modules = documented(modules_in(root), pages)
+    words = set(PROTOCOL_METHODS).union(*(page.names for page in pages))
+    NAMES.write_text("".join(f"{module} {' '.join(names)}\n" for module, names in modules.items()))
+    signatures = [line for module, names in modules.items() for line in signatures_in(module, names, words)]
+    SIGNATURES.write_text("".join(f"{line}\n" for line in signatures))
 
 
 if __name__ == "__main__":
     if sys.argv[1:]:
-        pin(Path(sys.argv[1]).resolve(), sys.argv[2])
+        pin(Path(sys.argv[1]).resolve())
     else:
         sys.stdout.writelines(f"{line}\n" for line in breaks())

@@ -1,4 +1,4 @@
-"""The names of each release are still in their modules, and the public ones take the same arguments."""
+"""The documented names of the last release are still in their modules, and take the same arguments."""
 
 import shutil
 import subprocess
@@ -10,10 +10,7 @@ from tests.released import interface
 
 
 def test_every_released_name_and_public_signature_is_kept():
-    # In a process of its own, since the import of an old name changes `sys.modules`.
-    done = subprocess.run([sys.executable, "-P", interface.__file__], capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stderr
-    assert done.stdout.splitlines() == []
+    assert list(interface.breaks()) == []
 
 
 NEW_RELEASE = {
@@ -33,41 +30,21 @@ def helper(): ...
 }
 
 
-def pins_of_a_new_release(folder, version):
-    """The lines that the program writes for `NEW_RELEASE`, by folder. A copy of the program writes beside itself."""
+def test_release_pins_only_what_its_manual_documents(tmp_path):
     for name, text in NEW_RELEASE.items():
-        file = folder / "release" / name
+        file = tmp_path / "release" / name
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(text)
-    kinds = ("modules", "names", "signatures")
-    for kind in kinds:
-        (folder / kind).mkdir()
-    program = shutil.copy(interface.__file__, folder)
-    # Without site-packages, nothing leads to this checkout's `host`.
-    subprocess.run([sys.executable, "-P", "-S", program, folder / "release", version], check=True)
-    return {kind: (folder / kind / f"{version}.txt").read_text().splitlines() for kind in kinds}
-
-
-@pytest.mark.parametrize("version", ["0.3.1", "0.10.0"])
-def test_later_release_pins_only_what_its_manual_documents(tmp_path, version):
-    assert pins_of_a_new_release(tmp_path, version) == {
-        "modules": ["quartet.host.api", "quartet.host.hookspecs", "quartet.host.moon"],
-        "names": ["host.api Tide", "host.hookspecs quartet_tide", "host.moon phase"],
-        "signatures": [
-            "host.api:Tide\tdef",
-            "host.api:Tide.height\tdef\tself\tat",
-            "host.hookspecs:quartet_tide\tdef\tctx",
-        ],
-    }
-
-
-def test_releases_up_to_0_3_0_pin_every_name(tmp_path):
-    names = pins_of_a_new_release(tmp_path, "0.3.0")["names"]
-    assert names == [
-        "host.api Tide helper",
-        "host.hookspecs quartet_tide",
-        "host.inner height",
-        "host.moon phase orbit",
+    # The program writes beside itself. Without site-packages, nothing leads to this checkout's `host`.
+    program = shutil.copy(interface.__file__, tmp_path)
+    subprocess.run([sys.executable, "-P", "-S", program, tmp_path / "release"], check=True)
+    names = (tmp_path / "names.txt").read_text().splitlines()
+    assert names == ["host.api Tide", "host.hookspecs quartet_tide", "host.moon phase"]
+    assert (tmp_path / "signatures.txt").read_text().splitlines() == [
+        "host.api:Tide\tdef",
+        "host.api:Tide.height\tdef\tself\tat",
+        "host.hookspecs:quartet_tide\tdef\tctx",
+        "host.moon:phase\tdef",
     ]
 
 
