@@ -11,10 +11,10 @@ FOLDERS = ("host", "plugins", "quartet_raft", "tests", "benchmarks", "examples")
 
 EXCEPTIONS = {
     # Hypercorn is pinned to a minor release, and each one is tried before it is let in.
-    ("host/http/server/hypercorn/apps.py", "?._handle_events"),
     ("host/http/server/hypercorn/apps.py", "?._send_pings"),
-    ("host/http/server/hypercorn/connection.py", "hypercorn.protocol.ProtocolWrapper.protocol._flush"),
-    ("host/http/server/hypercorn/websocket.py", "hypercorn.protocol.ws_stream.WSStream._send_wsproto_event"),
+    ("host/http/server/hypercorn/apps.py", "hypercorn.protocol.ws_stream.WSStream._send_wsproto_event"),
+    ("host/http/server/hypercorn/protocols.py", "?._close_stream_buffer"),
+    ("host/http/server/hypercorn/protocols.py", "hypercorn.protocol.h11.H11Protocol._check_protocol"),
     # Documented, in spite of the underscore.
     ("tests/plugins/gateway/clients/test_sdks.py", "openai.OpenAI.chat.completions.create._request_id"),
 }

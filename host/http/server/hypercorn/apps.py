@@ -1,7 +1,6 @@
 """The apps of one connection under hypercorn's protocols: how they are run, what they receive, how they send.
 
-In place of hypercorn's `TaskGroup`, whose apps can end the server by an exception, and wait for ever for room in their
-own queue.
+In place of hypercorn's `TaskGroup`, whose apps wait for ever for room in their own queue.
 """
 
 import contextlib
@@ -13,13 +12,14 @@ from typing import Any, Protocol
 import structlog
 import trio
 from hypercorn.config import Config
-from hypercorn.protocol.ws_stream import ASGIWebsocketState, WSStream
+from hypercorn.protocol.ws_stream import AppState, WSStream
+from hypercorn.utils import ClientDisconnectedError
+from wsproto.events import Ping
 
 from host.asgi import ClientDisconnected
 from host.base.redaction import redact_path
 from host.descriptors import ASGIApp, Message, Scope
 from host.http.server.engine import AnswerAborted
-from host.http.server.hypercorn.websocket import handle_events, run_pings
 from host.http.server.limits import KIB, Limits
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
@@ -36,10 +36,6 @@ class AppsConnection(Protocol):
 
     limits: Limits
     is_broken: bool
-
-    def end(self) -> None: ...
-
-    async def reset(self, send: AppSend) -> None: ...
 
     def count_stall(self) -> None: ...
 
@@ -68,10 +64,7 @@ class Apps:
         if scope["type"] == "websocket":
             self.has_websocket = True
             stream = send.__self__  # type: ignore[attr-defined]
-            # Hypercorn offers permessage-deflate to all and inflates without a limit (hypercorn#307).
-            stream.handshake.extensions = None
-            stream._handle_events = partial(handle_events, stream)
-            stream._send_pings = partial(run_pings, stream, self._connection.limits, self._connection.expect_pong)
+            stream._send_pings = partial(self._run_pings, stream)
         if not self.running:
             self._ended = trio.Event()
         self.running += 1
@@ -89,32 +82,32 @@ class Apps:
         if self.running:
             await self._ended.wait()
 
+    async def _run_pings(self, stream: WSStream) -> None:
+        """In place of hypercorn's loop, which never looks for an answer."""
+        ping_s = self._connection.limits.websocket_ping_s
+        assert ping_s is not None
+        while not stream.closed:
+            await trio.sleep(ping_s)
+            await stream._send_wsproto_event(Ping())
+            self._connection.expect_pong()
+
     async def _run_app(self, app: ASGIApp, scope: Scope, inbox: "_Inbox", send: AppSend) -> None:
         connection = self._connection
         guarded_send = self._guarded(send, inbox, is_http2=scope["http_version"] == "2")
         try:
             await app(scope, inbox.receive, guarded_send)
         except* AnswerAborted, ClientDisconnected:
-            await connection.reset(send)
+            pass
         except* Exception:
             log.exception("an error left the app", path=redact_path(scope["path"]))
-            await connection.reset(send)
         finally:
             inbox.close()
             self.running -= 1
             if not self.running:
                 self._ended.set()
             if not connection.is_broken:
-                await self._finish(send)
-
-    async def _finish(self, send: AppSend) -> None:
-        """Notify hypercorn that the app has finished, so it closes anything the app left open."""
-        try:
-            await send(None)
-        except Exception as error:
-            # h11 refuses to go on after an answer that broke its rules (hypercorn lets that end the server).
-            log.debug("an answer could not be ended", error=repr(error))
-            self._connection.end()
+                # Hypercorn now closes whatever the app has left open.
+                await send(None)
 
     def _guarded(self, send: AppSend, inbox: "_Inbox", *, is_http2: bool) -> AppSend:
         """Build the `send` callable passed to an app.
@@ -135,13 +128,15 @@ class Apps:
                 with trio.move_on_after(_BODY_WAIT_S, shield=True):
                     await inbox.body_ended.wait()
             if message["type"].endswith("http.response.start") and not is_http2 and not inbox.body_ended.is_set():
-                # Hypercorn closes after an early answer or a refused WebSocket. A client must not send more here.
+                # The connection closes after an early answer or a refused WebSocket. A client must not send more here.
                 message = {**message, "headers": [*message.get("headers", ()), (b"connection", b"close")]}
             for part in _parts(message) if is_http2 else (message,):
                 with trio.CancelScope(shield=True, deadline=trio.current_time() + stall_s) as shield:
                     self._shields.add(shield)
                     try:
                         await send(part)
+                    except ClientDisconnectedError:
+                        await trio.lowlevel.checkpoint()
                     finally:
                         self._shields.discard(shield)
                 if shield.cancelled_caught and trio.current_time() >= shield.deadline:
@@ -168,10 +163,10 @@ class _Inbox:
                 self._is_disconnected, self._disconnect = True, message
             self._put.close()
             return
-        if message.get("more_body") is False:
-            self.body_ended.set()
         with contextlib.suppress(trio.BrokenResourceError, trio.ClosedResourceError):
             await self._put.send(message)
+        if message.get("more_body") is False:
+            self.body_ended.set()
 
     async def receive(self) -> Message:
         """The app's `receive`. After a disconnect, every call returns the disconnect message."""
@@ -183,22 +178,6 @@ class _Inbox:
     def close(self) -> None:
         """Mark the app as finished and wake any task blocked in `put`."""
         self._receive.close()
-
-
-class _Gone:
-    """Takes the rest of a request whose answer is complete."""
-
-    idle = True
-
-    async def handle(self, event: Any) -> None:
-        await trio.lowlevel.checkpoint()
-
-
-class Streams(dict[int, Any]):
-    """The open streams of an HTTP/2 connection; hypercorn indexes it with those it has closed, too."""
-
-    def __missing__(self, stream_id: int) -> _Gone:
-        return _Gone()
 
 
 def _parts(message: Message) -> list[Message]:
@@ -218,4 +197,4 @@ def _parts(message: Message) -> list[Message]:
 def _is_closed_websocket(send: AppSend) -> bool:
     """Whether the engine closed this WebSocket already, which its app may not know yet."""
     stream = getattr(send, "__self__", None)
-    return isinstance(stream, WSStream) and stream.state is ASGIWebsocketState.CLOSED
+    return isinstance(stream, WSStream) and stream.app_state is AppState.CLOSED

@@ -1,20 +1,16 @@
 """One connection on hypercorn's protocols, with the guard and the deadlines that hypercorn lacks.
 
-Hypercorn's own `TCPServer` has faults that this one closes (each has a test that shows it on plain hypercorn):
+Hypercorn's own `TCPServer` has faults that this one closes:
 
-- An exception of a connection ends the whole server (hypercorn#225). Here it ends in the guard around `run`.
 - `send_all` is shielded without a deadline, so a peer that does not read holds its task, and the shutdown, for ever.
   Here a clock looks for peers that take nothing any more, and cuts them.
 - Parts of a body, and the disconnect, are put to an app that has ended, or that is itself the one who puts, and nobody
   ever wakes. Here `_Inbox` lets nobody wait in vain, and a broken connection cancels its app.
-- A connection whose WebSocket handshake was refused stays open, and what its client sent too early is an error that
-  ends the connection without a word. Here it ends in order.
-- HTTP/2 data for a stream that was answered early is a KeyError that ends the connection. Here it is dropped.
 - Closing with unread bytes makes the kernel send a reset, which can destroy an early answer (413) on its way. Here the
   rest is read for a moment first.
 
-The events `RawData`, `Closed` and `Updated`, the `ProtocolWrapper` and the `WorkerContext` are hypercorn's; their use
-follows `hypercorn/trio/tcp_server.py` of 0.18.
+The events `RawData`, `Closed` and `Updated` and the `WorkerContext` are hypercorn's; their use follows
+`hypercorn/trio/tcp_server.py` of 0.19.
 """
 
 import contextlib
@@ -23,23 +19,19 @@ import struct
 from dataclasses import dataclass, field
 from typing import Any
 
-import h2.exceptions
-import h11
 import structlog
 import trio
 from hypercorn.config import Config
 from hypercorn.events import Closed, Event, RawData, Updated
-from hypercorn.protocol import ProtocolWrapper
-from hypercorn.protocol.h2 import H2Protocol
-from hypercorn.protocol.http_stream import ASGIHTTPState
-from hypercorn.protocol.ws_stream import ASGIWebsocketState, WSStream
+from hypercorn.protocol.ws_stream import AppState, WSStream
 from hypercorn.trio.worker_context import WorkerContext
 from hypercorn.typing import ConnectionState, LifespanState
 from hypercorn.utils import parse_socket_addr
 
 from host.base.tls.failures import HandshakeLog
 from host.descriptors import ASGIApp
-from host.http.server.hypercorn.apps import SEND_PART_BYTES, Apps, AppSend, Streams
+from host.http.server.hypercorn.apps import SEND_PART_BYTES, Apps
+from host.http.server.hypercorn.protocols import Http1, Http2
 from host.http.server.limits import KIB, Limits
 from host.http.server.stalls import StallClock, unacknowledged_bytes
 
@@ -54,7 +46,6 @@ LEAVE_S = 2.0
 NEWS_S = 0.05
 # RFC 6455 §7.4 / IANA: 1012 "Service Restart".
 CLOSE_RESTART = 1012
-_H2_INTERNAL_ERROR = 0x2
 
 AnyStream = trio.SocketStream | trio.SSLStream[trio.SocketStream]
 
@@ -102,7 +93,7 @@ class Connection:
         self._reads = 0
         self._is_handling = False
         self._apps: Any = None
-        self._protocol: ProtocolWrapper
+        self._protocol: Http1 | Http2 | None = None
         # The peer can no longer be talked to: sends are dropped.
         self.is_broken = False
         # We said the last word: nothing but the peer's leave-taking is read.
@@ -172,7 +163,8 @@ class Connection:
         server = parse_socket_addr(sock.family, sock.getsockname())
         async with trio.open_nursery() as nursery:
             self._apps = Apps(self, nursery)
-            self._protocol = ProtocolWrapper(
+            protocol_class = Http2 if alpn == "h2" else Http1
+            protocol = self._protocol = protocol_class(
                 server_state.app,  # type: ignore[arg-type]  # Only handed to our own spawn_app.
                 config,
                 server_state.context,
@@ -182,14 +174,12 @@ class Connection:
                 client,
                 server,
                 self._on_event,
-                alpn,
             )
-            self._mend_streams()
-            await self._protocol.initiate()
+            await protocol.initiate()
             await self._idle.restart(self._apps, self._watch_idle)
             with self._reading:
-                await self._read()
-            await self._leave()
+                await self._read(protocol)
+            await self._leave(protocol)
 
     async def _handshake(self) -> str | None:
         """Shake hands; the protocol agreed upon, None when that failed."""
@@ -205,7 +195,7 @@ class Connection:
             return self._stream.selected_alpn_protocol() or "http/1.1"
         return None
 
-    async def _read(self) -> None:
+    async def _read(self, protocol: Http1 | Http2) -> None:
         while True:
             try:
                 data = await self._stream.receive_some(RECEIVE_BYTES_MAX)
@@ -216,20 +206,15 @@ class Connection:
                 return
             self._reads += 1
             self._is_handling = True
-            try:
-                await self._protocol.handle(RawData(bytes(data)))
-            except h11.LocalProtocolError:
-                # The peer went on where it had to wait (frames behind a handshake), and hypercorn answered it twice.
-                self.end()
+            await protocol.handle(RawData(bytes(data)))
             self._is_handling = False
-            self._mend_streams()
 
-    async def _leave(self) -> None:
+    async def _leave(self, protocol: Http1 | Http2) -> None:
         """Tell the apps that the peer is gone, give them their time, and close."""
         has_time = self.is_ending or self._apps.has_websocket
         with trio.move_on_after(LEAVE_S if has_time else NEWS_S):
             await self._idle.stop()
-            await self._protocol.handle(Closed())
+            await protocol.handle(Closed())
         if self.is_ending:
             await self._linger()
         if has_time:
@@ -300,50 +285,25 @@ class Connection:
             self._sending.cancel(reason="the connection is broken")
         self._reading.cancel(reason="the connection is broken")
 
-    def _mend_streams(self) -> None:
-        """Have HTTP/2 tolerate data for streams it has closed. Anew after each read: an upgrade swaps the protocol.
-
-        And end a connection whose WebSocket handshake was refused before any app saw it, which hypercorn leaves open.
-        """
-        inner = self._protocol.protocol
-        stream = getattr(inner, "stream", None)
-        if isinstance(stream, WSStream) and stream.closed and stream.app_put is None:
-            self.end()
-        if isinstance(inner, H2Protocol) and not isinstance(inner.streams, Streams):
-            inner.streams = Streams(inner.streams)
-
     def _open_websockets(self) -> list[WSStream]:
-        inner = self._protocol.protocol if hasattr(self, "_protocol") else None
-        streams = list(inner.streams.values()) if isinstance(inner, H2Protocol) else [getattr(inner, "stream", None)]
-        return [
-            stream
-            for stream in streams
-            if isinstance(stream, WSStream) and stream.state is ASGIWebsocketState.CONNECTED
-        ]
+        match self._protocol:
+            case Http2(streams=by_id):
+                streams: list[object] = list(by_id.values())
+            case Http1(stream=only):
+                streams = [only]
+            case _:
+                streams = []
+        return [stream for stream in streams if isinstance(stream, WSStream) and stream.app_state is AppState.CONNECTED]
 
     async def _close_websocket(self, stream: WSStream) -> None:
-        """Close with 1012, and have its app read the disconnect without waiting for the peer's consent."""
-        await stream.app_send({"type": "websocket.close", "code": CLOSE_RESTART, "reason": "restarting"})
+        """Close with 1012, without waiting for the peer's consent."""
         with trio.move_on_after(LEAVE_S):
-            if stream.app_put is not None:
-                await stream.app_put({"type": "websocket.disconnect", "code": CLOSE_RESTART})
+            if stream.app_state is AppState.CONNECTED:
+                await stream.app_send({"type": "websocket.close", "code": CLOSE_RESTART, "reason": "restarting"})
             await self._apps.wait_ended()
-        if not isinstance(self._protocol.protocol, H2Protocol):
+        if isinstance(self._protocol, Http1):
             # HTTP/2 has other streams to finish, and ends by itself when it is idle.
             self.end()
-
-    async def reset(self, send: AppSend) -> None:
-        """End an HTTP/2 stream whose answer cannot be finished, so that its client stops waiting for the rest."""
-        inner = self._protocol.protocol
-        stream = getattr(send, "__self__", None)
-        if not isinstance(inner, H2Protocol) or getattr(stream, "state", None) is not ASGIHTTPState.RESPONSE:
-            return
-        stream_id = stream.stream_id  # type: ignore[union-attr]
-        with contextlib.suppress(h2.exceptions.ProtocolError):
-            inner.connection.reset_stream(stream_id, error_code=_H2_INTERNAL_ERROR)
-        if stream_id in inner.stream_buffers:
-            await inner.stream_buffers[stream_id].close()
-        await inner._flush()
 
 
 def peer_of(stream: AnyStream) -> str:

@@ -1,7 +1,7 @@
 """The hypercorn engine: HTTP/1.1, HTTP/2, WebSocket and TLS.
 
 It composes hypercorn's parts instead of calling `hypercorn.trio.serve`, whose accept loop knows no limits and whose
-connections have no guard; see `connection` for what is replaced and why. There is no ASGI lifespan: the
+connections have no deadlines; see `connection` for what is replaced and why. There is no ASGI lifespan: the
 host's supervisor owns every task.
 """
 
@@ -139,6 +139,8 @@ class _ServerConfig(Config):
         self.h2_max_concurrent_streams = limits.http2_streams_max
         # A browser reconnects without a pause, so the count of requests is no reason to close.
         self.keep_alive_max_requests = 2**62
+        # Hypercorn inflates without a limit (hypercorn#307).
+        self.websocket_enable_per_message_deflate = False
         self.websocket_max_message_size = limits.websocket_message_bytes_max
         self.websocket_ping_interval = limits.websocket_ping_s
 

@@ -37,7 +37,8 @@ LIMITS = Limits(
     websocket_close_s=0.2,
 )
 # Not compared: the date, and the framing, which h11 has judged (native knows the length of what comes in one part).
-UNCOMPARED = {b"date", b"transfer-encoding"}
+# The date and the requests that a client has left depend on the clock.
+UNCOMPARED = {b"date", b"ratelimit", b"transfer-encoding"}
 # What engines refuse by themselves. Of these answers only the status and the connection's fate are compared:
 # hypercorn's have no body, and native refuses earlier what else the dispatcher would.
 REFUSED = {400, 414, 431}

@@ -80,6 +80,24 @@ async def test_http2_stream_that_grants_no_window_is_reset(engine_name: str) -> 
 
 
 @every_engine
+async def test_http2_app_waits_for_a_client_that_does_not_read(engine_name: str) -> None:
+    part, sent_bytes = bytes(MIB // 16), 0
+
+    async def app(scope: Scope, receive: Receive, send: Send) -> None:
+        nonlocal sent_bytes
+        await send({"type": "http.response.start", "status": 200, "headers": []})
+        while sent_bytes < 8 * MIB:
+            await send({"type": "http.response.body", "body": part, "more_body": True})
+            sent_bytes += len(part)
+
+    async with serving(app, tls=CERTIFICATE, engine_name=engine_name) as server, h2_connected(server) as peer:
+        await peer.get("/")
+        await peer.until(h2.events.DataReceived, acknowledge=False)
+        await trio.testing.wait_all_tasks_blocked(0.1)
+        assert sent_bytes < MIB
+
+
+@every_engine
 async def test_http2_announces_the_configured_limit_on_streams(engine_name: str) -> None:
     served = serving(h2_app, Limits(http2_streams_max=7), tls=CERTIFICATE, engine_name=engine_name)
     async with served as server, h2_connected(server) as peer:

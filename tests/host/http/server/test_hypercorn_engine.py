@@ -76,18 +76,6 @@ async def crashing_app(scope: Scope, receive: Receive, send: Send) -> None:
     await answer(send, b"hello", 101 if scope["path"] == "/invalid-answer" else 200)
 
 
-@pytest.mark.parametrize("request_bytes", CRASHING_REQUESTS.values(), ids=CRASHING_REQUESTS)
-async def test_plain_hypercorn_ends_when_one_connection_raises(request_bytes: bytes) -> None:
-    """hypercorn#225. When this fails, hypercorn has mended it, and our guard may become simpler."""
-    with pytest.raises(BaseExceptionGroup) as caught, trio.fail_after(10):  # noqa: PT012
-        async with plain_hypercorn(crashing_app) as port:
-            stream = await trio.open_tcp_stream("127.0.0.1", port)
-            async with Peer(stream) as peer:
-                await peer.send(request_bytes)
-                await trio.sleep_forever()
-    assert not caught.group_contains(trio.TooSlowError)
-
-
 @every_engine_and_tls
 @pytest.mark.parametrize("request_bytes", CRASHING_REQUESTS.values(), ids=CRASHING_REQUESTS)
 async def test_no_connection_and_no_app_can_end_the_server(engine_name: str, request_bytes: bytes) -> None:
@@ -135,6 +123,23 @@ async def test_an_aborted_answer_is_seen_to_be_incomplete(engine_name: str) -> N
         received = await peer.to_end()
         assert b"half" in received
         assert not received.endswith(b"0\r\n\r\n")
+
+
+@every_engine_and_tls
+async def test_an_upgrade_to_http2_is_answered_in_http1(engine_name: str) -> None:
+    """After a 101, a proxy would pass all further requests on without its checks."""
+    upgrade = b"Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n"
+    async with serving(hello, engine_name=engine_name) as server, await server.connect() as peer:
+        await peer.send(b"GET / HTTP/1.1\r\nHost: localhost\r\n%b\r\n" % upgrade)
+        assert (await peer.until(b"\r\n\r\n")).startswith(b"HTTP/1.1 200 ")
+
+
+@every_engine_and_tls
+async def test_http2_is_not_served_without_alpn(engine_name: str) -> None:
+    request = h2_request((":method", "GET"), (":scheme", "http"), (":authority", "localhost"), (":path", "/"))
+    async with serving(hello, engine_name=engine_name) as server, await server.connect() as peer:
+        await peer.send(request)
+        assert (await peer.to_end()).startswith(b"HTTP/1.1 ")
 
 
 # No reader can hold a task or the shutdown
