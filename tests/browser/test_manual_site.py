@@ -39,28 +39,6 @@ def test_header_leads_to_the_search_and_a_result_to_its_row(open_page):
     expect(page.get_by_role("link", name="Configuration keys")).to_have_attribute("aria-current", "page")
 
 
-@pytest.mark.parametrize(
-    ("former", "heading"),
-    [
-        ("operating/upgrade-from-0-2#raft", "From 0.2.0"),
-        ("operating/reference#upgrade-of-the-embedded-postgres", "Embedded servers"),
-        ("operating/upgrades#decide-whether-boards-expire", "From 0.3.0"),
-    ],
-)
-def test_former_address_of_a_section_leads_to_its_new_place(open_page, former, heading):
-    page = open_page("/-/manual").page
-    page.goto(f"/-/manual/{former}")
-    expect(page.locator(":is(h2, h3):target")).to_have_text(heading)
-    page.go_back()
-    expect(page.get_by_role("heading", level=1)).to_have_text("The manual")
-
-
-def test_former_address_of_a_row_leads_to_a_search_that_finds_the_row(open_page):
-    page = open_page("/-/manual/raft/reference#row.no-leader").page
-    page.locator(".manual-results a").first.click()
-    expect(page.locator("tr:target")).to_contain_text("no-leader")
-
-
 @pytest.mark.long
 def test_no_page_scrolls_sideways_on_a_phone(open_page):
     page = open_page("/-/manual", width=360, height=740).page

@@ -7,7 +7,6 @@ from pathlib import Path
 
 from host.base.errors import HttpProblem
 from host.site.manual.markdown import Document, read_document
-from host.site.manual.moved import read_moves
 from host.site.manual.places import MANUAL, Places
 from host.site.manual.search import Answer, SearchIndex
 
@@ -18,7 +17,6 @@ class Library:
     def __init__(self, root: Path) -> None:
         self._places = Places(root)
         self._documents: dict[str, Document] = {}
-        self._moves = read_moves()
 
     def document(self, url: str) -> Document:
         """The page at this address. Raises `HttpProblem` 404 if there is none."""
@@ -27,14 +25,6 @@ class Library:
         if url not in self._documents:
             self._documents[url] = read_document(self._places, url)
         return self._documents[url]
-
-    def todays_address(self, url: str) -> str:
-        """Where a page is now. The address of a page that has not moved stays as it is."""
-        return self._moves.pages.get(url, url)
-
-    def moved_sections(self, document: Document) -> dict[str, str]:
-        """The former anchors with which old links arrive at this page, each with its section's address of today."""
-        return self._moves.sections.get(document.url, {})
 
     def attachment(self, path: str) -> bytes:
         """A file that a page links to. Raises `HttpProblem` 404 for any other file, such as an operator's own."""

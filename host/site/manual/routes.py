@@ -45,11 +45,8 @@ class ManualRoutes:
         self._one_thread = trio.CapacityLimiter(1)
 
     async def page(self, request: Request) -> Mapping[str, Any]:
-        """The context of a page. A former address leads to the page too, as does the name of the page's file."""
+        """The context of a page. The name of the page's file leads to the page too."""
         url = request.path.removesuffix(".md")
-        address = await self._ask(lambda library: library.todays_address(url))
-        if address != url:
-            raise HttpProblem(308, "the page has moved", headers={"Location": address})
         document = await self._ask(lambda library: library.document(url))
         if url != request.path:
             raise HttpProblem(308, "the page's address has no suffix", headers={"Location": document.url})
@@ -59,7 +56,6 @@ class ManualRoutes:
             "url": document.url,
             "html": document.html,
             "outline": [{"title": each.title, "anchor": each.anchor} for each in document.sections],
-            "moved": await self._ask(lambda library: library.moved_sections(document)),
             "chapters": await self._chapters(),
         }
 

@@ -1,6 +1,5 @@
 """Reads the manual from a running host, as a visitor's browser does."""
 
-import re
 from html.parser import HTMLParser
 from urllib.parse import unquote, urldefrag, urljoin, urlsplit
 
@@ -8,13 +7,12 @@ BROWSER = {"accept": "text/html"}
 
 
 class Seen(HTMLParser):
-    """The ids and addresses in a page's main part. `moved` has the new address of each former section."""
+    """The ids and addresses in a page's main part."""
 
     def __init__(self, html):
         super().__init__()
         self.ids = []
         self.addresses = []
-        self.moved = dict(re.findall(r'class="manual-moved[^"]*" id="([^"]+)">[^<]*<a href="([^"]+)"', html))
         self.feed(html.partition("<main")[2].partition("</main>")[0])
 
     def handle_starttag(self, tag, attrs):

@@ -1,24 +1,17 @@
 """The manual on the site: every page and link works, and nothing else of the checkout is served."""
 
-import functools
 import re
-from dataclasses import dataclass
 from pathlib import Path
-from urllib.parse import urldefrag
 
 import httpx
 import pytest
 
-from benchmarks.release import COMMITS
 from host.base.errors import HttpProblem
 from host.descriptors import RateLimit
 from host.site.manual import routes
 from host.site.manual.library import Library
-from host.site.manual.moved import read_moves
-from host.site.manual.places import Places
 from host.testing import host_process, running_host
-from tests.host.site.manual_kit import BROWSER, Seen, assert_manual_is_whole, crawl, found
-from tests.released.releases import code_of
+from tests.host.site.manual_kit import BROWSER, assert_manual_is_whole, crawl, found
 
 ROOT = Path(__file__).parents[3]
 
@@ -39,26 +32,6 @@ def library_of(folder, **pages):
     return Library(folder)
 
 
-@dataclass(frozen=True)
-class Visit:
-    status: int
-    location: str
-    seen: Seen
-
-
-def released_addresses():
-    """The pages and headings that releases have served. A page's title needs no anchor."""
-    versions = list(COMMITS)
-    addresses = set()
-    for version in versions[versions.index("0.3.0") :]:
-        library = Library(code_of(version))
-        for url, path in Places(code_of(version)).pages.items():
-            if path.startswith("docs/"):
-                _, *passages = library.document(url).passages
-                addresses |= {url, *(f"{url}#{each.anchor}" for each in passages if not each.is_row)}
-    return sorted(addresses)
-
-
 def test_every_link_picture_and_anchor_leads_somewhere(http):
     assert_manual_is_whole(http)
 
@@ -73,33 +46,6 @@ def test_header_and_articles_link_to_the_manual(http):
     article = http.get("/writing/raft-from-scratch", headers=BROWSER).text
     assert 'href="/-/manual"' in article
     assert 'href="/-/manual/raft/library"' in article
-
-
-def test_every_address_of_the_released_manual_leads_to_a_section_of_today(http):
-    @functools.cache
-    def visit(address):
-        answer = http.get(address, headers=BROWSER)
-        return Visit(answer.status_code, answer.headers.get("location", ""), Seen(answer.text))
-
-    def arrives(address):
-        path, anchor = urldefrag(address)
-        answer = visit(path)
-        if answer.status == 308:
-            return arrives(answer.location if "#" in answer.location else f"{answer.location}#{anchor}")
-        if anchor in answer.seen.moved:
-            return arrives(answer.seen.moved[anchor])
-        return answer.status == 200 and (not anchor or answer.seen.ids.count(anchor) == 1)
-
-    released = released_addresses()
-    assert len(released) > 500
-    assert [address for address in released if not arrives(address)] == [], "add them to host/site/manual/moved.toml"
-
-
-def test_no_section_of_today_hides_a_former_section_that_has_moved():
-    library = Library(ROOT)
-    for url, sections in read_moves().sections.items():
-        own = {passage.anchor for passage in library.document(urldefrag(url).url).passages}
-        assert {anchor: place for anchor, place in sections.items() if anchor in own} == {}, url
 
 
 def test_each_system_has_a_start_tasks_and_a_reference_in_the_sidebar(http):
