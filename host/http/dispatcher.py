@@ -17,7 +17,7 @@ from typing import NoReturn, Protocol
 import structlog
 import trio
 
-from host.asgi import ClientDisconnected, Request, Response, problem_from, problem_response, send_problem
+from host.asgi import ClientDisconnected, RawHeaders, Request, Response, problem_from, problem_response, send_problem
 from host.asgi.parameters import query_values
 from host.base.authorization import ADMIN_SESSION
 from host.base.crashes import crash_in, leaves
@@ -225,19 +225,8 @@ class Dispatcher:
         entry: Entry | None = None
         owner = self._table.nobody
         try:
-            check_size(scope, self._limits)
-            check_framing(headers)
-            if scope["method"] == "OPTIONS" and scope["path"] in ("/", "*"):
-                self._lead_to_readiness(scope, headers)
-            if not self._policy.is_known_host(headers.get(b"host")) and not _is_health_check(scope):
-                security.check_host(self._policy, headers.get(b"host"))
-            entry = self._table.find(normal_path(scope, headers))
-            if entry is None:
-                raise HttpProblem(404, f"there is nothing at {scope['path']}")
-            if entry.path == "/":
-                self.check_unclaimed(scope["path"])
+            entry = self._find(scope, headers)
             owner = entry.owner
-            scope["quartet.owner"] = owner.name
             answer = self._answer_before(scope, headers, entry, exchange)
             receive = limit_body(receive, headers, scope, entry.body_bytes_max)
         except HttpProblem as problem:
@@ -261,6 +250,43 @@ class Dispatcher:
             owner.enter(limit := trio.CancelScope(), exchange)
             await self._run_http(entry, scope, receive, exchange, limit)
 
+    def _find(self, scope: Scope, headers: Mapping[bytes, bytes]) -> Entry:
+        """Check the head of a request or of a WebSocket's handshake, and find its mount. Raises `HttpProblem`."""
+        check_size(scope, self._limits)
+        check_framing(headers)
+        if scope.get("method") == "OPTIONS" and scope["path"] in ("/", "*"):
+            self._lead_to_readiness(scope, headers)
+        if not self._policy.is_known_host(headers.get(b"host")) and not _is_health_check(scope):
+            security.check_host(self._policy, headers.get(b"host"))
+        entry = self._table.find(normal_path(scope, headers))
+        if entry is None:
+            raise HttpProblem(404, f"there is nothing at {scope['path']}")
+        if entry.path == "/":
+            self.check_unclaimed(scope["path"])
+        scope["quartet.owner"] = entry.owner.name
+        return entry
+
+    def _admit(self, scope: Scope, headers: Mapping[bytes, bytes], entry: Entry, extra: RawHeaders) -> float:
+        """Check that a request or a WebSocket may reach its mount. Raises `HttpProblem`.
+
+        Adds the rate limit's headers to `extra`, and returns how long a WebSocket may stay open.
+        """
+        if ADMIN_SESSION in scope and self.admin_sessions is not None:
+            self.admin_sessions.admit(scope, entry)
+        lasts_s = math.inf if self.sign_in is None else self.sign_in.admit(scope, entry)
+        # A WebSocket has no method, and counts as a change.
+        method = scope.get("method")
+        if method not in security.SAFE_METHODS:
+            origin, host = headers.get(b"origin"), headers.get(b"host")
+            security.check_origin(self._policy, origin, host, cross_origin=entry.cross_origin)
+            if method is not None and entry.content_types:
+                security.check_content_type(headers, entry.content_types_of(method, scope["path"]))
+            extra += self.rate_limiter.check(scope, headers, entry)
+        entry.owner.check_open()
+        if entry.detached and len(entry.owner.background) >= BACKGROUND_MAX:
+            raise HttpProblem(503, f"{entry.owner.name} has too much background work", headers={"Retry-After": "5"})
+        return lasts_s
+
     def _lead_to_readiness(self, scope: Scope, headers: Mapping[bytes, bytes]) -> None:
         """Answer HAProxy's default check, `OPTIONS /`, as `/readyz?host`. It must fail while the host drains."""
         if b"origin" not in headers and "/readyz" in self._table.paths:
@@ -280,19 +306,7 @@ class Dispatcher:
             if answer is not None:
                 del exchange.extra[before:]
                 return answer
-        if ADMIN_SESSION in scope and self.admin_sessions is not None:
-            self.admin_sessions.admit(scope, entry)
-        if self.sign_in is not None:
-            self.sign_in.admit(scope, entry)
-        if method not in security.SAFE_METHODS:
-            if origin is not None:
-                security.check_origin(policy, origin, headers.get(b"host"), cross_origin=entry.cross_origin)
-            if entry.content_types:
-                security.check_content_type(headers, entry.content_types_of(method, scope["path"]))
-            exchange.extra += self.rate_limiter.check(scope, headers, entry)
-        entry.owner.check_open()
-        if entry.detached and len(entry.owner.background) >= BACKGROUND_MAX:
-            raise HttpProblem(503, f"{entry.owner.name} has too much background work", headers={"Retry-After": "5"})
+        self._admit(scope, headers, entry, exchange.extra)
         return None
 
     async def _run_http(
@@ -374,23 +388,11 @@ class Dispatcher:
         request_id = self._name(scope, headers)
         owner = self._table.nobody
         try:
-            check_size(scope, self._limits)
-            security.check_host(self._policy, headers.get(b"host"))
-            entry = self._table.find(normal_path(scope, headers))
-            if entry is None:
-                raise HttpProblem(404, f"there is nothing at {scope['path']}")
-            if entry.path == "/":
-                self.check_unclaimed(scope["path"])
+            entry = self._find(scope, headers)
             owner = entry.owner
-            scope["quartet.owner"] = owner.name
             # For the engine, once the app accepts, and for `host.api.WebSocket`.
             scope["quartet.websocket"] = entry.websocket
-            security.check_origin(
-                self._policy, headers.get(b"origin"), headers.get(b"host"), cross_origin=entry.cross_origin
-            )
-            lasts_s = math.inf if self.sign_in is None else self.sign_in.admit(scope, entry)
-            self.rate_limiter.check(scope, headers, entry)
-            owner.check_open()
+            lasts_s = self._admit(scope, headers, entry, [])
         except HttpProblem as problem:
             owner.count(problem.status)
             await refuse_websocket(scope, send, problem, request_id)
