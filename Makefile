@@ -1,6 +1,7 @@
 PYTHON ?= python3
-# `make test PYTHON=python3.15`: another Python has an environment of its own, beside .venv.
-VENV := $(if $(filter command,$(origin PYTHON)),.venv-$(notdir $(PYTHON)),.venv)
+# .venv gets the Python of .python-version. With `make test PYTHON=python3.15`, another one gets an environment beside it.
+IS_CHOSEN := $(filter command,$(origin PYTHON))
+VENV := $(if $(IS_CHOSEN),.venv-$(notdir $(PYTHON)),.venv)
 BIN := $(VENV)/bin
 # tests/conftest.py sets the number of workers. The tests of a file stay together, and the files of a folder follow each
 # other, since they share a host.
@@ -250,7 +251,12 @@ PIP := $(BIN)/python -m pip --disable-pip-version-check --quiet
 
 $(VENV)/.run: run.lock pyproject.toml
 	@echo "Setting up $(VENV) (once) ..."
-	@$(PYTHON) make_venv.py $(VENV)
+ifdef IS_CHOSEN
+	@$(PYTHON) make_venv.py $(VENV) --this-python
+else
+	@# In this folder, a version manager such as pyenv runs no Python at all if it lacks the one of .python-version.
+	@python=$$(cd / && $(PYTHON) -c 'import sys; print(sys.executable)') && "$$python" make_venv.py $(VENV)
+endif
 	@$(PIP) install --require-hashes --requirement run.lock
 	@$(PIP) install --no-deps --no-build-isolation --editable .
 	@touch $@

@@ -1,59 +1,76 @@
-"""Create the virtual environment of a checkout for the Makefile: `python3 make_venv.py FOLDER`.
+"""Create a virtual environment for Quartet: `python3 make_venv.py FOLDER`.
 
-If this Python is older than Quartet needs, the environment gets the one of `.python-version` from conda-forge.
-So this file must run on Python 3.11, and imports nothing of Quartet.
+The environment gets the Python of `.python-version`, for which all dependencies have wheels. If the machine lacks that
+Python, it comes from conda-forge. With `--this-python` after the folder, the environment gets the Python that runs this.
+
+This file must run on Python 3.11, and imports nothing of Quartet. It also runs from inside the wheel, which is a zip
+file: `python3 WHEEL/quartet/make_venv FOLDER`.
 """
 
 import asyncio
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
 import venv
 from pathlib import Path
 
-ROOT = Path(__file__).parent
-REQUIRED = re.findall(r'^requires-python = ">=(.*)"$', (ROOT / "pyproject.toml").read_text("utf-8"), re.MULTILINE)[0]
-DOWNLOADED = (ROOT / ".python-version").read_text().strip()
 INSTALL_OPTION = "--install-python"
 """With this option, the file runs again in an environment that has conda's installer."""
 
 
-def main(folder: Path) -> None:
+def read_beside(name: str) -> str:
+    """The text of a file beside this one, on the disk or in the wheel."""
+    loader = sys.modules[__name__].__loader__
+    data: bytes = loader.get_data(str(Path(__file__).with_name(name)))  # type: ignore[union-attr]
+    return data.decode()
+
+
+WANTED = read_beside(".python-version").strip()
+WANTED_NUMBERS = [int(number) for number in WANTED.split(".")]
+
+
+def main(folder: Path, *, takes_this_python: bool) -> None:
     """Create the environment, or keep the one that is there."""
     if sys.platform == "win32":
         sys.exit("Quartet does not run on Windows: use WSL")
-    existing = folder / "bin" / "python"
-    if has_pip(existing):
-        # An environment keeps its Python. Another one would pair its own standard library with the old interpreter.
-        if not is_new_enough(existing):
+    # An environment keeps its Python. Another one would pair its own standard library with the old interpreter.
+    if existing := version_of(folder / "bin" / "python", needs="pip"):
+        is_installed = (folder / "bin" / "quartet").exists()
+        may_be_newer = takes_this_python or is_installed
+        if existing < WANTED_NUMBERS or (existing > WANTED_NUMBERS and not may_be_newer):
             sys.exit(
-                f"The Python in {folder} is older than {REQUIRED}, which Quartet needs."
-                f" Delete {folder}, run make again, and then install your own plugins again."
+                f"{folder} has Python {existing[0]}.{existing[1]}, and Quartet needs {WANTED}."
+                f" Delete {folder}, run this command again, and then install your own plugins again."
             )
         return
-    python = Path(sys.executable)
-    if not is_new_enough(python):
-        print(f"{python} is older than Python {REQUIRED}. Downloading Python {DOWNLOADED} from conda-forge ...")
+    python = Path(sys.executable) if takes_this_python else find_python()
+    if python is None:
+        print(f"This machine has no Python {WANTED}. Downloading it from conda-forge ...", flush=True)
         python = download_python(folder.resolve() / "python")
     subprocess.run([python, "-m", "venv", folder], check=True)
 
 
-def has_pip(python: Path) -> bool:
+def find_python() -> Path | None:
+    for program in (sys.executable, shutil.which(f"python{WANTED}")):
+        if program and version_of(Path(program), needs="ensurepip") == WANTED_NUMBERS:
+            return Path(program)
+    return None
+
+
+def version_of(python: Path, needs: str) -> list[int]:
+    """The first two numbers of its version. Empty if it does not run, or lacks the module `needs`."""
     if not python.exists():
-        return False
-    return subprocess.run([python, "-m", "pip", "--version"], capture_output=True, check=False).returncode == 0
-
-
-def is_new_enough(python: Path) -> bool:
-    required = [int(number) for number in REQUIRED.split(".")]
-    question = f"import sys; sys.exit(list(sys.version_info[:2]) < {required})"
-    return subprocess.run([python, "-c", question], check=False).returncode == 0
+        return []
+    question = f"import sys, {needs}; print(*sys.version_info[:2])"
+    answer = subprocess.run([python, "-c", question], capture_output=True, text=True, check=False)
+    return [int(number) for number in answer.stdout.split()]
 
 
 def download_python(folder: Path) -> Path:
     """Install Python into `folder` with the tested version of py-rattler, and return its program."""
-    pinned = re.findall(r"^py-rattler==.*\n(?: +--hash=.*\n)+", (ROOT / "run.lock").read_text(), re.MULTILINE)[0]
+    pinned = re.findall(r"^py-rattler==.*\n(?: +--hash=.*\n)+", read_beside("run.lock"), re.MULTILINE)[0]
     with tempfile.TemporaryDirectory() as name:
         scratch = Path(name)
         venv.create(scratch, with_pip=True)
@@ -62,7 +79,7 @@ def download_python(folder: Path) -> Path:
         installer = scratch / "bin" / "python"
         pip: list[str | Path] = [installer, "-m", "pip", "--disable-pip-version-check", "--quiet"]
         subprocess.run([*pip, "install", "--no-deps", "--require-hashes", "--requirement", requirements], check=True)
-        subprocess.run([installer, __file__, INSTALL_OPTION, folder, scratch / "cache"], check=True)
+        subprocess.run([installer, sys.argv[0], INSTALL_OPTION, folder, scratch / "cache"], check=True)
     return folder / "bin" / "python3"
 
 
@@ -72,7 +89,7 @@ async def install_python(folder: Path, cache: Path) -> None:
     gateway = rattler.Gateway(cache_dir=cache / "index")
     machine = rattler.VirtualPackage.detect()
     try:
-        records = await rattler.solve(["conda-forge"], [f"python {DOWNLOADED}.*"], gateway, virtual_packages=machine)
+        records = await rattler.solve(["conda-forge"], [f"python {WANTED}.*"], gateway, virtual_packages=machine)
         await rattler.install(records, folder, cache_dir=cache / "packages", show_progress=False)
     except Exception as error:
         # rattler has a dozen kinds, for the network, the disk and the packages; each says what it was.
@@ -80,12 +97,12 @@ async def install_python(folder: Path, cache: Path) -> None:
 
 
 if __name__ == "__main__":
-    if sys.argv[1] == INSTALL_OPTION:
+    if len(sys.argv) < 2:
+        sys.exit(f"usage: python3 {sys.argv[0]} FOLDER")
+    elif sys.argv[1] == INSTALL_OPTION:
         asyncio.run(install_python(Path(sys.argv[2]), Path(sys.argv[3])))
     else:
         try:
-            main(Path(sys.argv[1]))
+            main(Path(sys.argv[1]), takes_this_python="--this-python" in sys.argv[2:])
         except (OSError, subprocess.CalledProcessError):
-            sys.exit(
-                f"Could not create {sys.argv[1]}. Install Python {DOWNLOADED} with its venv module, and try again."
-            )
+            sys.exit(f"Could not create {sys.argv[1]}. Install Python {WANTED} with its venv module, and try again.")

@@ -1,8 +1,12 @@
 """What every installation must be able to do."""
 
+import re
 import time
 
+from tests.install.building import CHECKOUT
 from tests.install.machine import PATIENCE_S
+
+NEWEST_PYTHON = re.search(r"^PYTHONS := .* (\S+)$", (CHECKOUT / "Makefile").read_text(), re.MULTILINE)[1]
 
 
 def assert_four_proofs_pass(client):

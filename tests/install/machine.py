@@ -1,4 +1,4 @@
-"""A clean machine in a folder, made with bubblewrap. It has this machine's /usr, Python and network, and nothing else.
+"""A clean machine in a folder, made with bubblewrap. It has this machine's /usr and network, one Python, and nothing else.
 
 The checkout, the tests' packages, cached programs and the system's Postgres and Redis are not there. Commands run with
 their real paths and users, and all that they write stays in the folder.
@@ -42,6 +42,7 @@ class Machine:
     directory: str = "/"
     environment: dict[str, str] = field(default_factory=dict)
     writable: list[str] | None = None
+    python: Path = PYTHON
 
     def __post_init__(self) -> None:
         for folder in ("etc/systemd/system", "home", "opt", "root", "run", "srv", "tmp", "var/lib", "python"):
@@ -52,10 +53,10 @@ class Machine:
         for name in ("bin", "sbin", "lib", "lib64"):
             self.path(name).symlink_to(f"usr/{name}")
         for name in ("python", "python3"):
-            self.path(f"python/{name}").write_text(f'#!/bin/sh\nexec {PYTHON} "$@"\n')
+            self.path(f"python/{name}").write_text(f'#!/bin/sh\nexec {self.python} "$@"\n')
             self.path(f"python/{name}").chmod(0o755)
         # bubblewrap would create the folders above a mount for root alone.
-        self.path(sys.base_prefix).mkdir(parents=True, exist_ok=True)
+        self.path(self.python.parents[1]).mkdir(parents=True, exist_ok=True)
 
     def path(self, inside: str | Path) -> Path:
         """Where the machine's file lies outside it."""
@@ -109,7 +110,7 @@ class Machine:
 
     def _command(self, line: str, *options: str) -> list[str]:
         words = ["bwrap", "--bind", str(self.root), "/", "--ro-bind", "/usr", "/usr"]
-        words += ["--ro-bind", sys.base_prefix, sys.base_prefix]
+        words += ["--ro-bind", str(self.python.parents[1]), str(self.python.parents[1])]
         for name in (*NETWORK_FILES, "alternatives", "ld.so.cache"):
             words += ["--ro-bind-try", f"/etc/{name}", f"/etc/{name}"]
         for path in {path.resolve() for pattern in SYSTEM_SERVERS for path in Path("/usr").glob(pattern)}:

@@ -1,4 +1,5 @@
-"""Quartet is installed in each documented way on a machine that has nothing of it, and serves there.
+"""Quartet is installed in each documented way on a machine that has nothing of it, and serves there. The machine has the
+newest Python alone, and no Rust.
 
 These tests use the package indexes: pip installs the dependencies, and the first start downloads the servers.
 """
@@ -11,9 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.install.building import CHECKOUT
 from tests.install.kit import assert_four_proofs_pass
-from tests.install.machine import Machine
+from tests.install.machine import PYTHON, Machine
 from tests.manual.pages import commands, read
 from tests.needs import needed
 
@@ -36,7 +36,9 @@ def manual_commands(heading):
 def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.copy(built.wheel, f"/srv/{built.wheel.name}")
     machine.log_in_as_new_user()
-    machine.run(f"python3 -m venv .local && pip install '/srv/{built.wheel.name}[tested]' && mkdir site")
+    for line in manual_commands("Install from a wheel"):
+        machine.run("cd /srv; " + line.replace("/opt/quartet", "~/.local"))
+    machine.run("mkdir site")
     machine.directory += "/site"
 
     with machine.serving("quartet run") as client:
@@ -65,7 +67,7 @@ def test_wheel_runs_all_proofs_commands_and_a_new_plugin(machine, built):
     machine.run("pip install pytest pytest-trio && pytest weather")
 
 
-def test_pipx_command_of_the_readme_installs_from_a_git_url(machine, built):
+def test_pipx_commands_of_the_manual_install_from_a_git_url(machine, built):
     needed("pipx", "apt install pipx")
     needed("git", "apt install git")
     machine.copy(built.source, "/srv/quartet")
@@ -73,13 +75,15 @@ def test_pipx_command_of_the_readme_installs_from_a_git_url(machine, built):
     commit = machine.run("git -C /srv/quartet rev-parse --short=12 HEAD").strip()
     machine.run("git config --system safe.directory '*'")
     machine.log_in_as_new_user()
-    command = re.search(r"`(pipx install .*?)`", (CHECKOUT / "README.md").read_text())[1]
-    machine.run(command.replace("URL", f"file://localhost/srv/quartet@{commit}") + " && mkdir site")
+    for line in manual_commands("Install from Git with pipx")[1:]:
+        machine.run(line.replace("URL", "file://localhost/srv/quartet").replace("COMMIT", commit))
+    machine.run("mkdir site")
     machine.directory += "/site"
     with machine.serving("quartet run") as client:
         assert_four_proofs_pass(client)
 
 
+@pytest.mark.parametrize("machine", [PYTHON], indirect=True, ids=["python of the image"])
 def test_commands_of_the_container_file_build_and_serve(machine, built):
     """No container engine runs here: each stage is a clean machine, which has this Python instead of the image's."""
     text = (built.source / "deploy" / "Containerfile").read_text().replace("\\\n", "")

@@ -1,4 +1,4 @@
-"""`pyproject.toml` says which Python Quartet needs, and `make` gets that Python where `python3` is older."""
+"""`pyproject.toml` says which Python Quartet needs, and `make` gets that Python where `python3` is another."""
 
 import re
 import subprocess
@@ -9,13 +9,14 @@ import pytest
 from host.commands.doctor.installation import PYTHON_MIN
 from tests.dependencies import toolchains
 from tests.install.building import CHECKOUT
+from tests.install.kit import NEWEST_PYTHON
 
 REQUIRED = tomllib.loads((CHECKOUT / "pyproject.toml").read_text())["project"]["requires-python"].removeprefix(">=")
 STATEMENTS = {
     ".python-version": r"(\S+)",
     "Makefile": r"PYTHONS := (\S+)",
-    "README.md": r"Python (\S+) or later",
-    "docs/operating/install.md": r"Python (\S+) or later",
+    "README.md": r"runs on Python ([\d.]+)",
+    "docs/operating/install.md": r"(?:use Python |--python python)(\d\.\d+)[. ](?!all)",
     "deploy/Containerfile": r"python:([\d.]+)",
     "host/template/pyproject.toml.in": r'requires-python = ">=(.*)"',
     "examples/*/pyproject.toml": r'requires-python = ">=(.*)"',
@@ -44,11 +45,12 @@ def test_pip_of_an_older_python_says_which_one_is_needed(tmp_path):
 
 
 @pytest.mark.long
-def test_an_environment_with_an_older_python_is_refused_and_kept(tmp_path):
-    old = toolchains.installed("python", "3.11") / "python"
-    subprocess.run([old, "-m", "venv", tmp_path], check=True)
+@pytest.mark.parametrize("version", ["3.11", NEWEST_PYTHON])
+def test_an_environment_with_another_python_and_without_quartet_is_refused_and_kept(tmp_path, version):
+    other = toolchains.installed("python", version) / "python"
+    subprocess.run([other, "-m", "venv", tmp_path], check=True)
     before = (tmp_path / "pyvenv.cfg").read_text()
-    done = subprocess.run([old, CHECKOUT / "make_venv.py", tmp_path], capture_output=True, text=True, check=False)
+    done = subprocess.run([other, CHECKOUT / "make_venv.py", tmp_path], capture_output=True, text=True, check=False)
     assert done.returncode == 1
-    assert f"Delete {tmp_path}, run make again" in done.stderr
+    assert f"Delete {tmp_path}, run this command again" in done.stderr
     assert (tmp_path / "pyvenv.cfg").read_text() == before
