@@ -68,8 +68,8 @@ class PluginInfo:
     summary: str
     """One line about the plugin."""
     requires_api: str = "1.0"
-    """The lowest `API_VERSION` that the plugin works with. The host refuses a plugin whose first number differs from
-    its own.
+    """The lowest `API_VERSION` that the plugin works with. A host refuses the plugin if its own version is lower,
+    or has another first number. The value changes nothing else.
     """
     version: str = ""
     """The plugin's version. By default it is the distribution's version."""
@@ -163,9 +163,9 @@ class Operation:
     Mount("/api/weather", Router(Stations()), operations_of(Stations))
     ```
 
-    With `requires_api="1.7"` or later, a `Router` [refuses the inputs](docs/operating/serving.md#unknown-inputs) that
-    the operation does not declare in `parameters`, `request`, `form` or `raw_body`. The router uses the operation that
-    the mount lists for the route, or else the operation on the handler. A route without any operation is not checked.
+    A `Router` [refuses the inputs](docs/operating/serving.md#unknown-inputs) that the operation does not declare in
+    `parameters`, `request`, `form` or `raw_body`, and the log names them. The router uses the operation that the mount
+    lists for the route, or else the operation on the handler. A route without any operation is not checked.
     """
 
     method: str

@@ -186,6 +186,14 @@ def has_parameter(inputs: DeclaredInputs, name: str) -> bool:
     return inputs._query.rule_of(name) is not None
 
 
+def undeclared_in(problem: HttpProblem) -> list[str]:
+    """The inputs that a check has refused as unknown. `#` is the whole body."""
+    if problem.status == 413:
+        return ["#"]
+    unknown = [error for error in problem.extra.get("errors", ()) if error.get("code") == _UNKNOWN]
+    return [error[noun][:_NAME_CHARS_MAX] for error in unknown for noun in _NOUNS.values() if noun in error]
+
+
 def _refuse(place: _Place, faults: list[_Fault]) -> None:
     if not faults:
         return

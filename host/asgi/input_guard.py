@@ -7,21 +7,26 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
+import structlog
 import trio
 
 from host.asgi.answers import encode_headers
 from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, read_body
-from host.asgi.declared_inputs import DeclaredInputs, has_parameter
+from host.asgi.declared_inputs import DeclaredInputs, has_parameter, undeclared_in
 from host.asgi.forms import is_form, parse_form
 from host.asgi.parameters import query_pairs
 from host.asgi.request import Request
 from host.base.asgi_types import ASGIApp, Message, Receive, Scope, Send
+from host.base.errors import HttpProblem
 from host.descriptors import Mount, Operation, Page
 
 INPUT_GUARD: Final = "quartet.input_guard"
 """The key of the plugin's `InputGuard` in a request's scope."""
 
-_ENFORCED_FROM_API: Final = (1, 7)
+_LOGGED_NAMES_MAX: Final = 200
+"""How many undeclared inputs the log names per run of a plugin. A stranger can make up any number."""
+
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.http")
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,17 +41,14 @@ def route_key(method: str, template: str) -> str:
     return f"{method.upper()} {path}"
 
 
-def guard_inputs(routes: Sequence[Mount | Page], requires_api: str) -> list[Mount | Page]:
-    """A plugin's routes, with routers that check their inputs if the plugin's API is new enough.
+def guard_inputs(routes: Sequence[Mount | Page], *, logs_undeclared: bool) -> list[Mount | Page]:
+    """A plugin's routes, with routers that check their inputs.
 
     Raises:
         HostError: an operation cannot be checked.
     """
-    version = tuple(map(int, requires_api.split(".")))
-    if version < _ENFORCED_FROM_API:
-        return list(routes)
-    mounts = [route for route in routes if isinstance(route, Mount)]
-    guard = InputGuard(operation for mount in mounts for operation in mount.operations)
+    operations = [operation for route in routes if isinstance(route, Mount) for operation in route.operations]
+    guard = InputGuard(operations, logs_undeclared=logs_undeclared)
     guarded: list[Mount | Page] = []
     for route in routes:
         if isinstance(route, Mount):
@@ -57,9 +59,14 @@ def guard_inputs(routes: Sequence[Mount | Page], requires_api: str) -> list[Moun
 
 
 class InputGuard:
-    """Checks requests. An operation in `listed` replaces the one that the route's handler declares."""
+    """Checks requests. An operation in `listed` replaces the one that the route's handler declares.
 
-    def __init__(self, listed: Iterable[Operation] = ()) -> None:
+    With `logs_undeclared`, the log names each input that a route has refused as unknown, since its handler may need it.
+    """
+
+    def __init__(self, listed: Iterable[Operation] = (), *, logs_undeclared: bool = False) -> None:
+        self._logs_undeclared = logs_undeclared
+        self._logged: set[tuple[str, str]] = set()
         self._declarations = {route_key(each.method, each.path): _declaration_of(each) for each in listed}
 
     async def admit(self, request: Request, key: str, of_handler: Operation | None) -> None:
@@ -74,13 +81,34 @@ class InputGuard:
         declaration = self._declarations[key]
         if declaration is None:
             return
-        if request.scope["query_string"]:
-            pairs = query_pairs(request.scope, partial(has_parameter, declaration.inputs))
-            ignored = declaration.inputs.check_query(pairs)
-            if ignored:
-                request.send = partial(_send_with_ignored, request.send, ignored)
-        if declaration.inputs.needs_body or declaration.operation.form:
-            await _check_body(request, declaration)
+        try:
+            await _check(request, declaration)
+        except HttpProblem as problem:
+            if self._logs_undeclared:
+                self._log_undeclared(declaration.operation, problem)
+            raise
+
+    def _log_undeclared(self, operation: Operation, problem: HttpProblem) -> None:
+        route = f"{operation.method} {operation.path}"
+        for name in undeclared_in(problem):
+            if (route, name) not in self._logged and len(self._logged) < _LOGGED_NAMES_MAX:
+                self._logged.add((route, name))
+                log.warning(
+                    "a route refused an input that it does not declare",
+                    route=route,
+                    input=name,
+                    remedy="if the handler reads it, declare it in the Operation: /-/manual/plugins/routes#operation",
+                )
+
+
+async def _check(request: Request, declaration: _Declaration) -> None:
+    if request.scope["query_string"]:
+        pairs = query_pairs(request.scope, partial(has_parameter, declaration.inputs))
+        ignored = declaration.inputs.check_query(pairs)
+        if ignored:
+            request.send = partial(_send_with_ignored, request.send, ignored)
+    if declaration.inputs.needs_body or declaration.operation.form:
+        await _check_body(request, declaration)
 
 
 def _declaration_of(operation: Operation | None) -> _Declaration | None:

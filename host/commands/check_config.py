@@ -11,7 +11,7 @@ from host.commands.options import add_config_options, add_json_option, settings_
 from host.commands.terminal import Terminal
 from host.config.errors import value_at
 from host.config.loading import effective
-from host.config.settings import RESERVED_KEYS, YIELDING_KEYS, ServerSettings, Settings
+from host.config.settings import RESERVED_KEYS, ServerSettings, Settings
 from host.config.toml_text import dotted, toml_lines
 from host.http.server.engine import resolve
 from host.loader.inventory import Inventory, take_inventory
@@ -82,19 +82,15 @@ def _report(arguments: Namespace, terminal: Terminal, problems: list[str], broke
     return Exit.CONFIG if problems else Exit.PLUGIN
 
 
-def _host_keys(settings: Settings, inventory: Inventory, name: str) -> dict[str, Any]:
+def _host_keys(settings: Settings, name: str) -> dict[str, Any]:
     """The host's keys in the section of a plugin that is not loaded. Only the plugin knows which others are secret."""
-    shown = RESERVED_KEYS - YIELDING_KEYS
-    candidate = inventory.candidates.get(name)
-    if candidate is None or candidate.file is not None:
-        shown |= {"file"}
-    return {key: value for key, value in settings.plugins[name].items() if key in shown}
+    return {key: value for key, value in settings.plugins[name].items() if key in RESERVED_KEYS}
 
 
 def _show(arguments: Namespace, terminal: Terminal, settings: Settings, inventory: Inventory) -> None:
     document = effective(settings, inventory.usable_models)
     for name in sorted(settings.plugins.keys() - document["plugins"].keys()):
-        document["plugins"][name] = _host_keys(settings, inventory, name)
+        document["plugins"][name] = _host_keys(settings, name)
         if unshown := settings.plugins[name].keys() - document["plugins"][name].keys():
             listed = ", ".join(sorted(unshown))
             terminal.note(f"note: plugins.{name}: the plugin is not loaded, so these keys are not shown: {listed}")

@@ -16,7 +16,6 @@ from host.commands.repeated_options import NotingParser, parse_noting
 from host.commands.terminal import Terminal
 
 _DESCRIPTION = "Quartet: a plugin host on Trio, and four systems that prove what they promise."
-_YIELDING_NAMES = ("people",)
 _EPILOG = """\
 Plugins add commands of their own: quartet NAME-OF-PLUGIN --help.
 Results go to standard output, and messages to standard error. NO_COLOR turns colours off, and FORCE_COLOR on.
@@ -107,7 +106,7 @@ def _damage_behind(error: Exception) -> list[str]:
 
 
 def _dispatch(words: list[str], terminal: Terminal) -> int:
-    if words and not words[0].startswith("-") and (words[0] not in NAMES or _is_taken_by_plugin(words)):
+    if words and not words[0].startswith("-") and words[0] not in NAMES:
         return _plugin_command(words, terminal)
     # No option of `quartet` itself takes a value, so the first word without a dash is the command.
     parser = build_parser(next((word for word in words if not word.startswith("-")), None))
@@ -136,19 +135,6 @@ def _is_child_of_run() -> bool:
     from host.workers import link
 
     return child.VARIABLE in os.environ or link.VARIABLE in os.environ
-
-
-def _is_taken_by_plugin(words: list[str]) -> bool:
-    """Whether a plugin has commands under a name that the host took only after its releases had allowed it."""
-    if words[0] not in _YIELDING_NAMES:
-        return False
-    from host.loader.discovery import commands_of, find_candidates, load
-
-    try:
-        candidates, _ = find_candidates(files=_plugin_files(words[1:]))
-        return words[0] in candidates and bool(commands_of(load(candidates[words[0]], candidates)))
-    except ConfigError, PluginError:
-        return False
 
 
 def _plugin_files(words: list[str]) -> dict[str, Path]:

@@ -25,7 +25,6 @@ from host.config.settings import (
     PLUGIN_NAME,
     RESERVED_KEYS,
     SECTIONS,
-    YIELDING_KEYS,
     PluginSettings,
     Section,
     Settings,
@@ -112,14 +111,12 @@ def plugin_config(
     if not isinstance(section, Mapping):
         raise ConfigError(_check_plugin_section(raw, name, section, settings.env))
     keys = ("plugins", name)
-    shared = reserved_in(model) if model else frozenset()
-    kept = RESERVED_KEYS - (shared & YIELDING_KEYS)
-    host_part, problems = _section(PluginSettings, raw, keys, _host_part(section, kept), settings.env)
-    own = {**(defaults or {}), **{key: value for key, value in section.items() if key not in kept}}
+    host_part, problems = _section(PluginSettings, raw, keys, _host_part(section), settings.env)
+    own = {**(defaults or {}), **{key: value for key, value in section.items() if key not in RESERVED_KEYS}}
     config: BaseModel | None = None
     if model is None:
         problems += [f"{place((*keys, key), raw)}: unknown key{hint(key, RESERVED_KEYS)}" for key in own]
-    elif claimed := shared & kept:
+    elif claimed := reserved_in(model):
         names = ", ".join(sorted(claimed))
         problems.append(f"{dotted(keys)}: the model of its configuration declares {names}, the host's own")
     else:
@@ -197,11 +194,11 @@ def _check_plugin_section(raw: RawConfig, name: str, section: object, env: Mappi
         return [f"{place(keys, raw)}: expected the name of a plugin in lower snake case, found {show(name)}"]
     if not isinstance(section, Mapping):
         return [f"{place(keys, raw)}: expected a table, found {_kind_only(section)}"]
-    return _section(PluginSettings, raw, keys, _host_part(section, RESERVED_KEYS - YIELDING_KEYS), env)[1]
+    return _section(PluginSettings, raw, keys, _host_part(section), env)[1]
 
 
-def _host_part(section: Mapping[str, Any], keys: frozenset[str]) -> dict[str, Any]:
-    return {key: value for key, value in section.items() if key in keys}
+def _host_part(section: Mapping[str, Any]) -> dict[str, Any]:
+    return {key: value for key, value in section.items() if key in RESERVED_KEYS}
 
 
 def _section(

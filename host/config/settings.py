@@ -644,7 +644,7 @@ class Settings(Section):
 
     @property
     def plugin_files(self) -> dict[str, Path]:
-        """The `file` of each section that has one. An installed plugin may mean something else by this key."""
+        """The `file` of each section that has one."""
         files = {name: section.get("file") for name, section in self.plugins.items() if isinstance(section, Mapping)}
         return {name: Path(expanduser(file)).absolute() for name, file in files.items() if isinstance(file, str)}
 
@@ -674,8 +674,6 @@ SECTIONS: Final[Mapping[str, type[Section]]] = {
     "log": LogSettings,
 }
 RESERVED_KEYS: Final = frozenset(PluginSettings.model_fields)
-YIELDING_KEYS: Final = frozenset({"required", "file"})
-"""Came after the first release: a plugin whose own model declares one of them keeps it."""
 
 
 def reserved_in(model: type[BaseModel]) -> frozenset[str]:

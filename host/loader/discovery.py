@@ -54,6 +54,10 @@ class Candidate:
     distribution: Distribution | None = None
     file: Path | None = None
 
+    @property
+    def is_built_in(self) -> bool:
+        return self.distribution is None and self.file is None
+
     # Every page lists the plugins, and each read of metadata parses a file.
     @cached_property
     def version(self) -> str:
@@ -378,8 +382,7 @@ def _check_distribution(candidate: Candidate) -> None:
             requirement.marker and not requirement.marker.evaluate()
         ):
             continue
-        # The manual of 0.1 advised "<0.2", and a plugin that ran on its last release keeps working.
-        if not any(requirement.specifier.filter([ours, "0.1.4"], prereleases=True)):
+        if not requirement.specifier.contains(ours, prereleases=True):
             reason = f"it requires {line}, and this is {HOST_DISTRIBUTION} {ours}"
             raise candidate.error("compatibility", reason, "install a version of the plugin made for this host")
 

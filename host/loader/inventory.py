@@ -61,7 +61,7 @@ def take_inventory(settings: Settings, *, safe_mode: bool = False, only: Iterabl
         if not wanted:
             inventory.disabled[name] = candidate
             continue
-        if settings.is_required(name, built_in=built_in and candidate.file is None):
+        if settings.is_required(name, built_in=candidate.is_built_in):
             inventory.required.add(name)
         try:
             plugin = load(candidate, candidates)

@@ -333,7 +333,7 @@ class PluginRun:
         admin_routes = AdminRoutes(self._services.authorize)
         try:
             self._services.check_routes(routes)
-            checked = guard_inputs(with_form_routes(routes), self.plugin.info.requires_api)
+            checked = guard_inputs(with_form_routes(routes), logs_undeclared=not self.plugin.candidate.is_built_in)
             self._services.routes.mount(self.plugin.name, admin_routes.guard(checked))
         except HostError as error:
             raise self.plugin.error("quartet_routes", error) from error

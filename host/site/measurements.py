@@ -64,14 +64,14 @@ class Target(_Record):
     """A target and the measured result. `is_met` is None if the baseline was not measured, or is too noisy.
 
     `margin` says how many times better than the target the result is, so it is below 1 for a miss. A count has none.
-    `rule` is a key of `RULES`, or empty for a figure's own target. Only files of earlier releases have "release".
+    `rule` is a key of `RULES`, or empty for a figure's own target.
     """
 
     text: str
     reached: str
     is_met: bool | None
     margin: float | None = None
-    rule: Literal["", "release", "count"] = ""
+    rule: Literal["", "count"] = ""
 
     @property
     def state(self) -> str:

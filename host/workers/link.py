@@ -23,8 +23,6 @@ from host.workers.relay import ask
 from host.workers.secret_files import read_secret_files
 
 VARIABLE: Final = "QUARTET_WORKER"
-# Not part of VARIABLE, because a worker of an earlier release refuses a member that it does not know.
-SECRET_FILES_VARIABLE: Final = "QUARTET_WORKER_SECRET_FILES"
 BEAT_S: Final = 2.0
 ASK_TIMEOUT_S: Final = 2.0
 """How long another worker may take for its part of a document about the whole host."""
@@ -37,7 +35,7 @@ Start = Literal["first", "late", "trial"]
 class Assignment:
     """Startup data from the manager for a new worker. `channel` and `sockets` are file descriptors.
 
-    `secret_files` is the descriptor of the manager's `SecretFilesCopy`. A manager of an earlier release has none.
+    `secret_files` is the descriptor of the manager's `SecretFilesCopy`.
     """
 
     number: int
@@ -48,7 +46,7 @@ class Assignment:
     start: Start
     channel: int = -1
     sockets: tuple[int, ...] = ()
-    secret_files: int | None = None
+    secret_files: int = -1
 
     def balance(self) -> AcceptBalance:
         """The worker's share in accepting connections. One more worker runs during a replacement."""
@@ -56,11 +54,11 @@ class Assignment:
 
     def to_text(self) -> str:
         """For the environment of the new process."""
-        return json.dumps({name: getattr(self, name) for name in self.__slots__ if name != "secret_files"})
+        return json.dumps({name: getattr(self, name) for name in self.__slots__})
 
     def secret_contents(self) -> dict[str, bytes]:
         """The content of the secret files by path, as the manager has read it."""
-        return {} if self.secret_files is None else read_secret_files(self.secret_files)
+        return read_secret_files(self.secret_files)
 
     @classmethod
     def taken_from(cls, env: MutableMapping[str, str]) -> "Assignment | None":
@@ -69,9 +67,7 @@ class Assignment:
         if not text:
             return None
         given = json.loads(text)
-        if descriptor := env.pop(SECRET_FILES_VARIABLE, ""):
-            given["secret_files"] = int(descriptor)
-            os.set_inheritable(int(descriptor), False)
+        os.set_inheritable(given["secret_files"], False)
         return cls(**{**given, "sockets": tuple(given["sockets"])})
 
 
@@ -89,11 +85,8 @@ class HostState:
     reloads: int = 0
     takes_back: bool = False
     restarts: int = 0
-
-    @property
-    def refused_reload(self) -> list[str]:
-        """Why the host refused its last reload. The manager repeats it for each worker."""
-        return max((told.get("refused_reload", []) for told in self.workers.values()), default=[])
+    refused_reload: list[str] = field(default_factory=list)
+    """Why the host refused its last reload."""
 
 
 class WorkerLink:

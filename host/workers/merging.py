@@ -36,8 +36,7 @@ def merged_host(documents: Mapping[int, Document]) -> dict[str, Any]:
         "draining": all(document["draining"] for document in every),
         "loop_lag_ms": max(document["loop_lag_ms"] for document in every),
         "tasks": sum(document["tasks"] for document in every),
-        # A worker of an earlier release lacks this member.
-        "refused_reload": max(document.get("refused_reload", []) for document in every),
+        "refused_reload": max(document["refused_reload"] for document in every),
         "plugins": _merged_plugins({number: document["plugins"] for number, document in documents.items()}),
         "workers": [
             {"worker": number, **{key: document[key] for key in own}} for number, document in documents.items()

@@ -215,17 +215,13 @@ class WorkerPool:
         return {
             "leader": None if self._leader is None else self._leader.number,
             "workers": {
-                # A worker of an earlier release accepts a new member here, but none at the top.
-                number: {
-                    "plugins": worker.plugins,
-                    "is_settled": worker.is_settled,
-                    "refused_reload": self.refused_reload,
-                }
+                number: {"plugins": worker.plugins, "is_settled": worker.is_settled}
                 for number, worker in self.workers.items()
                 if worker.has_reported and not worker.is_retired
             },
             "reloads": receiver.reloads,
             "takes_back": receiver.takes_back,
             "restarts": self._restarts,
+            "refused_reload": self.refused_reload,
             **self._shared_state(),
         }

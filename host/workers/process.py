@@ -14,7 +14,7 @@ import structlog
 import trio
 
 from host.workers.frames import ChannelClosed, Frames
-from host.workers.link import BEAT_S, SECRET_FILES_VARIABLE, VARIABLE, Assignment
+from host.workers.link import BEAT_S, VARIABLE, Assignment
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.workers")
 
@@ -126,15 +126,11 @@ class WorkerProcess:
         sockets = tuple(sock.fileno() for sock in self._sockets)
         given = replace(self._assignment, channel=channel.fileno(), sockets=sockets)
         environment = {**os.environ, VARIABLE: given.to_text()}
-        descriptors = [given.channel, *sockets]
-        if given.secret_files is not None:
-            environment[SECRET_FILES_VARIABLE] = str(given.secret_files)
-            descriptors.append(given.secret_files)
         return await trio.lowlevel.open_process(
             # As this process was started, so that the same code and configuration are found.
             [sys.executable, *sys.orig_argv[1:]],
             env=environment,
-            pass_fds=descriptors,
+            pass_fds=[given.channel, given.secret_files, *sockets],
             stdin=subprocess.DEVNULL,
             # Ctrl-C is for the manager, which passes it on once.
             process_group=0,

@@ -1,6 +1,7 @@
 """A supervisor on the test bench, in virtual time."""
 
 from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
@@ -10,10 +11,16 @@ import trio.testing
 from trio.testing import MockClock
 
 from host.api import HostError, Mount, Page, Task
-from host.runtime.plugin_run import HostServices, lend_nothing
+from host.context import Lent
+from host.runtime.plugin_run import HostServices
 from host.runtime.supervisor import PluginState, SupervisedConfig, Supervisor
 from host.services.metrics import MetricsPage
 from tests.host.fake_plugins import make_plugin
+
+
+@asynccontextmanager
+async def lend_nothing(plugin, settings):
+    yield Lent()
 
 
 class RecordedRoutes:

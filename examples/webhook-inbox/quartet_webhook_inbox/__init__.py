@@ -21,7 +21,7 @@ def quartet_info() -> PluginInfo:
     """What the plugin is and what it needs."""
     return PluginInfo(
         summary="Receives webhooks, keeps them, shows them live, and sends them on again.",
-        requires_api="1.3",
+        requires_api="1.7",
         services=frozenset({"postgres", "http"}),
         config=Config,
         migrations=HERE / "migrations",

@@ -121,6 +121,7 @@ HOOK_OPERATIONS = tuple(
         "/hooks/{name}",
         "Deliver a call to an inbox",
         responses={202: Received, 413: "The body is too large", 503: "Come again", 507: "No room for a new inbox"},
+        own_inputs=True,
     )
     for method in METHODS
 )

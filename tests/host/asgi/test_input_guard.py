@@ -2,6 +2,7 @@
 
 import httpx
 import pytest
+import structlog.testing
 from pydantic import BaseModel, ConfigDict
 
 from host.api import DeclaredInputs, HostError, Mount, Operation, Router, json_response, operations_of, read_flag
@@ -23,7 +24,7 @@ from host.api import *
 
 @hookimpl
 def quartet_info():
-    return PluginInfo(summary="Acts.", requires_api="VERSION")
+    return PluginInfo(summary="Acts.")
 
 @hookimpl
 def quartet_routes():
@@ -212,12 +213,19 @@ def test_the_api_document_describes_a_form():
     assert list(content["multipart/form-data"]["schema"]["properties"]) == ["note", "photo"]
 
 
-async def test_only_plugins_that_ask_for_the_new_api_are_checked(tmp_path):
-    plugins = {}
-    for name, version in {"older": "1.6", "newer": "1.7"}.items():
-        plugins |= plugin_file(tmp_path, name, PLUGIN.replace("NAME", name).replace("VERSION", version))
+async def test_every_plugin_is_checked_and_the_log_names_a_missing_declaration_once(tmp_path):
+    plugins = plugin_file(tmp_path, "acts", PLUGIN.replace("NAME", "acts"))
     async with running_host(plugins, data_dir=tmp_path) as host:
-        for path in ("decorated", "listed/a"):
-            assert (await host.http.post(f"/older/{path}?amount=5")).status_code == 200
-            assert (await host.http.post(f"/newer/{path}?amount=5")).status_code == 422
-            assert (await host.http.post(f"/newer/{path}")).status_code == 200
+        with structlog.testing.capture_logs() as logged:
+            for path in ("decorated", "listed/a", "listed/b"):
+                assert (await host.http.post(f"/acts/{path}?amount=5")).status_code == 422
+                assert (await host.http.post(f"/acts/{path}")).status_code == 200
+            assert (await host.http.post("/acts/decorated", json={"note": "secret"})).status_code == 422
+            assert (await host.http.post("/acts/decorated", json="a" * 200_000)).status_code == 413
+    assert [(each["route"], each["input"]) for each in logged if "route" in each] == [
+        ("POST /acts/decorated", "amount"),
+        ("POST /acts/listed/{name}", "amount"),
+        ("POST /acts/decorated", "#/note"),
+        ("POST /acts/decorated", "#"),
+    ]
+    assert "secret" not in str(logged)

@@ -16,26 +16,20 @@ import trustme
 
 from host.base.errors import PluginError
 from host.base.secret import ServiceUrl
-from host.commands.doctor import (
-    check_admin,
-    check_certificate,
-    check_data_dir,
-    check_descriptors,
-    check_names,
-    check_plugins,
-    check_port,
+from host.commands.doctor import installation, packages
+from host.commands.doctor.access import check_admin, check_certificate, check_names, check_port
+from host.commands.doctor.enabled_plugins import check_plugins
+from host.commands.doctor.installation import check_python, check_quart_pair
+from host.commands.doctor.machine import check_data_dir, check_descriptors
+from host.commands.doctor.servers import (
     check_postgres,
-    check_postgres_server,
-    check_python,
-    check_quart_pair,
     check_redis,
-    check_redis_memory,
-    installation,
     judge_clock,
     judge_redis_memory,
     judge_room,
-    packages,
     pool_connections,
+    postgres_findings,
+    redis_findings,
 )
 from host.config.loading import load_settings
 from host.config.settings import Settings
@@ -167,10 +161,9 @@ def test_pools_of_the_enabled_plugins_are_added_up() -> None:
 def test_more_connections_than_postgres_has_room_for_are_a_warning(postgres_url: str) -> None:
     assert judge_room(40, 40).state == "ok"
     assert judge_room(41, 40).state == "warning"
-    room, clock = check_postgres_server(ServiceUrl(postgres_url), 1)
-    assert (room.state, clock.state) == ("ok", "ok")
-    room, _ = check_postgres_server(ServiceUrl(postgres_url), 100_000)
-    assert room.state == "warning"
+    settings = settings_with(f"postgres.url={postgres_url}", "plugins.frontrow.postgres_connections_max=1000")
+    found = postgres_findings(settings, take_inventory(settings))
+    assert [each.state for each in found[:3]] == ["ok", "warning", "ok"]
 
 
 @pytest.mark.parametrize(("skew_s", "state"), [(0.0, "ok"), (1.0, "ok"), (1.5, "warning")])
@@ -179,7 +172,8 @@ def test_clock_that_differs_from_that_of_postgres_is_a_warning(skew_s: float, st
 
 
 def test_redis_that_may_evict_is_a_warning(redis_url: str) -> None:
-    assert check_redis_memory(ServiceUrl(redis_url)).state == "ok"
+    settings = settings_with(f"redis.url={redis_url}")
+    assert [each.state for each in redis_findings(settings, take_inventory(settings))] == ["ok", "ok"]
     assert judge_redis_memory("allkeys-lru", 0).found.endswith("should maxmemory be set")
     assert judge_redis_memory("volatile-ttl", 1 << 30).state == "warning"
 

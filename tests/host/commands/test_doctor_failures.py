@@ -18,7 +18,7 @@ import pytest
 from host.base.errors import HostError
 from host.base.secret import ServiceUrl
 from host.cli import main
-from host.commands import database, doctor
+from host.commands import database
 from host.commands.doctor import access, machine, servers, trial
 from host.commands.doctor.findings import Check, Finding, findings_of
 from host.services.embedded import binaries, conda_forge
@@ -278,8 +278,3 @@ def test_damaged_package_is_named(tmp_path: Path, command: str, name: str, text:
     assert done.returncode == 1
     assert cause in done.stdout + done.stderr
     assert "Traceback" not in done.stderr
-
-
-def test_checks_and_limits_can_still_be_imported_from_the_package() -> None:
-    assert (doctor.check_port, doctor.CONNECT_TIMEOUT_S) == (access.check_port, servers.CONNECT_TIMEOUT_S)
-    assert not hasattr(doctor, "check_nothing")

@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from host.config.loading import load_settings, plugin_config, shipped_config
+from host.config.loading import load_settings, plugin_config
 from host.config.settings import SECTIONS, LimitsSettings, PluginSettings
+from host.config.sources import shipped_config
 from host.http.server.limits import Limits
 from host.loader.inventory import take_inventory, take_valid_inventory
 from tests.host.config.regenerate import BUILT_IN, EXAMPLES, TABLES, config_toml

@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from host.base.errors import ConfigError
-from host.config.loading import find_config, load_settings, shipped_config
-from host.config.sources import ENV_PREFIX, key_lines, parse_key, parse_value, read_sources
+from host.config.loading import find_config, load_settings
+from host.config.sources import ENV_PREFIX, key_lines, parse_key, parse_value, read_sources, shipped_config
 from host.config.toml_text import dotted, toml_value
 
 LAYERS = ("file", "environment", "set")

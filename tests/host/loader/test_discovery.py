@@ -86,9 +86,7 @@ def test_load_refuses_a_distribution_made_for_another_host_before_importing_it(i
     assert "elderly_module" not in sys.modules
 
 
-def test_plugin_with_the_upper_bound_that_the_manual_once_advised_still_loads(installed: Path) -> None:
-    install(installed, "bounded", GOOD, requires="quartet-host>=0.1,<0.2")
-    assert load(find_candidates()[0]["bounded"]).name == "bounded"
+def test_load_refuses_a_distribution_that_needs_a_newer_host(installed: Path) -> None:
     install(installed, "early", GOOD, requires="quartet-host>=99")
     with pytest.raises(PluginError, match="it requires quartet-host>=99"):
         load(find_candidates()[0]["early"])

@@ -11,12 +11,12 @@ import trio
 from trio.testing import MockClock
 
 from host.api import Mount, Task
-from host.runtime.plugin_run import HostServices, lend_nothing
+from host.runtime.plugin_run import HostServices
 from host.runtime.supervisor import PluginState, SupervisedConfig, Supervisor
 from host.services.metrics import MetricsPage
 from host.system.process import collect_a_run
 from tests.host.fake_plugins import make_plugin
-from tests.host.supervision import RecordedRoutes, failing
+from tests.host.supervision import RecordedRoutes, failing, lend_nothing
 
 
 class Held:
@@ -91,7 +91,7 @@ async def test_what_the_routes_of_a_run_hold_is_freed_once_the_next_run_is_up(
         supervisor.add(plugin, SupervisedConfig())
         await supervisor.wait_settled()
         if not crashes:
-            await supervisor.replace("a", plugin, SupervisedConfig(restart_intensity=6))
+            await supervisor.restart(plugin, SupervisedConfig(restart_intensity=6))
         await supervisor.wait_for(lambda: len(apps) == 2 and supervisor.units["a"].state is PluginState.READY)
         assert [app() is not None for app in apps] == [False, True]
         nursery.cancel_scope.cancel()

@@ -13,11 +13,11 @@ import trio.testing
 from trio.testing import MockClock
 
 from host.api import HealthCheck, HostError, Metric, Mount, Task
-from host.runtime.plugin_run import HostServices, lend_nothing
+from host.runtime.plugin_run import HostServices
 from host.runtime.supervisor import PluginState, SupervisedConfig, Supervisor
 from host.services.metrics import MetricsPage
 from tests.host.fake_plugins import make_plugin
-from tests.host.supervision import Bench, bench, clock, failing
+from tests.host.supervision import Bench, bench, clock, failing, lend_nothing
 
 __all__ = ["bench", "clock"]
 

@@ -7,12 +7,12 @@ import trio
 from structlog.testing import capture_logs
 
 from host.api import Card, Figure, Page, ServiceUnavailable, Task
-from host.runtime.plugin_run import HostServices, RunSettings, lend_nothing
+from host.runtime.plugin_run import HostServices, RunSettings
 from host.runtime.status import Site
 from host.runtime.supervisor import PluginState, SupervisedConfig, Supervisor
 from host.services.metrics import MetricsPage
 from tests.host.fake_plugins import make_plugin
-from tests.host.supervision import RecordedRoutes
+from tests.host.supervision import RecordedRoutes, lend_nothing
 
 
 async def test_figures_that_fail_are_told_once_and_again_when_they_fail_anew(tmp_path: Path) -> None:

@@ -127,7 +127,7 @@ async def test_replace_starts_with_the_new_configuration_and_brings_dependents_b
     bench.add("base", note, configured=SupervisedConfig(config="old"))
     bench.add("dependent", requires=("base",))
     await bench.supervisor.wait_settled()
-    await bench.supervisor.replace("base", bench.supervisor.units["base"].plugin, SupervisedConfig(config="new"))
+    await bench.supervisor.restart(bench.supervisor.units["base"].plugin, SupervisedConfig(config="new"))
     await bench.until("dependent", PluginState.READY)
     assert seen == ["old", "new"]
     assert bench.journal.index("dependent ended") < bench.journal.index("base ended")

@@ -6,7 +6,8 @@ import httpx
 import pytest
 import trio
 
-from host.commands.doctor import check_front_door, front_door
+from host.commands.doctor import front_door
+from host.commands.doctor.access import check_front_door
 from host.commands.running_host import open_host_client
 from host.config.loading import load_settings
 from host.testing import running_host

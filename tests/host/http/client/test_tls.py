@@ -8,7 +8,6 @@ import trio
 import trio.testing
 import trustme
 
-from host.http.client.released_wire import NotingStream, TlsWire
 from host.http.client.transport import PoolLimits, TrioTransport, open_client
 from tests.host.http.client.kit import AUTHORITY, server_context, trusting
 from tests.host.http.client.peers import OK, Listening, answering, open_sockets, read_request, serving
@@ -243,14 +242,3 @@ async def test_requests_cancelled_within_tls_leave_nothing_behind() -> None:
             left = transport.statistics()
             assert (left.open, left.waiting) == (0, 0)
     assert open_sockets() <= before
-
-
-async def test_the_released_wire_still_sends_and_receives() -> None:
-    async with serving(answering(OK), server_context()) as peer:
-        plain = NotingStream(await trio.open_tcp_stream("127.0.0.1", peer.port))
-        stream = trio.SSLStream(plain, trusting(), server_hostname="localhost")
-        await stream.do_handshake()
-        wire = TlsWire(stream)
-        await wire.send_some(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
-        assert await wire.receive() == OK
-        wire.close()

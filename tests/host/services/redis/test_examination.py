@@ -13,8 +13,9 @@ from host.base.errors import ServiceUnavailable
 from host.base.secret import ServiceUrl
 from host.commands.doctor.servers import check_redis
 from host.services.redis.examination import examine
-from host.services.redis.rights import PLUGINS, needs_of, user_rules
+from host.services.redis.rights import needs_of, user_rules
 from tests.closed_port import CLOSED
+from tests.host.services.redis.kit import PLUGINS
 from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import redis_cluster
 from tests.servers.redis_sentinel import NAME, redis_sentinel, redis_server

@@ -10,8 +10,8 @@ import trio
 from host.base.errors import ServiceUnavailable
 from host.services.redis.cluster import router
 from host.services.redis.examination import examine
-from host.services.redis.rights import PLUGINS
 from tests.host.services import redis_kit
+from tests.host.services.redis.kit import PLUGINS
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, wait_until
 from tests.servers.redis_sentinel import redis_server
 

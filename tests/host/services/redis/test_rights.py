@@ -11,9 +11,10 @@ from redis.exceptions import NoPermissionError, ResponseError
 from host.base.errors import ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage, pubsub
 from host.services.redis.connection import open_connection
-from host.services.redis.rights import PLUGINS, user_rules
+from host.services.redis.rights import user_rules
 from host.services.redis.url import parse_redis_url
 from host.testing import host_process
+from tests.host.services.redis.kit import PLUGINS
 from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, wait_until
 from tests.servers.redis_sentinel import redis_server

@@ -10,8 +10,8 @@ import trio
 
 from host.base.errors import OutcomeUnknown, ServiceUnavailable
 from host.services.redis import Missed
-from host.services.redis.connection import RECEIVE_BYTES
 from host.services.redis.replies import ErrorReplies
+from host.services.redis.transport import RECEIVE_BYTES
 from tests.host.services.proxy import open_proxy
 from tests.host.services.redis_kit import own_redis, running
 from tests.waiting import eventually
