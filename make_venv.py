@@ -1,7 +1,7 @@
 """Create a virtual environment for Quartet: `python3 make_venv.py FOLDER`.
 
 The environment gets the Python of `.python-version`, for which all dependencies have wheels. If the machine lacks that
-Python, it comes from conda-forge. With `--this-python` after the folder, the environment gets the Python that runs this.
+Python, it comes from conda-forge. With `--this-python` after the folder, it gets the Python that runs this file.
 
 This file must run on Python 3.11, and imports nothing of Quartet. It also runs from inside the wheel, which is a zip
 file: `python3 WHEEL/quartet/make_venv FOLDER`.

@@ -1,4 +1,4 @@
-"""A clean machine in a folder, made with bubblewrap. It has this machine's /usr and network, one Python, and nothing else.
+"""A clean machine in a folder, made with bubblewrap. It has only this machine's /usr and network, and one Python.
 
 The checkout, the tests' packages, cached programs and the system's Postgres and Redis are not there. Commands run with
 their real paths and users, and all that they write stays in the folder.

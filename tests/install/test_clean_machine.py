@@ -1,6 +1,6 @@
-"""Quartet is installed in each documented way on a machine that has nothing of it, and serves there. The machine has the
-newest Python alone, and no Rust.
+"""Quartet is installed in each documented way on a machine that has nothing of it, and serves there.
 
+The machine has the newest Python alone, and no Rust.
 These tests use the package indexes: pip installs the dependencies, and the first start downloads the servers.
 """
 

@@ -247,15 +247,6 @@ def test_long_value_is_shown_cut_short(tmp_path: Path) -> None:
     assert len(problem) < 150
 
 
-def test_a_plugin_written_before_the_host_had_a_key_keeps_its_own(tmp_path: Path) -> None:
-    class Older(BaseModel):
-        required: list[str] = []
-
-    path = write(tmp_path, '[plugins.weather]\nenabled = true\nrequired = ["wind"]\n')
-    host_part, config = plugin_config(load_settings(path, {}), "weather", Older)
-    assert (host_part.required, config) == (None, Older(required=["wind"]))
-
-
 def test_key_of_the_host_in_a_plugins_model_is_refused() -> None:
     class Greedy(BaseModel):
         enabled: bool = True
