@@ -82,7 +82,7 @@ def quartet_info() -> PluginInfo:
         redis_rights=(
             RedisRights(
                 "~quartet:gateway:*",
-                "eval evalsha get set del unlink scan time hget hmget hgetall hset hdel incrby expire pexpire pttl",
+                "eval evalsha get set del unlink scan time hmget hgetall hset pexpire pttl",
                 "the gateway cannot share its limits and its cache",
                 vital=("~quartet:gateway:*", "+eval", "+evalsha", "+hset"),
                 sample="quartet:gateway:limit:1:",
@@ -206,11 +206,12 @@ def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
 
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
-    """`quartet gateway keys`, `teams`, `spend`, `prices` and the imports from LiteLLM."""
+    """`quartet gateway keys`, `teams`, `spend`, `prices` and the imports from LiteLLM and Redis."""
     from plugins.gateway.admin.commands import KEYS, PRICES, SPEND, TEAMS
     from plugins.gateway.admin.import_commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS
+    from plugins.gateway.admin.redis_import import IMPORT_REDIS_SPEND
 
-    return (KEYS, TEAMS, SPEND, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS)
+    return (KEYS, TEAMS, SPEND, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS, IMPORT_REDIS_SPEND)
 
 
 @hookimpl

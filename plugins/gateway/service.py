@@ -30,6 +30,7 @@ from plugins.gateway.admin.price_routes import PriceRoutes
 from plugins.gateway.admin.proof import Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
+from plugins.gateway.admin.redis_import import refuse_spend_in_redis
 from plugins.gateway.admin.routes import AdminRoutes, require_demo
 from plugins.gateway.admin.settle_routes import SettleRoutes
 from plugins.gateway.admin.spend_routes import SpendRoutes
@@ -42,9 +43,6 @@ from plugins.gateway.api.response_routes import VISITORS, Responses
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.api.spans import Spans
 from plugins.gateway.batch.service import Batches
-from plugins.gateway.budgets.books import Book
-from plugins.gateway.budgets.postgres_book import PostgresBook
-from plugins.gateway.budgets.redis_book import RedisBook
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
@@ -80,7 +78,6 @@ from plugins.gateway.telemetry.observers import Observers
 from plugins.gateway.workers import Workers
 
 if TYPE_CHECKING:
-    from host.api import Postgres
     from plugins.gateway.mcp.endpoint import McpEndpoint
 
 SWEEP_INTERVAL_S: Final = 1.0
@@ -106,7 +103,7 @@ class Gateway:
         self.ctx = ctx
         settings: Settings = ctx.config
         workers = Workers(ctx)
-        postgres = ctx.postgres if settings.use_postgres else None
+        self._postgres = postgres = ctx.postgres if settings.use_postgres else None
         self.simulated = {} if settings.simulated.enabled == "off" else simulated_providers(settings.simulated)
         self.telemetry = Telemetry(ctx.metrics, now_ms)
         mark = ctx.shared_dir / "has-had-keys"
@@ -115,12 +112,10 @@ class Gateway:
         )
         self.redis = redis = SharedRedis(ctx.redis) if settings.use_redis else None
         self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
-        self._open_book = self._book(postgres)
+        seat = f"{socket.gethostname()}:{ctx.data_dir.resolve()}"
         stored_mark = ctx.shared_dir / KEYS_MARK
         self._summary = SummaryWriter(ctx, self.admission)
-        self.keys = KeyManager(
-            self.admission, self.limits, postgres, workers, self._open_book, stored_mark, settings.tool_servers
-        )
+        self.keys = KeyManager(self.admission, self.limits, postgres, workers, seat, stored_mark, settings.tool_servers)
         self.keys.on_change = self._summary.write_as_leader
         self.owned_keys = OwnedKeys(self.admission, self.keys)
         # Several workers set `use_postgres` too. A gateway that would refuse its stored keys must not look ready.
@@ -260,11 +255,10 @@ class Gateway:
             for provider in self.simulated.values():
                 await nursery.start(provider.run)
             if self.settings.use_redis:
+                await nursery.start(refuse_spend_in_redis, self.ctx, self._postgres)
                 nursery.start_soon(self.store.run)
             if isinstance(self.limits, SharedLimits):
                 nursery.start_soon(self.limits.run)
-            if isinstance(self._open_book, RedisBook):
-                nursery.start_soon(self._open_book.run)
             if self.current.targets.has_real_providers:
                 await trio.to_thread.run_sync(load_prices, limiter=self.ctx.threads)
             self._renew_prices(INSTALLED)
@@ -351,15 +345,9 @@ class Gateway:
         self.filters.check_unseen("mcp", key)
         await mcp.serve(request, key)
 
-    def _book(self, postgres: "Postgres | None") -> Book | None:
-        if postgres is not None:
-            return PostgresBook(postgres, seat=f"{socket.gethostname()}:{self.ctx.data_dir.resolve()}")
-        return None if self.redis is None else RedisBook(self.redis, lambda: self.settings.limits.redis_timeout)
-
     def _configure_budgets(self, settings: Settings) -> None:
         self.telemetry.free_counts = settings.free_counts
         self.keys.budgets.wait_s = settings.limits.wait
-        self.keys.budgets.may_go_alone = not settings.use_postgres and settings.limits.without_redis == "open"
 
     @asynccontextmanager
     async def _closed_at_end(self) -> AsyncIterator[None]:

@@ -22,6 +22,7 @@ REJECTION_SHOWN_S: Final = 30.0
 """How long the health check reports an error reply. The log gets one line in this time."""
 FAILURES: Final = (ServiceError, RedisError)
 """What a call to Redis may raise. None of it may fail a request."""
+LIMITS_PREFIX: Final = "quartet:gateway:limit:1:"
 _PROBES: Final = tuple(f"quartet:gateway:probe:{{{tag}}}" for tag in "bcda")
 """One key in each quarter of a cluster's slots."""
 

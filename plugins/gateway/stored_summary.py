@@ -6,7 +6,7 @@ but no secrets and no amounts. It lacks what other hosts have changed since this
 
 import hashlib
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, Literal
@@ -15,14 +15,11 @@ from pydantic import BaseModel
 
 from host.api import PluginContext, ServiceError, next_tick
 from plugins.gateway.budgets.periods import period_of
-from plugins.gateway.config.settings import Settings
 from plugins.gateway.keys.admission import TEAM, Admission, Key
 from plugins.gateway.keys.clashes import Limits
 
-Store = Literal["Postgres", "Redis", "memory"]
-
 KEYS_MARK: Final = "has-stored-keys"
-"""This file exists while Postgres has keys. Earlier releases write it too."""
+"""This file exists while Postgres has keys."""
 _FILE_NAME: Final = "stored.json"
 _INTERVAL_S: Final = 2.0
 _FINGERPRINT_CHARS: Final = 12
@@ -48,10 +45,10 @@ class Details(BaseModel):
 class Summary(BaseModel):
     """`keys` has the team of each key in Postgres, or "". `teams` are those in Postgres.
 
-    A file of an earlier release has no `details`.
+    A file of an earlier release may lack `details`, or have its spend in "Redis".
     """
 
-    spend_in: Store | None = None
+    spend_in: Literal["Postgres", "Redis"] | None = None
     keys: dict[str, str] = {}
     teams: list[str] = []
     configured_keys_with_spend: list[str] = []
@@ -65,13 +62,6 @@ def fingerprint_of(account: Key) -> str:
     return digest.hex()[:_FINGERPRINT_CHARS]
 
 
-def store_of(settings: Settings) -> Store:
-    """Where a gateway with these settings records spend."""
-    if settings.use_postgres:
-        return "Postgres"
-    return "Redis" if settings.use_redis else "memory"
-
-
 def read_summary(folder: Path) -> Summary:
     """The summary, which is empty if the file is missing or damaged."""
     try:
@@ -80,26 +70,38 @@ def read_summary(folder: Path) -> Summary:
         return Summary()
 
 
-class SummaryWriter:
-    """Keeps the file current during one run. `settings` is for programs of earlier releases, and is not read."""
+def forget_spend_in_redis(folder: Path) -> None:
+    """Record that the upgrade step has dealt with the spend in Redis. Raises `OSError`."""
+    summary = read_summary(folder)
+    if summary.spend_in == "Redis":
+        summary.spend_in = None
+        _write_summary(folder, summary)
 
-    def __init__(
-        self, ctx: PluginContext, admission: Admission, settings: Callable[[], Settings] | None = None
-    ) -> None:
+
+def _write_summary(folder: Path, summary: Summary) -> None:
+    draft = folder / f"{_FILE_NAME}.{os.getpid()}"
+    draft.write_text(summary.model_dump_json(), encoding="utf-8")
+    draft.replace(folder / _FILE_NAME)
+
+
+class SummaryWriter:
+    """Keeps the file current during one run."""
+
+    def __init__(self, ctx: PluginContext, admission: Admission) -> None:
         self._ctx = ctx
         self._admission = admission
-        self._store = store_of(ctx.config)
+        self._uses_postgres: bool = ctx.config.use_postgres
         self._written = read_summary(ctx.shared_dir)
         self._had_postgres_data = (ctx.shared_dir / KEYS_MARK).exists() or self._written.spend_in == "Postgres"
         self._spend_in = self._written.spend_in
-        self._is_loaded = self._store != "Postgres"
+        self._is_loaded = False
         self._details = self._written.details
         self._details_revision = -1
 
     async def run(self) -> None:
         """Write each change until cancelled. Start it after the stored keys' first load was tried."""
         try:
-            while self._store != "memory":
+            while self._uses_postgres:
                 if not self._is_loaded and not self._admission.awaits_stored_keys:
                     with suppress(ServiceError):
                         await self._examine_postgres()
@@ -110,8 +112,8 @@ class SummaryWriter:
 
     def note_bill(self) -> None:
         """The store has spend from now on. Any worker may be the only one that knows."""
-        if self._store not in ("memory", self._spend_in):
-            self._spend_in = self._store
+        if self._uses_postgres and self._spend_in != "Postgres":
+            self._spend_in = "Postgres"
             self._write()
 
     async def _examine_postgres(self) -> None:
@@ -133,27 +135,23 @@ class SummaryWriter:
         if summary == self._written:
             return
         folder = self._ctx.shared_dir
-        if self._store != "memory" and read_summary(folder).spend_in == self._store:
-            self._spend_in = self._store
-            summary.spend_in = self._store
-        draft = folder / f"{_FILE_NAME}.{os.getpid()}"
+        if self._uses_postgres and read_summary(folder).spend_in == "Postgres":
+            self._spend_in = summary.spend_in = "Postgres"
         # A full disk is no reason to stop serving. The next turn tries again.
         with suppress(OSError):
-            draft.write_text(summary.model_dump_json(), encoding="utf-8")
-            draft.replace(folder / _FILE_NAME)
+            _write_summary(folder, summary)
             self._written = summary
 
     def _summary(self) -> Summary:
         admission = self._admission
         summary = self._written.model_copy()
         summary.spend_in = self._spend_in
-        if self._store == "Postgres" and admission.awaits_stored_keys:
+        if self._uses_postgres and admission.awaits_stored_keys:
             return summary
         summary.details = self._current_details()
-        if self._store != "memory":
+        if self._uses_postgres:
             summary.configured_keys_with_spend = _with_spend(admission.configured, admission.by_name)
             summary.configured_teams_with_spend = _with_spend(admission.configured_teams, admission.teams)
-        if self._store == "Postgres":
             summary.keys = {name: key.team_name for name, key in admission.stored_keys.items()}
             summary.teams = sorted(admission.stored_teams)
         return summary
@@ -164,7 +162,7 @@ class SummaryWriter:
             self._details_revision = admission.revision
             configured = [*admission.configured, *(TEAM + name for name in admission.configured_teams)]
             self._details = Details(configured=sorted(configured))
-            if self._store == "Postgres":
+            if self._uses_postgres:
                 self._details.clashing = sorted(account.tenant for account in admission.clashing())
                 self._details.stored = _described([*admission.stored_keys.values(), *admission.stored_teams.values()])
         return self._details

@@ -20,20 +20,13 @@ from plugins.frontrow.outbox.relay import RedisStream, Relay
 from plugins.frontrow.seats.box_office import new_nonce
 from plugins.frontrow.seats.holds import GRANTED, UNPROTECTED, SeatHolds
 from plugins.frontrow.settings import Settings
-from plugins.gateway.budgets.ledger import Ledger
-from plugins.gateway.budgets.redis_book import PREFIX, RedisBook
-from plugins.gateway.budgets.reservations import Budgets
-from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.limits import Spending
-from plugins.gateway.keys.admission import Key
-from plugins.gateway.shared_redis import SharedRedis
+from plugins.gateway.shared_redis import LIMITS_PREFIX
 from tests.plugins.frontrow.outbox.kit import WRITE
 from tests.plugins.gateway.keys.limits_kit import ask, outcome, shared_host
 from tests.plugins.gateway.outages_kit import says
 from tests.plugins.kit import connected, until
 from tests.plugins.liveboard.conftest import Client
 from tests.plugins.liveboard.open_rooms import open_host
-from tests.servers.redis_cluster import redis_cluster
 from tests.servers.redis_sentinel import redis_server
 
 LOG = structlog.get_logger("test")
@@ -57,10 +50,6 @@ async def go_back(server):
     """Lose all writes since SAVE."""
     server.kill()
     await trio.to_thread.run_sync(server.start)
-
-
-def account(name):
-    return Key(name, spending=Spending(1000), budget_period="total")
 
 
 async def test_released_holds_that_a_failover_brings_back_are_released_again(server):
@@ -129,39 +118,6 @@ async def test_frozen_relay_loses_its_turn_and_sends_nothing_when_it_thaws(serve
     assert server.call("XLEN", STREAM) == 20
 
 
-async def test_spend_that_a_failover_loses_is_charged_again(server):
-    async with connected(server.url) as (redis, nursery):
-        book = RedisBook(SharedRedis(redis), lambda: 30)
-        nursery.start_soon(book.run)
-        budgets = Budgets(book, Ledger(None, None))
-        budgets.bill("a", 300)
-        await budgets.flush()
-        server.call("SAVE")
-        budgets.bill("a", 700)
-        await budgets.flush()
-        await go_back(server)
-        await until(lambda: server.call("GET", f"{PREFIX}{{a}}:total:0") == b"1000")
-
-
-@pytest.mark.slow
-async def test_failed_shard_leaves_the_budgets_of_the_others_shared():
-    with redis_cluster(node_timeout_ms=600_000) as cluster:
-        assert cluster.owner("a") is not cluster.owner("b")
-        async with connected(cluster.url) as (redis, nursery):
-            one, two = (Budgets(RedisBook(SharedRedis(redis), lambda: 30), Ledger(None, None)) for _ in range(2))
-            nursery.start_soon(one.run)
-            nursery.start_soon(two.run)
-            cluster.owner("a").kill()
-            one.bill("a", 1)
-            with pytest.raises(ApiError) as refused:
-                await one.reserve([account("a")], 10)
-            assert refused.value.status == 503
-            await one.reserve([account("b")], 1000)
-            with pytest.raises(ApiError) as refused:
-                await two.reserve([account("b")], 1000)
-            assert refused.value.status == 429
-
-
 async def test_rejected_command_is_reported_and_leaves_other_holds_protected(server):
     async with connected(server.url) as (redis, _):
         holds = SeatHolds(redis, "test", Settings())
@@ -173,9 +129,8 @@ async def test_rejected_command_is_reported_and_leaves_other_holds_protected(ser
 
 
 async def test_gateway_answers_and_says_why_when_redis_rejects_its_scripts(server, tmp_path):
-    server.call("LPUSH", f"{PREFIX}{{alice}}", "somebody else's")
-    server.call("LPUSH", f"{PREFIX}{{alice}}:holds", "somebody else's")
-    async with shared_host(tmp_path, server.url, requests_per_minute=1, budget_usd=1) as house:
+    server.call("LPUSH", f"{LIMITS_PREFIX}{{alice}}", "somebody else's")
+    async with shared_host(tmp_path, server.url, requests_per_minute=1) as house:
         assert [outcome(await ask(house)) for _ in range(2)] == ["answered", "rate_limit_exceeded"]
         await says(house, "/readyz?verbose", "WRONGTYPE")
 

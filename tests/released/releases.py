@@ -55,6 +55,11 @@ class Installation:
         output = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
         return subprocess.run(command, cwd=self._folder, env=environment, check=False, timeout=240, **output)
 
+    def begin(self, version: str, *words: str) -> subprocess.Popen[bytes]:
+        """Start a command of that version."""
+        command, environment = self._command(version, *words)
+        return subprocess.Popen(command, cwd=self._folder, env=environment)
+
     def _command(self, version: str, *words: str) -> tuple[list[str], dict[str, str]]:
         inherited = {key: value for key, value in os.environ.items() if not key.startswith("QUARTET_")}
         command = [sys.executable, "-P", "-m", "quartet", *words, "--config", str(self._config)]

@@ -112,6 +112,11 @@ CREATE TABLE gateway.keys (
     CONSTRAINT keys_digest_key UNIQUE (digest)
 );
 
+-- Migrations: 0031_spend_from_redis.sql
+CREATE TABLE gateway.last_bill_before_upgrade (
+    at timestamp with time zone
+);
+
 -- Migrations: 0001_keys_and_ledger.sql, 0011_teams.sql, 0013_reservations.sql, 0016_likely_costs.sql
 CREATE TABLE gateway.ledger (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -224,6 +229,13 @@ CREATE TABLE gateway.spent (
     CONSTRAINT spent_pkey PRIMARY KEY (tenant, kind, period)
 );
 CREATE TRIGGER add_to_week AFTER INSERT OR UPDATE ON gateway.spent FOR EACH ROW WHEN (new.kind = 'day'::text) EXECUTE FUNCTION gateway.add_to_week();
+
+-- Migrations: 0031_spend_from_redis.sql
+CREATE TABLE gateway.taken_from_redis (
+    entry text NOT NULL,
+    nano_usd bigint NOT NULL,
+    CONSTRAINT taken_from_redis_pkey PRIMARY KEY (entry)
+);
 
 -- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql, 0028_grants.sql
 CREATE TABLE gateway.teams (

@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
-from host.api import OutcomeUnknown
 from plugins.gateway.budgets.ledger import DayLine
 
 ALIVE_S: Final = 15.0
@@ -76,14 +75,6 @@ class Grant(NamedTuple):
     held_requests: int
 
 
-class PartlySettled(OutcomeUnknown):
-    """A book has answered for some accounts only. `grants` has None for the claims of the others."""
-
-    def __init__(self, reason: str, grants: Sequence[Grant | None]) -> None:
-        super().__init__(reason)
-        self.grants = grants
-
-
 class Book(Protocol):
     """Where spend and holds are recorded."""
 
@@ -91,7 +82,7 @@ class Book(Protocol):
         """Write the batch and answer each claim, in one step. If the batch was written before, the answer may be empty.
 
         Raises:
-            ServiceUnavailable, OutcomeUnknown, PartlySettled: send the same batch again.
+            ServiceUnavailable, OutcomeUnknown: send the same batch again.
         """
 
     async def forget(self, tenant: str) -> None:
@@ -104,10 +95,10 @@ class Book(Protocol):
         """
 
     async def teams_of_holds(self, tenant: str) -> dict[str, str]:
-        """The `team` of each holder's last claim on a key. Hosts of earlier releases record none."""
+        """The `team` of each holder's last claim on a key."""
 
 
-def grant_alone(claim: Claim, spent: int) -> Grant:
+def _grant_alone(claim: Claim, spent: int) -> Grant:
     """The answer to a claim when no other process holds anything."""
     room = max(0, claim.budget - spent)
     held = max(claim.kept, min(claim.wanted, room + claim.last)) if room else claim.kept
@@ -126,7 +117,7 @@ class MemoryBook:
         for charge in batch.charges if batch.number > self._written else ():
             self._spent[charge.tenant, charge.kind, charge.period] += charge.nano_usd
         self._written = batch.number
-        return [grant_alone(claim, self._spent[claim.tenant, claim.kind, claim.period]) for claim in claims]
+        return [_grant_alone(claim, self._spent[claim.tenant, claim.kind, claim.period]) for claim in claims]
 
     async def forget(self, tenant: str) -> None:
         for place in [place for place in self._spent if place[0] == tenant]:

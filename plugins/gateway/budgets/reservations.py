@@ -14,7 +14,7 @@ import structlog
 import trio
 
 from host.api import OutcomeUnknown, ServiceError
-from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, PartlySettled, Spend, grant_alone
+from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, Spend
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import KINDS, period_of
 from plugins.gateway.budgets.refusals import check_budgets, limits_unavailable, refusal, revoked
@@ -115,8 +115,7 @@ class _Waiter:
 class Budgets:
     """The budgets and parallel limits of all accounts in one process. `run` must be running.
 
-    `wait_s` is how long a request waits for others to end. `may_go_alone` says whether this process goes by its own
-    counts while the book is away. Otherwise it refuses. `account_named` finds an account as it is now, or None.
+    `wait_s` is how long a request waits for others to end. `account_named` finds an account as it is now, or None.
     """
 
     def __init__(
@@ -124,7 +123,6 @@ class Budgets:
     ) -> None:
         self._account_named = account_named
         self.wait_s = 0.0
-        self.may_go_alone = False
         self.unavailable_count = 0
         self._book = book
         self._ledger = ledger
@@ -140,8 +138,6 @@ class Budgets:
         self._pause = trio.CancelScope()
         self._wake_at = math.inf
         self._is_book_away = False
-        self._answered: set[Share] = set()
-        """The shares that got a grant although the last batch was settled only in part."""
 
     @property
     def waiting_count(self) -> int:
@@ -317,26 +313,19 @@ class Budgets:
             if not self._is_book_away:
                 log.warning("spend could not be written; it is kept in memory", reason=str(error))
             self._is_book_away = True
-            answered = self._answered
             for share in self._shares.values():
-                if share.advance and share not in answered and not share.is_busy:
+                if share.advance and not share.is_busy:
                     # The book frees the advance of a process that it does not hear from.
                     share.follow(share.account)
-            unanswered = [each for each in asked if any(part[0] not in answered for part in each.reservation.parts)]
-            self.unavailable_count += len(unanswered)
-            if self.may_go_alone:
-                self._go_alone()
-            else:
-                self._clear_plans()
-                for waiter in unanswered:
-                    # One that waits for other requests does not need the book yet.
-                    if _blocker(waiter.reservation.parts) is None or trio.current_time() >= waiter.deadline_s:
-                        self._end_wait(waiter, limits_unavailable())
-                if not answered:
-                    await trio.sleep(TICK_S)
-                    return
-        else:
-            self._is_book_away = False
+            self.unavailable_count += len(asked)
+            self._clear_plans()
+            for waiter in asked:
+                # One that waits for other requests does not need the book yet.
+                if _blocker(waiter.reservation.parts) is None or trio.current_time() >= waiter.deadline_s:
+                    self._end_wait(waiter, limits_unavailable())
+            await trio.sleep(TICK_S)
+            return
+        self._is_book_away = False
         self._admit()
         self._refuse(asked)
 
@@ -347,29 +336,15 @@ class Budgets:
         shares, claims = self._claims()
         grants: Sequence[Grant] | None = None
         accounts = [share.account for share in shares]
-        self._answered = set()
-        try:
-            with trio.move_on_after(BOOK_TIMEOUT_S):
-                grants = await self._book.settle(self._batch, claims)
-        except PartlySettled as error:
-            # Until the whole batch is written, newer bills stay in the holds, where other processes count them too.
-            self._answered = {share for share, grant in zip(shares, error.grants, strict=True) if grant is not None}
-            self._accept(shares, accounts, claims, error.grants)
-            raise
+        with trio.move_on_after(BOOK_TIMEOUT_S):
+            grants = await self._book.settle(self._batch, claims)
         if grants is None:
             raise OutcomeUnknown(f"no answer within {BOOK_TIMEOUT_S:g} s")
         self._batch = None
         if len(grants) != len(claims):
             await self._settle()
             return
-        self._accept(shares, accounts, claims, grants)
-
-    def _accept(
-        self, shares: list[Share], accounts: list[Account], claims: list[Claim], grants: Sequence[Grant | None]
-    ) -> None:
         for share, account, claim, grant in zip(shares, accounts, claims, grants, strict=True):
-            if grant is None:
-                continue
             share.accept(grant)
             if share.account is account:
                 account.spending.set(claim.period, grant.spent + self._charges[claim.tenant], grant.unsettled)
@@ -413,11 +388,6 @@ class Budgets:
                     share.requests.planned += requests
                     share.last = max(share.last, nano_usd)
         return shares, [share.claim() for share in shares]
-
-    def _go_alone(self) -> None:
-        for share, claim in zip(*self._claims(), strict=True):
-            if share not in self._answered:
-                share.accept(grant_alone(claim, share.account.spending.spent(claim.period) - share.unwritten))
 
     def _admit(self) -> None:
         """Let the waiters go that fit, oldest first."""

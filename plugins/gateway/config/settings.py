@@ -2,7 +2,7 @@
 
 import os
 from fnmatch import fnmatchcase
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -195,7 +195,7 @@ class LimitsSettings(Part):
     without_redis: Literal["open", "closed"] = Field(
         default="open",
         description='What to do while Redis is unavailable. "open": each host counts for itself. "closed": keys with '
-        "limits get 503.",
+        "rate limits get 503.",
     )
     redis_timeout: Duration = Field(
         default=0.25, gt=0, le=10, description="How long Redis may take to answer for a request."
@@ -421,8 +421,7 @@ class Settings(Part):
     )
     use_redis: bool = Field(
         default=False,
-        description="Whether to share the cache and the rate limits of keys with other hosts through [redis]. Set "
-        "use_postgres beside it: alone, it turns Postgres off on a host with one worker, and keeps budgets in Redis. "
+        description="Whether to share the cache and the rate limits of keys with other hosts through [redis]. "
         "With several workers, the default is true.",
     )
     limits: LimitsSettings = LimitsSettings()
@@ -452,13 +451,6 @@ class Settings(Part):
     def has_demo(self) -> bool:
         """Whether the proofs and the page's buttons work. They need simulated providers."""
         return self.demo and self.simulated.enabled != "off"
-
-    @model_validator(mode="before")
-    @classmethod
-    def _redis_alone_stays_alone(cls, given: Any) -> Any:
-        """Hosts that were told to share a Redis may each have a Postgres of their own, which would split budgets."""
-        is_shared = isinstance(given, dict) and given.get("use_redis") in (True, "true")
-        return {"use_postgres": False} | given if is_shared else given
 
     @model_validator(mode="after")
     def _providers_are_complete(self) -> Self:

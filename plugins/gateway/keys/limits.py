@@ -15,7 +15,6 @@ from typing import Any, Final
 
 import trio
 
-from plugins.gateway.budgets.redis_book import PREFIX
 from plugins.gateway.budgets.refusals import limits_unavailable
 from plugins.gateway.budgets.refusals import refusal as refusal
 from plugins.gateway.budgets.reservations import Budgets, Reservation
@@ -23,7 +22,7 @@ from plugins.gateway.config.settings import LimitsSettings
 from plugins.gateway.core.limits import MINUTE_MS
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
-from plugins.gateway.shared_redis import FAILURES, SharedRedis
+from plugins.gateway.shared_redis import FAILURES, LIMITS_PREFIX, SharedRedis
 
 SCRIPT: Final = (Path(__file__).parent / "limits.lua").read_text()
 RETRY_S: Final = 1.0
@@ -266,7 +265,7 @@ class SharedLimits(LocalLimits):
 
     async def _call(self, verb: str, key: Key, tokens: int = 0, count: int = 0, advance: int = 0) -> Any:
         limits = [key.requests.per_minute if key.requests else 0, key.tokens.per_minute if key.tokens else 0]
-        return await self._script((f"{PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count, advance))
+        return await self._script((f"{LIMITS_PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count, advance))
 
 
 def _has_rates(account: Key) -> bool:

@@ -18,7 +18,7 @@ import trio
 from pydantic_core import from_json
 
 from host.api import HttpProblem, Person, Secret, ServiceError, ServiceUnavailable, next_tick
-from plugins.gateway.budgets.books import Book, MemoryBook
+from plugins.gateway.budgets.books import MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import start_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
@@ -59,7 +59,7 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 class KeyManager:
     """Makes, lists and revokes keys, and keeps their `budgets` and the `ledger`. `run` must be running.
 
-    `book` is where spend is recorded; by default that is Postgres, or else memory. The file `stored_mark` exists while
+    Spend is recorded in Postgres, under this process's `seat`, or else in memory. The file `stored_mark` exists while
     Postgres has keys. `on_change` is called when keys or teams may have changed.
     """
 
@@ -69,13 +69,13 @@ class KeyManager:
         limits: LocalLimits,
         postgres: "Postgres | None",
         workers: Workers,
-        book: Book | None = None,
+        seat: str = "",
         stored_mark: Path | None = None,
         tool_servers: Collection[str] = (),
     ) -> None:
         self.teams = TeamManager(admission, postgres, self._flush)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
-        self._book = book or (MemoryBook() if postgres is None else PostgresBook(postgres, secrets.token_hex(16)))
+        self._book = MemoryBook() if postgres is None else PostgresBook(postgres, seat)
         self.budgets = limits.budgets = Budgets(self._book, self.ledger, admission.account_named)
         self._admission = admission
         self._memberships = Memberships(admission, postgres)
@@ -322,12 +322,8 @@ class KeyManager:
 
         Settling a key bills its team too, which would then pay twice.
         """
-        keys = list(self._admission.by_name.values())
-        # Only the book in Postgres reports the spend of all keys by itself.
-        if not isinstance(self._book, PostgresBook):
-            await self.budgets.flush(*keys)
         first = []
-        for key in keys:
+        for key in list(self._admission.by_name.values()):
             if key.spending.unsettled_nano_usd:
                 recorded = await self._book.teams_of_holds(key.tenant)
                 if team in (key.team_name, *recorded.values()):
@@ -428,7 +424,7 @@ class KeyManager:
         self, may_load_later: bool = False, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
     ) -> None:
         """Load the keys, then serve reservations and follow what other processes change, until cancelled."""
-        if isinstance(self._book, PostgresBook):
+        if self._postgres is not None:
             self._admission.awaits_stored_keys = True
             await (self._reload() if may_load_later else self._load())
         async with trio.open_nursery() as nursery:
@@ -456,7 +452,8 @@ class KeyManager:
     async def _load(self) -> None:
         """Load the keys that other processes created, changed or revoked, and the spend of all."""
         assert self._postgres is not None
-        if self._admission.awaits_stored_keys and isinstance(self._book, PostgresBook):
+        assert isinstance(self._book, PostgresBook)
+        if self._admission.awaits_stored_keys:
             await self._book.open()
             await keep_tools(self._postgres, self._tool_servers, self._admission)
         await self.teams.load()
@@ -468,7 +465,7 @@ class KeyManager:
         self._take_over(rows)
         await self._share_that_keys_existed(self._postgres)
         await self._drop_copies(self._postgres)
-        if isinstance(self._book, PostgresBook) and self._accounts():
+        if self._accounts():
             await self.budgets.update_spend(self._book.read_spend, self._accounts)
         self._admission.awaits_stored_keys = False
 

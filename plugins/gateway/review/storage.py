@@ -5,48 +5,43 @@ from collections.abc import Iterator
 from typing import Final
 
 from host.api import Remark, Surroundings
+from plugins.gateway.admin.redis_import import SPEND_IN_REDIS
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.review.clashes import review_clashes
-from plugins.gateway.stored_summary import KEYS_MARK, Summary, store_of
+from plugins.gateway.stored_summary import KEYS_MARK, Summary
 
 _NAMES_SHOWN_MAX: Final = 5
 
 
 def review_storage(settings: Settings, around: Surroundings, stored: Summary) -> Iterator[Remark]:
     """The remarks about where keys and spend are, and about names that the stored data has too."""
-    yield from _change_of_store(settings, around, stored)
+    yield from _data_out_of_use(settings, around, stored)
     yield from _removed_budgets(settings, stored)
     if settings.use_postgres:
         yield from review_clashes(settings, stored)
         yield from _missing_teams(settings, stored)
     if around.workers > 1 and not settings.use_redis:
-        limits = "rate limits" if settings.use_postgres else "rate limits and budgets"
-        yield Remark(("use_redis",), f"each of the {around.workers} workers counts {limits} for itself — remove it")
+        yield Remark(("use_redis",), f"each of the {around.workers} workers counts rate limits for itself — remove it")
     if around.workers > 1 and not settings.use_postgres:
-        yield Remark(("use_postgres",), "the workers share no store, so keys and teams cannot be created at run time")
+        text = "each worker counts budgets for itself, and keys and teams cannot be created at run time — remove it"
+        yield Remark(("use_postgres",), text)
+    elif settings.use_redis and not settings.use_postgres and _needs_a_book(settings):
+        text = "Redis shares no budgets and no limits on parallel requests, so each run of each host counts its own"
+        yield Remark(("use_postgres",), f"{text} — remove it")
 
 
-def _change_of_store(settings: Settings, around: Surroundings, stored: Summary) -> Iterator[Remark]:
-    """An operator who writes `use_postgres` has chosen the store. Another setting must not change it on the side."""
-    is_chosen = "use_postgres" in around.written
-    store = store_of(settings)
-    if stored.spend_in == "Redis" and store != "Redis":
-        text = f"the spend so far is in Redis, and no longer counts once budgets are in {store}"
-        remedy = "to keep it, set use_redis = true and use_postgres = false"
-        if not is_chosen:
-            remedy += "; to leave it, set use_postgres = true"
-        yield Remark(("use_postgres",), f"{text} — {remedy}", refuses=not is_chosen)
-    if settings.use_postgres:
-        return
+def _needs_a_book(settings: Settings) -> bool:
+    accounts = [*settings.virtual_keys.values(), *settings.teams.values()]
+    return any(account.budget_usd is not None or account.parallel_requests_max for account in accounts)
+
+
+def _data_out_of_use(settings: Settings, around: Surroundings, stored: Summary) -> Iterator[Remark]:
+    if stored.spend_in == "Redis":
+        yield Remark(("use_redis",), SPEND_IN_REDIS, refuses=True)
     has_keys = os.path.exists(around.shared_dir / KEYS_MARK)
-    has_data = has_keys or bool(stored.teams) or stored.spend_in == "Postgres"
-    loss = "the keys, teams and spend in Postgres are out of use"
-    if not is_chosen:
-        remedy = "add use_postgres = true to keep them there, or use_postgres = false to do without"
-        effect = loss if has_data else "no keys or spend are read from it or stored there"
-        yield Remark(("use_redis",), f"alone, it turns Postgres off, so {effect} — {remedy}", refuses=has_data)
-    elif has_data:
-        yield Remark(("use_postgres",), f"{loss} — set it to true to use them again")
+    if not settings.use_postgres and (has_keys or stored.teams or stored.spend_in == "Postgres"):
+        text = "the keys, teams and spend in Postgres are out of use — set it to true to use them again"
+        yield Remark(("use_postgres",), text)
 
 
 def _removed_budgets(settings: Settings, stored: Summary) -> Iterator[Remark]:

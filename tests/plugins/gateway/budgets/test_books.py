@@ -9,12 +9,10 @@ import pytest
 import trio
 
 from host.api import OutcomeUnknown, ServiceUnavailable
-from plugins.gateway.budgets import redis_book
 from plugins.gateway.budgets.books import Batch, Charge, MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
-from plugins.gateway.budgets.redis_book import RedisBook
 from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Spending
@@ -94,15 +92,14 @@ async def process(book, prefix, truth, lot):
 
 
 @asynccontextmanager
-async def books(kind, folder, postgres_url, redis_url):
+async def books(kind, folder, postgres_url):
     """Gives a function that opens the book for the next run in a seat."""
-    stores = {"use_postgres": kind == "postgres", "use_redis": kind == "redis"}
-    async with open_house(folder, postgres_url=postgres_url, redis_url=redis_url, **stores) as house:
+    async with open_house(folder, postgres_url=postgres_url, use_postgres=kind == "postgres") as house:
         memory = MemoryBook()
 
         async def open_book(seat):
-            if kind != "postgres":
-                return memory if kind == "memory" else RedisBook(house.gateway.redis, lambda: 30)
+            if kind == "memory":
+                return memory
             book = PostgresBook(house.gateway.ctx.postgres, seat)
             await book.open()
             return book
@@ -125,10 +122,10 @@ SEEDS = [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in (1, 2))]
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-@pytest.mark.parametrize(("kind", "processes"), [("memory", 1), ("postgres", 3), ("redis", 3)])
-async def test_budget_is_used_up_and_counted_exactly(tmp_path, postgres_url, redis_url, kind, processes, seed):
+@pytest.mark.parametrize(("kind", "processes"), [("memory", 1), ("postgres", 3)])
+async def test_budget_is_used_up_and_counted_exactly(tmp_path, postgres_url, kind, processes, seed):
     truth, lot = Truth(), Random(seed)
-    async with books(kind, tmp_path, postgres_url, redis_url) as open_book:
+    async with books(kind, tmp_path, postgres_url) as open_book:
         async with trio.open_nursery() as nursery:
             for seat in range(processes):
                 nursery.start_soon(process, await open_book(str(seat)), "", truth, lot)
@@ -137,7 +134,7 @@ async def test_budget_is_used_up_and_counted_exactly(tmp_path, postgres_url, red
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-async def test_what_killed_processes_held_counts_as_spent(tmp_path, postgres_url, redis_url, seed):
+async def test_what_killed_processes_held_counts_as_spent(tmp_path, postgres_url, seed):
     truth, lot = Truth(), Random(seed)
 
     async def seat(name):
@@ -150,7 +147,7 @@ async def test_what_killed_processes_held_counts_as_spent(tmp_path, postgres_url
                 nursery.cancel_scope.cancel()
         await process(await open_book(name), "", truth, lot)
 
-    async with books("postgres", tmp_path, postgres_url, redis_url) as open_book:
+    async with books("postgres", tmp_path, postgres_url) as open_book:
         async with trio.open_nursery() as nursery:
             for name in "12":
                 nursery.start_soon(seat, name)
@@ -161,13 +158,10 @@ async def test_what_killed_processes_held_counts_as_spent(tmp_path, postgres_url
     assert all(counted[name] >= min(truth.spent[name], BUDGETS[name]) for name in BUDGETS)
 
 
-@pytest.mark.parametrize("kind", ["postgres", "redis"])
-async def test_silent_process_keeps_its_money_and_loses_its_parallel_requests(
-    tmp_path, postgres_url, redis_url, monkeypatch, kind
-):
-    async with books(kind, tmp_path, postgres_url, redis_url) as open_book:
+async def test_silent_process_keeps_its_money_and_loses_its_parallel_requests(tmp_path, postgres_url, monkeypatch):
+    async with books("postgres", tmp_path, postgres_url) as open_book:
         for seat, alive_s, nano_usd in (("silent", -5, 1000), ("next", 60, 0)):
-            monkeypatch.setattr(f"plugins.gateway.budgets.{kind}_book.ALIVE_S", alive_s)
+            monkeypatch.setattr("plugins.gateway.budgets.postgres_book.ALIVE_S", alive_s)
             budgets, account = Budgets(await open_book(seat), Ledger(None, None)), accounts_of("")["b"]
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(budgets.run)
@@ -176,8 +170,7 @@ async def test_silent_process_keeps_its_money_and_loses_its_parallel_requests(
         assert account.spending.unsettled_nano_usd == account.spending.spent(0) == 1000
 
 
-@pytest.mark.parametrize("kind", ["postgres", "redis"])
-async def test_busy_process_lets_another_have_its_turn(tmp_path, postgres_url, redis_url, monkeypatch, kind):
+async def test_busy_process_lets_another_have_its_turn(tmp_path, postgres_url, monkeypatch):
     monkeypatch.setattr("plugins.gateway.budgets.reservations.STARVING_S", 0.05)
 
     async def keep_asking(budgets, account, task_status=trio.TASK_STATUS_IGNORED):
@@ -188,7 +181,7 @@ async def test_busy_process_lets_another_have_its_turn(tmp_path, postgres_url, r
             reservation.release()
             reservation = await budgets.reserve([account], 0, PARALLEL["b"], wait_s=60)
 
-    async with books(kind, tmp_path, postgres_url, redis_url) as open_book, trio.open_nursery() as nursery:
+    async with books("postgres", tmp_path, postgres_url) as open_book, trio.open_nursery() as nursery:
         busy, other = [Budgets(await open_book(seat), Ledger(None, None)) for seat in "12"]
         account = accounts_of("")["b"]
         for budgets in (busy, other):
@@ -200,18 +193,18 @@ async def test_busy_process_lets_another_have_its_turn(tmp_path, postgres_url, r
         nursery.cancel_scope.cancel()
 
 
-@pytest.mark.parametrize("kind", ["memory", "postgres", "redis"])
-async def test_batch_that_is_sent_twice_is_written_once(tmp_path, postgres_url, redis_url, kind):
-    async with books(kind, tmp_path, postgres_url, redis_url) as open_book:
+@pytest.mark.parametrize("kind", ["memory", "postgres"])
+async def test_batch_that_is_sent_twice_is_written_once(tmp_path, postgres_url, kind):
+    async with books(kind, tmp_path, postgres_url) as open_book:
         book = await open_book("1")
         for _ in range(2):
             await book.settle(Batch(1, [], [Charge("a", "total", 0, 7)]), [])
         assert (await spend_in(await open_book("reader"), ""))["a"] == 7
 
 
-async def test_next_run_in_a_seat_ends_the_one_before_at_once(tmp_path, postgres_url, redis_url, monkeypatch):
+async def test_next_run_in_a_seat_ends_the_one_before_at_once(tmp_path, postgres_url, monkeypatch):
     monkeypatch.setattr("plugins.gateway.budgets.postgres_book.ALIVE_S", 3600)
-    async with books("postgres", tmp_path, postgres_url, redis_url) as open_book, trio.open_nursery() as nursery:
+    async with books("postgres", tmp_path, postgres_url) as open_book, trio.open_nursery() as nursery:
         killed = Budgets(await open_book("1"), Ledger(None, None))
         nursery.start_soon(killed.run)
         await killed.reserve([accounts_of("")["a"]], 1000)
@@ -219,23 +212,6 @@ async def test_next_run_in_a_seat_ends_the_one_before_at_once(tmp_path, postgres
         with trio.CancelScope(shield=True):
             assert (await spend_in(await open_book("2"), ""))["a"] == 0
             assert (await spend_in(await open_book("1"), ""))["a"] == 1000
-
-
-async def test_a_process_that_redis_forgot_after_an_idle_day_charges_nothing_twice(tmp_path, redis_url, monkeypatch):
-    async with open_house(tmp_path, redis_url=redis_url, use_redis=True) as house:
-        redis, holds = house.gateway.redis, f"{redis_book.PREFIX}{{idle-a}}:holds"
-        idle, other = (RedisBook(redis, lambda: 30) for _ in range(2))
-        await idle.settle(Batch(1, [], [Charge("idle-a", "total", 0, 700)]), [])
-        # Two days pass, and the other process's claim deletes the entry of the idle one.
-        monkeypatch.setattr(redis_book, "period_of", lambda kind: period_of(kind) + (2 if kind == "day" else 0))
-        ((holder, entry),) = (await redis.client.hgetall(holds)).items()
-        day, alive_until, *rest = entry.split()
-        await redis.client.hset(holds, holder, b" ".join([day, b"%d" % (int(alive_until) - 2 * 86400), *rest]))
-        assert (await spend_in(other, "idle-"))["a"] == 700
-        assert not await redis.client.hexists(holds, holder)
-        assert (await spend_in(idle, "idle-"))["a"] == 700
-        await idle.settle(Batch(2, [], [Charge("idle-a", "total", 0, 50)]), [])
-        assert (await spend_in(other, "idle-"))["a"] == 750
 
 
 @pytest.mark.parametrize(("own", "of_team", "rough_count"), [(10**6, None, 20), (10**6, 10_000, 3), (1000, 10**6, 0)])
@@ -256,10 +232,7 @@ async def test_rough_bounds_take_only_a_small_share_of_a_budget(own, of_team, ro
     assert sorted(amounts) == [30] * (20 - rough_count) + [100] * rough_count
 
 
-@pytest.mark.parametrize("kind", ["postgres", "redis"])
-async def test_another_process_can_spend_what_an_idle_one_held_in_advance(
-    tmp_path, postgres_url, redis_url, monkeypatch, kind
-):
+async def test_another_process_can_spend_what_an_idle_one_held_in_advance(tmp_path, postgres_url, monkeypatch):
     monkeypatch.setattr("plugins.gateway.budgets.reservations.RENEW_S", 0.05)
 
     async def spend(budgets, account, cost):
@@ -269,7 +242,7 @@ async def test_another_process_can_spend_what_an_idle_one_held_in_advance(
         await budgets.flush(account)
 
     monkeypatch.setattr("plugins.gateway.budgets.shares._ADVANCE_TICKS", 10**9)
-    async with books(kind, tmp_path, postgres_url, redis_url) as open_book, trio.open_nursery() as nursery:
+    async with books("postgres", tmp_path, postgres_url) as open_book, trio.open_nursery() as nursery:
         idle, other = [(Budgets(await open_book(seat), Ledger(None, None)), accounts_of("")["a"]) for seat in "12"]
         for budgets, _ in (idle, other):
             nursery.start_soon(budgets.run)

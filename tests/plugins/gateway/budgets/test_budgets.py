@@ -4,7 +4,6 @@ import pytest
 import trio
 
 from host.api import ServiceUnavailable
-from plugins.gateway.config.settings import Settings
 from tests.plugins.gateway.budgets.kit import all_at_once, ask, metered, row_of
 from tests.plugins.gateway.budgets.meter import TOKENS_PER_USD, question
 from tests.plugins.gateway.keys.kit import make
@@ -162,9 +161,3 @@ async def test_clean_stop_writes_the_last_bills_and_gives_all_holds_back(tmp_pat
     async with metered(tmp_path, meter, use_postgres=True, postgres_url=postgres_url) as house:
         row = await row_of(house, "ann")
     assert (row["spent_usd"], row["unsettled_usd"]) == (2, 0)
-
-
-def test_storage_is_on_unless_hosts_share_only_a_redis():
-    assert Settings().use_postgres
-    assert not Settings(use_redis=True).use_postgres
-    assert Settings(use_redis=True, use_postgres=True).use_postgres

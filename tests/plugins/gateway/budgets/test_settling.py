@@ -5,7 +5,6 @@ import trio
 
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.postgres_book import PostgresBook
-from plugins.gateway.budgets.redis_book import RedisBook
 from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.core.usage import NANO
 from tests.plugins.gateway.budgets.kit import ask, metered, row_of
@@ -13,32 +12,28 @@ from tests.plugins.gateway.budgets.meter import question
 from tests.plugins.gateway.keys.kit import make
 
 
-def killed_process(gateway, kind, monkeypatch):
+def killed_process(gateway, monkeypatch):
     """The budgets of a process that counts as killed after each write."""
-    book = PostgresBook(gateway.ctx.postgres, "other") if kind == "postgres" else RedisBook(gateway.redis, lambda: 30)
+    book = PostgresBook(gateway.ctx.postgres, "other")
     killed = Budgets(book, Ledger(None, None))
 
     async def settle_as_killed(batch, claims, settle=book.settle):
         # The last word of a process that has been silent since.
         with monkeypatch.context() as patch:
-            patch.setattr(f"plugins.gateway.budgets.{kind}_book.ALIVE_S", -2)
+            patch.setattr("plugins.gateway.budgets.postgres_book.ALIVE_S", -2)
             return await settle(batch, claims)
 
     book.settle = settle_as_killed
     return killed
 
 
-@pytest.mark.parametrize("kind", ["postgres", "redis"])
-async def test_kill_leaves_the_likely_cost_until_it_is_settled(
-    tmp_path, postgres_url, redis_url, meter, monkeypatch, kind
-):
-    stores = {"use_postgres": kind == "postgres", "use_redis": kind == "redis"}
-    async with metered(tmp_path, meter, postgres_url=postgres_url, redis_url=redis_url, **stores) as house:
+async def test_kill_leaves_the_likely_cost_until_it_is_settled(tmp_path, postgres_url, meter, monkeypatch):
+    async with metered(tmp_path, meter, postgres_url=postgres_url, use_postgres=True) as house:
         gateway = house.gateway
         await house.http.put("/api/gateway/teams/all", json={"budget_usd": 5})
         ann = await make(house, "ann", budget_usd=5, team="all")
         await make(house, "bob", team="all")
-        killed = killed_process(gateway, kind, monkeypatch)
+        killed = killed_process(gateway, monkeypatch)
         async with trio.open_nursery() as nursery:
             nursery.start_soon(killed.run)
             for name, usd in (("bob", 1), ("ann", 6)):
@@ -66,18 +61,16 @@ async def test_kill_leaves_the_likely_cost_until_it_is_settled(
         assert sum(line["nano_usd"] for line in lines) == 0.8 * NANO
 
 
-@pytest.mark.parametrize("kind", ["postgres", "redis"])
 async def test_settling_a_moved_key_bills_the_teams_whose_requests_were_interrupted(
-    tmp_path, postgres_url, redis_url, meter, monkeypatch, kind
+    tmp_path, postgres_url, meter, monkeypatch
 ):
-    stores = {"use_postgres": kind == "postgres", "use_redis": kind == "redis"}
-    async with metered(tmp_path, meter, postgres_url=postgres_url, redis_url=redis_url, **stores) as house:
+    async with metered(tmp_path, meter, postgres_url=postgres_url, use_postgres=True) as house:
         keys = house.gateway.admission.by_name
         for team in ("first", "second", "third"):
             await house.http.put(f"/api/gateway/teams/{team}", json={"budget_usd": 50})
         await make(house, "mover", budget_usd=50, team="first")
         for next_team, likely in (("second", NANO // 4), ("third", 3 * NANO // 4)):
-            killed = killed_process(house.gateway, kind, monkeypatch)
+            killed = killed_process(house.gateway, monkeypatch)
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(killed.run)
                 await killed.reserve(keys["mover"].accounts, NANO, likely=lambda likely=likely: likely)

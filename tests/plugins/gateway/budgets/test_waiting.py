@@ -106,7 +106,6 @@ async def test_waiting_request_outlasts_a_short_outage_of_the_book(tmp_path, met
         await waiting(house, nursery, await blocked_key(house, meter, nursery), ECHO, answers)
         with monkeypatch.context() as patch:
             patch.setattr(MemoryBook, "settle", refuse)
-            house.gateway.keys.budgets.may_go_alone = False
             await eventually(lambda: len(failures) > 1)
         meter.is_open.set()
     assert outcome(answers[0]) == "answered"

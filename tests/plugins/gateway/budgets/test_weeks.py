@@ -16,12 +16,11 @@ SECRET = "a-key-that-is-long-enough"
 WEEKLY = {"budget_usd": 5, "budget_period": "week"}
 
 
-@pytest.mark.parametrize("book", ["memory", "postgres", "redis"])
-async def test_a_week_adds_up_from_monday_to_sunday(tmp_path, postgres_url, redis_url, monkeypatch, book):
+@pytest.mark.parametrize("use_postgres", [False, True])
+async def test_a_week_adds_up_from_monday_to_sunday(tmp_path, postgres_url, monkeypatch, use_postgres):
     monday = now = datetime(2025, 12, 29, tzinfo=UTC)
     monkeypatch.setattr(periods, "time", SimpleNamespace(time=lambda: datetime.timestamp(now)))
-    stores = {"use_postgres": book == "postgres", "use_redis": book == "redis"}
-    async with open_house(tmp_path, postgres_url=postgres_url, redis_url=redis_url, **stores) as house:
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=use_postgres) as house:
         key, seen = await make(house, "app", **WEEKLY), []
         for days in (-0.001, 0, 3, 6.999, 7):
             now = monday + timedelta(days)
@@ -37,16 +36,14 @@ async def test_a_week_adds_up_from_monday_to_sunday(tmp_path, postgres_url, redi
 
 @pytest.mark.long
 @pytest.mark.timeout(300)
-@pytest.mark.parametrize("book", ["postgres", "redis"])
-def test_the_bills_of_a_release_without_weeks_count(tmp_path, postgres_url, redis_url, monkeypatch, book):
+def test_the_bills_of_a_release_without_weeks_count(tmp_path, postgres_url, monkeypatch):
     def started(version, period):
         monkeypatch.setenv("PYTHONPATH", str(code_of(version)))
-        section = {"providers_from_environment": False, f"use_{book}": True}
+        section = {"providers_from_environment": False, "use_postgres": True}
         monkeypatch.setenv("KEY", SECRET)
         sets = (f'plugins.gateway.virtual_keys.app={{key={{env="KEY"}}, budget_usd=5, budget_period="{period}"}}',)
-        urls = {"postgres_url": postgres_url, "redis_url": redis_url}
         (tmp_path / period).mkdir()
-        return host_process({"gateway": section}, data_dir=tmp_path / period, sets=sets, **urls)
+        return host_process({"gateway": section}, data_dir=tmp_path / period, sets=sets, postgres_url=postgres_url)
 
     def spent_after_a_request(host):
         body = {"model": "simulated/echo", "messages": [{"role": "user", "content": "hello"}]}

@@ -3,7 +3,6 @@
 from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import httpx
 import pytest
@@ -32,16 +31,10 @@ async def test_two_hosts_on_one_redis_share_one_limit_of_requests(tmp_path: Path
         assert shared(one).unavailable_count == shared(two).unavailable_count == 0
 
 
-@pytest.mark.parametrize(
-    ("limit", "code"),
-    [({"tokens_per_minute": 1}, "rate_limit_exceeded"), ({"budget_usd": 1e-9}, "insufficient_quota")],
-)
-async def test_what_one_host_has_used_is_used_up_at_the_other(
-    tmp_path: Path, redis_url: str, limit: dict[str, Any], code: str
-) -> None:
+async def test_what_one_host_has_used_is_used_up_at_the_other(tmp_path: Path, redis_url: str) -> None:
     async with (
-        shared_host(tmp_path / "one", redis_url, **limit) as one,
-        shared_host(tmp_path / "two", redis_url, **limit) as two,
+        shared_host(tmp_path / "one", redis_url, tokens_per_minute=1) as one,
+        shared_host(tmp_path / "two", redis_url, tokens_per_minute=1) as two,
     ):
         assert outcome(await ask(one)) == "answered"
         await eventually(lambda: shared(one).unwritten == 0)
@@ -49,19 +42,13 @@ async def test_what_one_host_has_used_is_used_up_at_the_other(
             # The bill is on its way: popped, and perhaps not yet there.
             while outcome(answer := await ask(two)) == "answered":
                 pass
-        assert outcome(answer) == code
-        assert outcome(await ask(one)) == code
+        assert outcome(answer) == "rate_limit_exceeded"
+        assert outcome(await ask(one)) == "rate_limit_exceeded"
 
 
-@pytest.mark.parametrize(
-    ("without_redis", "outcomes"),
-    [("open", ["answered", "insufficient_quota"]), ("closed", ["limits_unavailable", "limits_unavailable"])],
-)
-async def test_without_redis_the_setting_decides_for_budgets_too(
-    tmp_path: Path, without_redis: str, outcomes: list[str]
-) -> None:
-    async with shared_host(tmp_path, NOBODY, limits={"without_redis": without_redis}, budget_usd=1e-9) as house:
-        assert [outcome(await ask(house)) for _ in range(2)] == outcomes
+async def test_budgets_do_not_need_redis(tmp_path: Path) -> None:
+    async with shared_host(tmp_path, NOBODY, limits={"without_redis": "closed"}, budget_usd=1e-9) as house:
+        assert [outcome(await ask(house)) for _ in range(2)] == ["answered", "insufficient_quota"]
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from structlog.testing import capture_logs
 
 from host.testing_servers import fresh_database
 from tests.host.review.kit import check, failures, reload, site_with, started, write
-from tests.plugins.gateway.review.kit import SECRET, ask, serving
+from tests.plugins.gateway.review.kit import SECRET, ask, create, serving
 from tests.waiting import eventually
 
 SMALL = {"key": {"file": "key"}, "budget_usd": 0.001, "budget_period": "total"}
@@ -24,40 +24,26 @@ def configure(tmp_path, postgres_url, redis_url):
     return with_keys
 
 
-async def test_use_redis_alone_is_refused_while_postgres_has_spend_and_the_advice_works(configure):
-    async with serving(configure()) as (application, http):
+async def test_use_redis_keeps_the_keys_and_the_spend_in_postgres(configure):
+    async with serving(configure()) as (_, http):
         assert [await ask(http), await ask(http)] == [200, 429]
-        verdict = await check(configure(use_redis=True))
-    assert verdict.is_refused
-    assert "add use_postgres = true" in verdict.text
-    async with serving(configure(use_redis=True, use_postgres=True)) as (application, http):
-        configure(use_redis=True)
-        assert await reload(application) == verdict
+    assert (await check(configure(use_redis=True))).lines == []
+    async with serving(configure(use_redis=True)) as (_, http):
         assert await ask(http) == 429
-    chosen = await check(configure(use_postgres=False))
+        key = await create(http, "app")
+    async with serving(configure(use_redis=True)) as (_, http):
+        assert await ask(http, key) == 200
+    chosen = await check(configure(use_redis=True, use_postgres=False))
     assert not chosen.is_refused
     assert "in Postgres are out of use" in chosen.text
+    assert "Redis shares no budgets" in chosen.text
 
 
 async def test_the_keys_of_an_earlier_release_count_too(configure, tmp_path):
     async with serving(configure()) as (_, http):
         await http.post("/api/gateway/keys", json={"name": "app"})
     (tmp_path / "data/gateway/stored.json").unlink()
-    assert (await check(configure(use_redis=True))).is_refused
-
-
-async def test_budgets_in_redis_stay_there_until_the_operator_chooses_postgres(configure):
-    async with serving(configure()):
-        pass
-    for status in (200, 429):
-        async with serving(configure(use_redis=True)) as (_, http):
-            assert await ask(http) == status
-    assert (await check(configure())).is_refused
-    assert (await check(configure(use_redis=True), ["server.workers=2"])).is_refused
-    assert "the spend so far is in Redis" in (await check(configure(use_postgres=True))).text
-    async with serving(configure(use_postgres=True)) as (_, http):
-        assert await ask(http) == 200
-    assert (await check(configure())).lines == []
+    assert "in Postgres are out of use" in (await check(configure(use_postgres=False))).text
 
 
 async def test_the_check_knows_the_stored_names(configure):
