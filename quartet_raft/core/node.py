@@ -18,16 +18,12 @@ lost or duplicated chunk costs one heartbeat. The shell decides where the bytes 
 
 Membership. One change is under way at a time, and it is in force as soon as it is in the log.
 
-Versions. Recordings store the slots of this class, and they and shared links replay on it message for message. So a
-change of behaviour raises `version`, and the earlier behaviour stays behind a test of it. Since version 2:
+Lost data. The paper assumes that a disk keeps what it has acknowledged, but a disk can go back to an older copy. A
+leader notices a follower that has lost acknowledged entries, and sends them again. A node whose committed entries
+contradict its leader's takes no further part.
 
-- A follower answers heartbeats while its disk is busy.
-- A leader notices a follower that has lost acknowledged entries, and sends them again.
-- A node whose committed entries contradict its leader's takes no further part.
-- The limits in bytes hold, and an oversized command is refused alone.
-- A new commit index travels with other messages where it can, and needs no answer.
-
-The simulation's `faulty_nodes` override single methods to remove one rule each.
+The simulation's `faulty_nodes` override single methods to remove one rule each. The lab's recordings replay on this
+class message for message, so read plugins/raft/README.md before you change its slots or its behaviour.
 """
 
 from collections import deque
@@ -106,7 +102,7 @@ COMPACTED_MAX: Final = 4096
 """The most entries that one step discards."""
 
 _new: Final = tuple.__new__
-"""Builds the most frequent records. It skips the Python function that a named tuple's constructor calls."""
+"""Builds the most frequent records. A named tuple's constructor with keywords takes more than twice as long."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -202,7 +198,6 @@ class Node:
         "votes",
     )
 
-    version: ClassVar[int] = 2
     hands_out_entries: ClassVar[bool] = True
     """Whether the effects bring each committed entry at once."""
     inflight_bytes_max: ClassVar[int] = 8 * 1024 * 1024
@@ -283,7 +278,7 @@ class Node:
 
     def recall_commit(self, index: int, term: int) -> None:
         """Before the first input: this entry was committed before the node stopped. Ignored if the log lacks it."""
-        if self.version > 1 and index > self.commit_index and self.log.term_at(index) == term:
+        if index > self.commit_index and self.log.term_at(index) == term:
             self.commit_index = index
 
     def handle(self, now_us: int, event: Input) -> Effects:
@@ -404,7 +399,7 @@ class Node:
         if self._pending:
             waiting, held = self._pending[-1][1], self._held
             # One answer stands for many that wait for the same write, which may never end.
-            if self.version > 1 and waiting and len(held) == 1 and (merged := _merged(waiting[-1], held[0])):
+            if waiting and len(held) == 1 and (merged := _merged(waiting[-1], held[0])):
                 waiting[-1] = merged
             else:
                 waiting.extend(held)
@@ -423,7 +418,15 @@ class Node:
         if self._reset:
             self._install = (self._token, self.snapshot)
         snapshot = self.snapshot if self._snapshot_dirty else None
-        persist = Persist(self._token, self.term, self.vote, log.start_index, self._reset, snapshot, entries)
+        persist = Persist(
+            token=self._token,
+            term=self.term,
+            vote=self.vote,
+            compact_to=log.start_index,
+            reset=self._reset,
+            snapshot=snapshot,
+            entries=entries,
+        )
         self._hard_dirty = self._snapshot_dirty = self._reset = False
         log.handed_out(self._token)
         self._pending.append((self._token, []))
@@ -518,7 +521,15 @@ class Node:
         for voter in self.configuration.all_voters:
             if voter == self.id:
                 continue
-            request = RequestVote(term, self.id, voter, log.last_index, log.last_term, pre, transfer)
+            request = RequestVote(
+                term=term,
+                sender=self.id,
+                to=voter,
+                last_index=log.last_index,
+                last_term=log.last_term,
+                pre=pre,
+                transfer=transfer,
+            )
             if pre:
                 self._sends.append(request)
             else:
@@ -553,11 +564,15 @@ class Node:
                 self._follow(term, 0)
         elif term < self.term:
             # A node behind a partition learns the term from this (etcd #8243), although the vote itself is refused.
-            self._sends.append(VoteResponse(self.term, self.id, candidate, False, message.pre))
+            self._sends.append(
+                VoteResponse(term=self.term, sender=self.id, to=candidate, granted=False, pre=message.pre)
+            )
             return
         grants = self._grants(message)
         if message.pre:
-            answer = VoteResponse(term if grants else self.term, self.id, candidate, grants, True)
+            answer = VoteResponse(
+                term=term if grants else self.term, sender=self.id, to=candidate, granted=grants, pre=True
+            )
             self._sends.append(answer)
             return
         if grants and self.vote != candidate:
@@ -565,7 +580,7 @@ class Node:
             self._hard_dirty = True
         if grants:
             self.election_deadline_us = self.now_us + self.election_timeout_us
-        self._send_when_durable(VoteResponse(self.term, self.id, candidate, grants, False))
+        self._send_when_durable(VoteResponse(term=self.term, sender=self.id, to=candidate, granted=grants, pre=False))
 
     def _grants(self, message: RequestVote) -> bool:
         """Grant one vote per term, to the first candidate whose log lacks nothing committed (§5.2, §5.4.1)."""
@@ -638,9 +653,6 @@ class Node:
         return True
 
     def _on_append_entries(self, message: AppendEntries) -> None:
-        if self.version == 1:
-            self._append_and_answer(message)
-            return
         term, prev, commit = message.term, message.prev_index, self.commit_index
         if prev <= commit and term >= self.term:
             places = [(prev, message.prev_term)]
@@ -657,34 +669,54 @@ class Node:
         # A durable entry of the leader's term proves that the logs are equal up to it (paper §5.3, Log Matching).
         if term == self.term == log.term_at(log.durable):
             self._answered = (term, message.round)
-            self._sends.append(AppendResponse(term, self.id, message.sender, True, log.durable, 0, 0, message.round))
+            self._sends.append(self._acknowledgement(message.sender, index=log.durable, round=message.round))
 
     def _append_and_answer(self, message: AppendEntries) -> None:
-        term, sender, _, prev, prev_term, leader_commit, round_, entries = message
-        if not self._hear(term, sender):
-            if term < self.term:
+        leader, prev = message.sender, message.prev_index
+        if not self._hear(message.term, leader):
+            if message.term < self.term:
                 # Its sender learns that there is a newer term, even if it never hears of an election.
-                self._sends.append(AppendResponse(self.term, self.id, sender, False, prev, 0, 0, 0))
+                self._sends.append(self._rejection(leader, index=prev))
             return
         log = self.log
         if prev < self.commit_index:
             # What is committed is equal everywhere: say so rather than compare with what may be compacted here
             # (RedisLabs/raft #49, openraft 71a290cd).
-            response = AppendResponse(term, self.id, sender, True, self.commit_index, 0, 0, round_)
-        elif prev <= log.last_index and log.term_at(prev) == prev_term:
+            response = self._acknowledgement(leader, index=self.commit_index, round=message.round)
+        elif prev <= log.last_index and log.term_at(prev) == message.prev_term:
             last = prev
-            if entries:
+            if entries := message.entries:
                 last += len(entries)
                 self._take(entries)
             # "min(leaderCommit, index of last new entry)": beyond it this log may not be the leader's (Fig. 2).
-            commit = leader_commit if leader_commit < last else last
+            commit = message.commit if message.commit < last else last
             if commit > self.commit_index:
                 self.commit_index = commit
-            response = _new(AppendResponse, (term, self.id, sender, True, last, 0, 0, round_))
+            response = self._acknowledgement(leader, index=last, round=message.round)
         else:
-            hint, hint_term = log.find_conflict(prev, prev_term)
-            response = AppendResponse(term, self.id, sender, False, prev, hint, hint_term, round_)
+            hint, hint_term = log.find_conflict(prev, message.prev_term)
+            response = self._rejection(leader, index=prev, hint_index=hint, hint_term=hint_term, round=message.round)
         self._held.append(response)
+
+    def _acknowledgement(self, leader: int, *, index: int, round: int = 0) -> AppendResponse:
+        """The answer that this log equals the leader's up to `index`."""
+        success, hint_index, hint_term = True, 0, 0
+        return _new(AppendResponse, (self.term, self.id, leader, success, index, hint_index, hint_term, round))
+
+    def _rejection(
+        self, leader: int, *, index: int, hint_index: int = 0, hint_term: int = 0, round: int = 0
+    ) -> AppendResponse:
+        """The answer that the leader's term is over, or that this log lacks the leader's entry at `index`."""
+        return AppendResponse(
+            term=self.term,
+            sender=self.id,
+            to=leader,
+            success=False,
+            index=index,
+            hint_index=hint_index,
+            hint_term=hint_term,
+            round=round,
+        )
 
     def _revise_answer(self, message: AppendEntries, commit_before: int) -> None:
         """Claim no more than was compared, and do not answer a message that only brought a new commit index."""
@@ -778,7 +810,7 @@ class Node:
         voters = [self.progress[node] for node in self.configuration.voters if node in self.progress]
         if voters:
             successor = max(voters, key=lambda peer: peer.match)
-            self._sends.append(TimeoutNow(self.term, self.id, successor.id))
+            self._sends.append(TimeoutNow(term=self.term, sender=self.id, to=successor.id))
         self._follow(self.term, 0)
 
     def _set_deadline(self) -> None:
@@ -826,8 +858,14 @@ class Node:
 
     # --- Proposals and replication (paper §5.3)
 
-    def _within_limits(self, event: Propose) -> Propose:
-        """Refuse each oversized command, and all commands while too much waits for the disk. Returns the rest."""
+    def _on_propose(self, event: Propose) -> None:
+        if self.role is not LEADER:
+            self._refuse("not-leader" if self.leader else "no-leader", tuple([request for request, _ in event.items]))
+        elif (admitted := self._within_limits(event)) is not None:
+            self._append_commands(admitted)
+
+    def _within_limits(self, event: Propose) -> Propose | None:
+        """Refuse each oversized command, and all commands while too much waits for the disk. Returns any others."""
         limit, log = self.settings.entry_bytes_max, self.log
         if oversized := tuple([request for request, data in event.items if len(data) > limit]):
             self._refuse("too-large", oversized)
@@ -835,29 +873,16 @@ class Node:
         # The others may commit while this node's disk hangs, so the limit on uncommitted entries is not enough.
         if log.bytes_between(log.durable, log.last_index) > self.settings.uncommitted_bytes_max:
             self._refuse("overloaded", tuple([request for request, _ in event.items]))
-            return Propose(())
-        return event
+            return None
+        return event if event.items else None
 
-    def _on_propose(self, event: Propose) -> None:
-        if self.version > 1 and self.role is LEADER:
-            event = self._within_limits(event)
-            if not event.items:
-                return
-        ids = tuple([item[0] for item in event.items])
-        if self.role is not LEADER:
-            self._refuse("not-leader" if self.leader else "no-leader", ids)
-            return
+    def _append_commands(self, event: Propose) -> None:
+        ids = tuple([request for request, _ in event.items])
         if self.transfer.target:
             self._refuse("transferring", ids)
             return
-        settings = self.settings
-        size = 0
-        for _, data in event.items:
-            size += len(data)
-            if len(data) > settings.entry_bytes_max:
-                self._refuse("too-large", ids)
-                return
-        if self._uncommitted_bytes and self._uncommitted_bytes + size > settings.uncommitted_bytes_max:
+        size = sum([len(data) for _, data in event.items])
+        if self._uncommitted_bytes and self._uncommitted_bytes + size > self.settings.uncommitted_bytes_max:
             self._refuse("overloaded", ids)
             return
         self._uncommitted_bytes += size
@@ -878,7 +903,7 @@ class Node:
         if state == SNAPSHOT:
             if is_heartbeat:
                 # All logs match at index 0, so no follower rejects this heartbeat.
-                self._sends.append(AppendEntries(self.term, self.id, peer.id, 0, 0, 0, self.reads.number, ()))
+                self._send_entries(peer, (), prev_index=0, prev_term=0, commit=0)
                 self._send_chunk(peer)
             return
         if state == PROBE and peer.is_paused and not is_heartbeat:
@@ -894,8 +919,7 @@ class Node:
                 entries = log.batch(first, settings.batch_entries_max, settings.batch_bytes_max)
             elif not is_heartbeat:
                 return
-            fields = (self.term, self.id, peer.id, first - 1, prev_term, self.commit_index, self.reads.number, entries)
-            self._sends.append(_new(AppendEntries, fields))
+            self._send_entries(peer, entries, prev_index=first - 1, prev_term=prev_term, commit=self.commit_index)
             if state == PROBE:
                 peer.is_paused = True
                 return
@@ -907,18 +931,24 @@ class Node:
                 return
             is_heartbeat = False
 
+    def _send_entries(
+        self, peer: Progress, entries: tuple[Entry, ...], *, prev_index: int, prev_term: int, commit: int
+    ) -> None:
+        term, sender, to, round = self.term, self.id, peer.id, self.reads.number
+        self._sends.append(_new(AppendEntries, (term, sender, to, prev_index, prev_term, commit, round, entries)))
+
     def _has_room(self, peer: Progress) -> bool:
         """Whether more entries may be on their way to `peer`."""
         if not peer.inflight:
             return True
-        if self.version > 1 and self.log.bytes_between(peer.match, peer.next - 1) >= self.inflight_bytes_max:
+        if self.log.bytes_between(peer.match, peer.next - 1) >= self.inflight_bytes_max:
             return False
         return len(peer.inflight) < self.settings.inflight_max
 
     def _send_commit(self) -> None:
         """Send the new commit index to the peers, together with any unsent entries."""
         # While more entries wait for a quorum, the next entries, commit or heartbeat will carry the index.
-        is_needed = self.version == 1 or self.commit_index == self.log.last_index
+        is_needed = self.commit_index == self.log.last_index
         for peer in self.progress.values():
             if peer.state == REPLICATE:
                 self._send_append(peer, is_heartbeat=is_needed)
@@ -950,11 +980,15 @@ class Node:
 
     def _matched(self, peer: Progress, index: int) -> None:
         """Handle the acknowledgement that the log of `peer` matches up to `index`."""
-        if self.version > 1:
-            if index > self.log.last_index:
-                return  # A node of version 1 says this when its committed entries contradict this log.
-            if index > peer.match:
-                self._match_rounds[peer.id] = self.reads.number
+        if index > self.log.last_index:
+            # The peer has committed entries that this leader has lost. It must not count for the next ones here.
+            return
+        if index > peer.match:
+            self._match_rounds[peer.id] = self.reads.number
+        self._advance_peer(peer, index)
+
+    def _advance_peer(self, peer: Progress, index: int) -> None:
+        """Count an acknowledgement towards the commit, and send the peer its next entries."""
         is_news = peer.acknowledged(index)
         is_told = True
         if peer.state == PROBE:
@@ -978,16 +1012,21 @@ class Node:
             self._send_append(peer, is_heartbeat=not is_told)
 
     def _mismatched(self, peer: Progress, message: AppendResponse) -> None:
-        """Handle a rejection: go back by whole terms, using the peer's hint and this log (paper §5.3, end)."""
+        """Handle a rejection. If the peer has lost entries that it had acknowledged, they are sent again."""
         rejected = message.index
         kept = min(message.hint_index, rejected - 1)
-        if self.version > 1 and peer.state != SNAPSHOT and kept < peer.match:
+        if peer.state != SNAPSHOT and kept < peer.match:
             if not self._proves_loss(peer, message):
                 return
             self.losses[peer.id] = Loss(peer.match, kept)
             peer.match = 0
             peer.probe()
             peer.next = rejected + 1
+        self._rewind_peer(peer, message)
+
+    def _rewind_peer(self, peer: Progress, message: AppendResponse) -> None:
+        """Go back by whole terms, using the peer's hint and this log (paper §5.3, end)."""
+        rejected = message.index
         if peer.state == REPLICATE:
             if rejected <= peer.match:
                 return  # an old refusal
@@ -1057,9 +1096,13 @@ class Node:
 
     def _on_read(self, event: Read) -> None:
         # Confirmed reads wait for this node's disk, which may hang.
-        if self.version > 1 and len(self._own_ready) >= self.settings.reads_max:
+        if len(self._own_ready) >= self.settings.reads_max:
             self._refuse("overloaded", (event.request_id,))
-        elif self.role is not LEADER:
+        else:
+            self._begin_read(event)
+
+    def _begin_read(self, event: Read) -> None:
+        if self.role is not LEADER:
             self._forward_read(event)
         elif event.lease and self._may_read_by_lease():
             self._answer_reads([(0, event.request_id)], self.commit_index)
@@ -1077,14 +1120,17 @@ class Node:
         # The nonce is random, so that an answer to a read from before a restart cannot match.
         nonce = self.prng.next() >> 1
         self._forwarded[nonce] = event.request_id
-        self._sends.append(ReadIndex(self.term, self.id, self.leader, nonce))
+        self._sends.append(ReadIndex(term=self.term, sender=self.id, to=self.leader, nonce=nonce))
 
     def _on_read_index(self, message: ReadIndex) -> None:
         """Handle a follower's read. Reject it immediately unless this node leads the follower's term."""
         if self.role is LEADER and message.term == self.term:
             self._gather_read((message.sender, message.nonce))
         else:
-            self._sends.append(ReadIndexResponse(self.term, self.id, message.sender, message.nonce, -1))
+            self._answer_read_index(message.sender, nonce=message.nonce, index=-1)
+
+    def _answer_read_index(self, follower: int, *, nonce: int, index: int) -> None:
+        self._sends.append(ReadIndexResponse(term=self.term, sender=self.id, to=follower, nonce=nonce, index=index))
 
     def _on_read_index_response(self, message: ReadIndexResponse) -> None:
         request = self._forwarded.pop(message.nonce, None)
@@ -1110,7 +1156,7 @@ class Node:
             if read[0] == 0:
                 self._refuse("overloaded", (read[1],))
             else:
-                self._sends.append(ReadIndexResponse(self.term, self.id, read[0], read[1], -1))
+                self._answer_read_index(read[0], nonce=read[1], index=-1)
             return
         reads.gathering.append(read)
         if not reads.group and self._has_committed_in_term():
@@ -1161,7 +1207,7 @@ class Node:
             if node == 0:
                 own.append(request)
             else:
-                self._sends.append(ReadIndexResponse(self.term, self.id, node, request, index))
+                self._answer_read_index(node, nonce=request, index=index)
         if own:
             self._own_ready.append((index, tuple(own)))
 
@@ -1193,8 +1239,6 @@ class Node:
     def _compaction_limit(self, index: int) -> int:
         """The last index that may be discarded after a snapshot at `index`."""
         log, limit, wanted = self.log, index - self.settings.snapshot_trailing_entries, self._wanted_by_peers()
-        if self.version == 1:
-            return min(limit, wanted)
         limit = max(limit, log.reach_back(index, self.trailing_bytes_max))
         # Beyond this size, the newer snapshot is the shorter way for the peer.
         is_kept = log.bytes_between(wanted, index) <= max(self.refill_bytes_max, len(self.snapshot.data))
@@ -1235,15 +1279,15 @@ class Node:
         end = start + self.settings.snapshot_chunk_bytes
         self._sends.append(
             InstallSnapshot(
-                self.term,
-                self.id,
-                peer.id,
-                snapshot.index,
-                snapshot.term,
-                start,
-                end >= len(snapshot.data),
-                snapshot.configuration,
-                snapshot.data[start:end],
+                term=self.term,
+                sender=self.id,
+                to=peer.id,
+                index=snapshot.index,
+                snapshot_term=snapshot.term,
+                offset=start,
+                done=end >= len(snapshot.data),
+                configuration=snapshot.configuration,
+                data=snapshot.data[start:end],
             )
         )
 
@@ -1259,12 +1303,12 @@ class Node:
             self._send_chunk(peer)
 
     def _on_install_snapshot(self, message: InstallSnapshot) -> None:
-        is_comparable = self.version > 1 and message.index <= self.commit_index and message.term >= self.term
+        is_comparable = message.index <= self.commit_index and message.term >= self.term
         if is_comparable and self._finds_contradiction(message, [(message.index, message.snapshot_term)]):
             return
         if not self._hear(message.term, message.sender):
             if message.term < self.term:
-                self._sends.append(AppendResponse(self.term, self.id, message.sender, False, 0, 0, 0, 0))
+                self._sends.append(self._rejection(message.sender, index=0))
             return
         if message.index <= self.commit_index:
             self._incoming = None
@@ -1285,7 +1329,10 @@ class Node:
             if message.done:
                 self._incoming = None
                 return bytes(buffer)
-        self._sends.append(SnapshotResponse(self.term, self.id, message.sender, message.index, len(buffer)))
+        answer = SnapshotResponse(
+            term=self.term, sender=self.id, to=message.sender, index=message.index, offset=len(buffer)
+        )
+        self._sends.append(answer)
         return None
 
     def _install_snapshot(self, message: InstallSnapshot, data: bytes) -> None:
@@ -1314,7 +1361,7 @@ class Node:
 
     def _answer_installed(self, message: InstallSnapshot, index: int) -> None:
         """Acknowledge the log up to `index`, once it is durable."""
-        self._send_when_durable(AppendResponse(self.term, self.id, message.sender, True, index, 0, 0, 0))
+        self._send_when_durable(self._acknowledgement(message.sender, index=index))
 
     # --- Membership (paper §6, thesis §4)
 
@@ -1466,7 +1513,7 @@ class Node:
         """Ask the target, now up to date, to start an election."""
         if peer.id == self.transfer.target:
             self.transfer.is_handed_over = True
-            self._sends.append(TimeoutNow(self.term, self.id, peer.id))
+            self._sends.append(TimeoutNow(term=self.term, sender=self.id, to=peer.id))
 
     def _end_transfer(self, reason: Reason) -> None:
         """Abort the transfer, so that proposals are accepted again (hashicorp/raft #696 is what happens otherwise)."""
@@ -1505,10 +1552,3 @@ Node._handlers = {
     ForgetLeader: Node._on_forget_leader,
     Unreachable: Node._on_unreachable,
 }
-
-
-class FirstNode(Node):
-    """The node on which recordings and links of version 1 replay."""
-
-    __slots__ = ()
-    version = 1

@@ -7,12 +7,12 @@ A shrunk plan is the same record with less in it.
 from enum import IntEnum
 from typing import Final, NamedTuple
 
-from quartet_raft.core.node import Node
 from quartet_raft.core.settings import Settings
 
 MS: Final = 1000
 """Microseconds in a millisecond."""
-NODE_VERSION: Final = Node.version
+NODE_VERSION: Final = 2
+"""The version of today's node. `rules.NODES` has the class of each version."""
 """The version of the node that ships."""
 NODES_MAX: Final = 9
 CLIENTS_MAX: Final = 16

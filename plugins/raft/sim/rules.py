@@ -8,8 +8,9 @@ from typing import Final, NamedTuple
 
 from plugins.raft.sim import faulty_nodes
 from plugins.raft.sim.days import LATER, LOST_DISKS
+from plugins.raft.sim.first_node import FirstNode
 from plugins.raft.sim.plan import NODE_VERSION
-from quartet_raft.core.node import FirstNode, Node
+from quartet_raft.core.node import Node
 
 NODES: Final[dict[int, type[Node]]] = {1: FirstNode, 2: Node}
 """The node of each version. Recordings and links name their version and replay on it, message for message."""

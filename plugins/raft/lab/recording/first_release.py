@@ -2,7 +2,7 @@
 
 from typing import Any, Final
 
-from quartet_raft.core.node import FirstNode
+from plugins.raft.sim.first_node import FirstNode
 from quartet_raft.core.progress import Progress
 from quartet_raft.core.rounds import ReadRounds
 from quartet_raft.core.transfer import Transfer

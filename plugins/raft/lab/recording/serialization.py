@@ -11,12 +11,13 @@ from enum import Enum
 from typing import Any, Final
 
 from plugins.raft.lab.recording import first_release
+from plugins.raft.sim.first_node import FirstNode
 from quartet_raft.core import effects, inputs, messages
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.core.log import Log
-from quartet_raft.core.node import Contradiction, Durable, FirstNode, Loss, Node
+from quartet_raft.core.node import Contradiction, Durable, Loss, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.progress import Progress
 from quartet_raft.core.rounds import ReadRounds

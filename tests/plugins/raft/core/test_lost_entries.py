@@ -2,10 +2,11 @@
 
 import pytest
 
+from plugins.raft.sim.first_node import FirstNode
 from quartet_raft.core.effects import Refused, Role
 from quartet_raft.core.inputs import Campaign, Propose, Read, Tick
 from quartet_raft.core.messages import COMMAND, AppendEntries, AppendResponse, Entry, InstallSnapshot, Message, Snapshot
-from quartet_raft.core.node import Contradiction, Durable, FirstNode, Loss, Node
+from quartet_raft.core.node import Contradiction, Durable, Loss, Node
 from quartet_raft.core.prng import Prng
 from quartet_raft.core.settings import Settings
 from tests.plugins.raft.core.group_kit import FIRST, Group
@@ -70,6 +71,22 @@ def test_node_whose_committed_entries_the_leader_lacks_withdraws(kept: int, lose
     assert leader.progress[3].match <= kept
     assert witness.handle(group.now, Read(9, False)).answers == (Refused(0, "no-leader", (9,)),)
     assert witness.handle(group.now, Campaign()).send == ()
+
+
+def test_acknowledgement_beyond_the_leaders_log_commits_nothing() -> None:
+    group = with_six_entries()
+    for number in (1, 2):
+        group.start(number, FIRST)
+    # Node 1 leads term 1 a second time, so node 3 sees no contradiction and acknowledges all that it has committed.
+    group.sent.clear()
+    group.feed(1, Campaign())
+    leader = group.nodes[1]
+    assert (leader.term, leader.log.last_index) == (1, 1)
+    assert [one.index for one in group.sent if type(one) is AppendResponse and one.sender == 3] == [6]
+
+    group.cut = {2, 3}
+    group.feed(1, Propose(((10, b"only on the leader"),)))
+    assert (leader.log.last_index, leader.commit_index) == (2, 1)
 
 
 @pytest.mark.parametrize(
