@@ -15,7 +15,7 @@ from quartet_raft.digests import Digest, Relation, hash_in_steps, relate
 from quartet_raft.machine import CheckedSessions
 
 COMPARE: Final = b"compare"
-"""Too short for a session's command, so every release applies it without effect."""
+"""Too short for a session's command, so it is applied without effect."""
 PAUSE_S: Final = 2.0
 IDLE_PAUSE_S: Final = 60.0
 PAUSE_FACTOR: Final = 200
@@ -64,8 +64,10 @@ class Comparison:
 
     def is_due(self, now_s: float, *, is_leader: bool) -> bool:
         """Whether to propose `COMPARE`. A follower waits longer, so it asks only if its leader does not."""
-        if self.steps is not None or not self.digests:
-            return self.steps is None
+        if self.steps is not None or not self._machine.is_comparable:
+            return False
+        if not self.digests:
+            return True
         is_idle = self._machine.applied_index == self.digests[-1].index and not self._wants_another
         pause_s = max(IDLE_PAUSE_S if is_idle else PAUSE_S, self._cost_s * PAUSE_FACTOR)
         return now_s >= self._hashed_at_s + pause_s * (1 if is_leader else 2)
@@ -83,7 +85,8 @@ class Comparison:
         """The machine has just applied `COMPARE`: freeze its state, if time allows. Raises MachineError."""
         machine, results, self._results = self._machine, self._results, 0
         is_rested = not self.digests or now_s >= self._hashed_at_s + self._cost_s * REST_FACTOR
-        if self.steps is None and is_rested and not machine.is_frozen and machine.applied_index > self._start_index:
+        may_hash = machine.is_comparable and not machine.is_frozen and machine.applied_index > self._start_index
+        if self.steps is None and is_rested and may_hash:
             head = Digest(machine.applied_index, machine.version, machine.is_canonical, results)
             self.steps = hash_in_steps(head, machine.freeze_state())
             self._hashed_at_s, self._cost_s = now_s, 0.0

@@ -22,7 +22,7 @@ class Digest(NamedTuple):
     """A checksum of the results since the previous comparison; None if a snapshot replaced some of those entries."""
     state: str = ""
     content: str = ""
-    """Ignored. Nodes of 0.1.4 send a guess here, and draw no conclusion from an empty one."""
+    """Always empty. A digest travels as an array, and one with the six items of 0.4.0 must stay readable."""
 
 
 class Relation(Enum):
@@ -32,7 +32,6 @@ class Relation(Enum):
     OTHER_STATE = auto()
     OTHER_RESULTS = auto()
     INCOMPARABLE = auto()
-    REORDERED = NEEDS_CONTENT = INCOMPARABLE  # the names of 0.1.4
 
 
 def relate(one: Digest, other: Digest) -> Relation:
@@ -46,8 +45,8 @@ def relate(one: Digest, other: Digest) -> Relation:
     return Relation.INCOMPARABLE
 
 
-def hash_in_steps(head: Digest, parts: Iterable[bytes], *, with_content: bool = False) -> Generator[Digest | None]:
-    """Yield None after each short step, and at last `head` with the hash of `parts`. `with_content` has no effect."""
+def hash_in_steps(head: Digest, parts: Iterable[bytes]) -> Generator[Digest | None]:
+    """Yield None after each short step, and at last `head` with the hash of `parts`."""
     state = sha256()
     for part in parts:
         for at in range(0, len(part), STEP_BYTES):

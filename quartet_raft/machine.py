@@ -63,6 +63,11 @@ class CheckedSessions(Sessions):
         """The version of the machine that the log needs so far."""
         return self._group_version
 
+    @property
+    def is_comparable(self) -> bool:
+        """Whether replicas can compare the present state. Only the store ever says no."""
+        return getattr(self.machine, "is_comparable", True)
+
     def version_needed(self, command: bytes) -> int:
         """The first version of the machine that knows a command."""
         if (method := getattr(self.machine, "version_needed", None)) is None:

@@ -36,14 +36,12 @@ from quartet_raft.network.directory import (
     new_member,
     numbers_in,
 )
-from quartet_raft.network.folder import NodeRemoved, open_folder, refuse_unfinished
-from quartet_raft.network.folder import NotThisGroup as NotThisGroup
-from quartet_raft.network.folder import configuration_of as configuration_of
+from quartet_raft.network.folder import NodeRemoved, NotThisGroup, configuration_of, open_folder, refuse_unfinished
 from quartet_raft.network.forward import Forwarder
 from quartet_raft.network.joining import begin, find_group_conflict, find_original, is_outdated
 from quartet_raft.network.members import Members
 from quartet_raft.network.mending import find_refill, set_aside
-from quartet_raft.network.options import NodeOptions as NodeOptions
+from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.peering import Peering
 from quartet_raft.network.pulse import Pulse
 from quartet_raft.network.transport import TcpTransport
@@ -280,7 +278,7 @@ class Replica(Peering):
             directory = await begin(replace(options, group=directory.name or ""), self._log, self._wait, directory)
         elif members and (reason := await find_group_conflict(options, directory, members)):
             raise NotThisGroup(reason)
-        elif directory.identity and await is_outdated(options, directory, members):
+        elif directory.identity and await is_outdated(options, directory):
             self._log(f"{options.data_dir} is an older copy: node {options.id} is refilled before it may vote again")
             directory.member, directory.was_member = new_member(options.id), False
         if directory.identity:
@@ -343,7 +341,6 @@ class Replica(Peering):
             directory,
             self._log,
             self._removed,
-            self._is_current,
             self._why_not_add,
             self._server.disconnect,
             self._addresses.detours,
@@ -375,12 +372,13 @@ class Replica(Peering):
         """Called once the node runs; subclasses start their tasks here."""
 
     async def _run_upgrade(self, upgrade: Upgrade, members: Members) -> None:
+        self._log("this group has no identity until all members have answered: start each member, or remove it")
         group = await upgrade.choose_identity()
         await self._enter(group)
         await upgrade.wait_for_members()
-        # The connections so far were made without the identity, so they may lead to any version.
+        # The connections so far were made without the identity, so they may lead to another group with the same id.
         self._disconnect_all()
-        members.finish_upgrade()
+        members.connect()
         self._log(f"all members are upgraded: group {group.id} has the identity {group.identity}")
 
     def _removed(self, reason: str) -> None:

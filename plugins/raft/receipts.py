@@ -1,7 +1,7 @@
 """Remembers which log entry applied each session's last write, so that a retry can be told from another write.
 
 The replicated sessions keep only a write's number and result. Receipts never change what an entry does, and nodes do
-not compare them. So nodes without receipts, such as those of release 0.2.0, stay identical replicas.
+not compare them. So a node whose snapshot lacks them stays an identical replica.
 """
 
 import struct
@@ -80,7 +80,7 @@ class ReceiptSessions(CheckedSessions):
 
 
 def _checksum(entry: Entry) -> int:
-    # In a group with nodes of 0.1.1, a lifetime is a time of the wall clock. Each attempt then has other bytes.
+    # In these commands of old logs, a lifetime is a time of the wall clock. Each attempt has other bytes.
     if entry.data.startswith(_CHANGES_KIND, COMMAND_HEAD_BYTES):
         return _ANY_CONTENT
     return crc32(entry.data)

@@ -3,7 +3,7 @@
 Empty nodes agree on a random identity before Raft starts, by single-decree Paxos (Lamport, "Paxos Made Simple", 2001).
 Each keeps a `Founder` record on its disk and reads the others' records again and again. No node has a log before the
 identity is chosen, so no log ever changes its group. A group of an earlier version gets its identity in the same way,
-once all of its members run this version.
+once all of its members answer.
 
 A node that lost its disk may have voted, and acknowledged entries, that it does not remember. So only a founder, or a
 node that provably took no part yet, starts as a first member. Any other becomes a new member with the same number,
@@ -68,7 +68,7 @@ class Report(NamedTuple):
     founder: Founder | None = None
     """None when it takes no part in choosing an identity."""
     is_legacy: bool = False
-    """Whether it runs an earlier version, or runs in a group without an identity."""
+    """Whether it runs on a folder of an earlier version, whose group has no identity yet."""
     has_leader: bool | None = False
     """Whether it knows a leader; None when it does not say."""
 

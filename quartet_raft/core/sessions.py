@@ -17,7 +17,7 @@ _VERSION: Final = b"version"
 _VERSION_CLIENT: Final = -1
 """No session can be this client. In a snapshot, its sequence is the group's version, and its result the annex."""
 _RECEIPTS_CLIENT: Final = -2
-"""Nor this one. In a snapshot, its result is the receipts. Releases up to 0.2.0 keep it as their oldest session."""
+"""Nor this one. In a snapshot, its result is the receipts."""
 
 COMMAND_HEAD_BYTES: Final = _COMMAND.size
 REGISTERED: Final = b"="
@@ -35,7 +35,7 @@ class Machine(Protocol):
     docs/raft/differences.md describes `canonical_state`, `machine_version` and `version_needed`, also optional.
 
     The store also has `snapshot_annex() -> bytes` and `restore_annex(data)`. An annex travels with a snapshot, but
-    replicas do not compare it, and older releases skip it. So a machine must be correct without it.
+    replicas do not compare it, and the snapshots of older releases lack it. So a machine must be correct without it.
     """
 
     def apply(self, command: bytes) -> bytes:
@@ -150,7 +150,6 @@ class Sessions:
     def _head(self) -> bytes:
         annex = self._snapshot_annex()
         clients = self.clients
-        # A release that takes these two for sessions must drop them before any real one.
         if receipts := self._snapshot_receipts():
             clients = {_RECEIPTS_CLIENT: (0, receipts)} | clients
         if annex or self.group_version > 1:

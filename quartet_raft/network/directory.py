@@ -3,8 +3,6 @@
 Operators number nodes. The algorithm must tell a node from its predecessor, whose disk was lost and who may have voted:
 a *member* is therefore the number, with a generation above its lowest 32 bits. The first members of a group have
 generation 0; each later one draws its own when its folder is made.
-
-Release 0.1.1 ignores fields that it does not know, so it reads the file until the group has an identity.
 """
 
 import json
@@ -25,9 +23,9 @@ from quartet_raft.storage.names import segments_in
 
 FILE: Final = "node.json"
 FOUNDER_FILE: Final = "founding.json"
-"""Exists while the node helps to choose its group's identity. Release 0.1.1 leaves it alone."""
+"""Exists while the node helps to choose its group's identity."""
 TOO_OLD: Final = "KEEP THIS FOLDER: it needs a later version than 0.1.1"
-"""As a key among the peers, this makes release 0.1.1 refuse the folder, and appears in its error."""
+"""As a key among the peers, this makes release 0.1.1 refuse the folder, whose log it would misread."""
 
 
 class Address(NamedTuple):
@@ -111,15 +109,13 @@ class Directory:
     was_member: bool = False
     """Whether the group has counted this node among its members."""
     identity: str = ""
-    """Empty while a member may run an earlier version. See `identity.Group` for this field and the next two."""
+    """Empty until `upgrade` has given an old group one. See `identity.Group` for this field and the next two."""
     origin: str = ""
     founders: Founders = ()
     name: str | None = None
     """None when it is not known: earlier versions did not store it."""
     is_restored: bool = False
     """The folder was made from a backup, and its group is not founded yet."""
-    all_upgraded: bool = False
-    """Whether it is known that no member runs the first release."""
     starts: int = 0
     """How often this member has started since its group has an identity."""
     peer_starts: dict[int, int] = field(default_factory=dict)
@@ -129,7 +125,7 @@ class Directory:
     outvoted_at: int = 0
     """The index at which a majority had another state than this node, unless it has agreed since."""
     sightings: dict[int, Sighting] = field(default_factory=dict)
-    """By number, the latest that this node knows. They are no part of `Peer`, which release 0.3.0 could not read."""
+    """By number, the latest that this node knows."""
 
     @property
     def own_group(self) -> Group:
@@ -170,18 +166,10 @@ class Directory:
         if number not in self.sightings and (known is None or not known.member):
             self.learn(number, address)
 
-    def may_be(self, member: int) -> bool:
-        """Whether no other member is known under this member's number."""
-        number = number_of(member)
-        if number in self.sightings:
-            return self.sightings[number].member == member
-        return number not in self.peers or self.peers[number].member in (0, member)
-
     def save(self, folder: Path) -> None:
         """Write the file atomically. Blocks. Raises StorageFailed."""
         document = asdict(self)
-        if self.identity or self.is_restored:
-            document["peers"][TOO_OLD] = {}
+        document["peers"][TOO_OLD] = {}
         _write(folder / FILE, document)
 
 
@@ -200,7 +188,6 @@ def load_directory(folder: Path) -> Directory | None:
             founders=_founders(document.get("founders", ())),
             name=document.get("name"),
             is_restored=bool(document.get("is_restored")),
-            all_upgraded=bool(document.get("all_upgraded")),
             starts=int(document.get("starts", 0)),
             peer_starts={int(number): int(count) for number, count in document.get("peer_starts", {}).items()},
             leaders={int(term): int(run) for term, run in document.get("leaders", {}).items()},
@@ -261,7 +248,7 @@ def _checksum(document: object) -> str:
 
 
 def _read(path: Path) -> Any:
-    """Raises OSError, ValueError, TypeError. Releases up to 0.1.3 ignore the checksum, and write none."""
+    """Raises OSError, ValueError, TypeError. Files of releases up to 0.1.3 have no checksum."""
     document = dict(json.loads(path.read_text()))
     if "checksum" in document and document.pop("checksum") != _checksum(document):
         raise ValueError("its checksum does not match")

@@ -7,8 +7,6 @@
 
 Each is one frame with JSON. A proof is an HMAC over both sides' random numbers. Without TLS it keeps strangers out, but
 whoever can change packets on the way can speak for a node afterwards.
-
-Nodes of the first release begin with another frame (`wire.Hello`) and close the connection on this one (`OldPeer`).
 """
 
 import hmac
@@ -27,7 +25,7 @@ from quartet_raft.network.wire import Frames, WireError, framed
 
 MAGIC: Final = b"QRAFT2"
 VERSION: Final = 1
-"""Says that a node knows group identities and all commands of the store. Release 0.1.1 sends none, which reads as 0."""
+"""A node that names no version would misread the log, and is refused."""
 HANDSHAKE_BYTES_MAX: Final = 64 * 1024
 READ_BYTES: Final = 256 * 1024
 
@@ -45,7 +43,7 @@ class Known(_Record):
     address: str = Field(max_length=300)
     url: str = Field(default="", max_length=300)
     seen: Sighting | None = None
-    """None if no member is known to have been at this address. Releases up to 0.3.0 send none."""
+    """None if no member is known to have been at this address."""
 
 
 class Greeting(_Record):
@@ -64,7 +62,6 @@ class Greeting(_Record):
     version: int = 0
     """`call` sets it."""
     identity: str = Field(default="", max_length=64)
-    all_upgraded: bool = False
     starts: int = 0
     run: int = 0
     leaders: dict[int, int] = {}
@@ -113,24 +110,19 @@ class Welcome(_Record):
     founders: Founders = ()
     name: str | None = None
     founder: Founder | None = None
-    all_upgraded: bool = False
     met_starts: int = 0
     """How often the member in `met` had started when it last connected."""
     leaders: dict[int, int] = {}
     machine_version: int = 1
     digests: tuple[Digest, ...] | None = None
-    """The latest hashes of its state. Releases up to 0.1.3 have none."""
+    """The latest hashes of its state. None from a node that is starting."""
     has_leader: bool | None = None
-    """Whether it knows a leader. None from a node that is starting, and from releases up to 0.3.0."""
+    """Whether it knows a leader. None from a node that is starting."""
 
     @property
     def own_group(self) -> Group:
         """The group of the accepting side."""
         return Group(self.group, self.identity, self.origin or self.group, self.founders)
-
-
-class OldPeer(WireError):
-    """The other side ended the connection at the first frame, as nodes of the first release do."""
 
 
 class Refused(WireError):
@@ -169,10 +161,8 @@ def proof_of(secret: bytes, side: Literal["caller", "answerer"], caller_nonce: s
     return hmac.new(secret, f"{side}:{caller_nonce}:{answerer_nonce}".encode(), "sha256").hexdigest()
 
 
-def why_apart(ours: Group, theirs: Group, number: int, version: int) -> str:
+def why_apart(ours: Group, theirs: Group, number: int) -> str:
     """Why node `number` of group `theirs` cannot work with a node of group `ours`; "" when it can."""
-    if ours.id == theirs.id and not version:
-        return needs_upgrade(number)
     if is_same_group(ours, theirs):
         return ""
     if ours.id == theirs.id and not (ours.identity and theirs.identity):
@@ -196,10 +186,10 @@ def why_forked(number: int, term: int) -> str:
 
 
 def needs_upgrade(number: int) -> str:
-    """Why a node refuses another node, or with number 0 a client, of a version from before group identities."""
+    """Why a node refuses another node, or with number 0 a client, that names no `VERSION`."""
     if number:
         return f"node {number} runs version 0.1.1 or older: stop all nodes of earlier versions, and upgrade them"
-    return "the caller runs version 0.1.1 or older, and the group has finished its upgrade: upgrade it"
+    return "the caller runs version 0.1.1 or older: upgrade it"
 
 
 async def next_payload(stream: trio.abc.Stream, frames: Frames) -> list[bytes]:
@@ -216,9 +206,8 @@ async def call(stream: trio.abc.Stream, greeting: Greeting, secret: bytes) -> We
     """Begin a connection as the caller.
 
     Raises:
-        OldPeer: the other side speaks the first release's protocol.
         Refused: it gives a reason why not.
-        WireError: it does not know the secret, belongs to another group, or speaks something else.
+        WireError: it does not know the secret, is too old, belongs to another group, or speaks something else.
         trio.BrokenResourceError, trio.EndOfChannel: the connection broke. A `TlsFailed` says why.
     """
     frames = Frames()
@@ -227,16 +216,18 @@ async def call(stream: trio.abc.Stream, greeting: Greeting, secret: bytes) -> We
         payloads = await next_payload(stream, frames)
     except (trio.EndOfChannel, trio.BrokenResourceError) as error:
         # Since TLS 1.3, a caller learns only now that its certificate is refused.
-        raise tls_failure(error, "client") or OldPeer("the other side ended the connection at the greeting") from None
+        raise tls_failure(error, "client") or error from None
     challenge = decode_record(payloads[0], Challenge)
     if not hmac.compare_digest(challenge.proof, proof_of(secret, "answerer", greeting.nonce, challenge.nonce)):
         raise WireError("the other side has another secret: all nodes need the same --secret-file")
     await stream.send_all(encode_record(Proof(proof=proof_of(secret, "caller", greeting.nonce, challenge.nonce))))
     welcome = decode_record((await next_payload(stream, frames))[0], Welcome)
-    # Release 0.1.1 does not compare identities. Not even its word that the caller was removed may count.
+    if welcome.group and not welcome.version:
+        raise WireError(needs_upgrade(greeting.to))
+    # Not even the word that the caller was removed may count, if it comes from another group.
     is_checked = greeting.kind != "probe" and greeting.group and welcome.group and not welcome.is_starting
     ours = Group(greeting.group, greeting.identity)
-    if is_checked and (reason := why_apart(ours, welcome.own_group, greeting.to, welcome.version)):
+    if is_checked and (reason := why_apart(ours, welcome.own_group, greeting.to)):
         raise WireError(reason)
     if welcome.refused:
         raise Refused(welcome)

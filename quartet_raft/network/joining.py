@@ -26,11 +26,10 @@ from quartet_raft.network.directory import (
     open_founder,
     save_founder,
 )
-from quartet_raft.network.handshake import Greeting, Welcome, needs_upgrade
+from quartet_raft.network.handshake import Greeting, Welcome
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.probing import (
     GLANCE_S,
-    OLD,
     Contact,
     Survey,
     contacts_in,
@@ -48,13 +47,11 @@ CALLS_S: Final = 1.0
 """How long a node without peers listens for the call of a group. Members call a missing one twice per second."""
 
 
-def report_of(answer: Welcome, origin: str, name: str) -> Report:
-    """An answer, as it counts for a node that was started for a group of this origin and name."""
-    if answer is OLD:
-        return Report(Group(origin, "", origin), is_legacy=True)
-    # Release 0.1.1 neither stores nor says a name. The id proves it as long as the first members are the members.
+def report_of(answer: Welcome, name: str) -> Report:
+    """An answer, as it counts for a node that was started for a group of this name."""
+    # A folder of 0.1.1 holds no name. The id proves the name as long as the first members are the members.
     told = next((one for one in (name, "") if answer.group == group_of(answer.members, one)), answer.name)
-    is_legacy = not answer.version or (answer.member != 0 and not answer.identity)
+    is_legacy = answer.member != 0 and not answer.identity
     return Report(
         answer.own_group,
         answer.has_begun,
@@ -161,7 +158,7 @@ def _groups_for(node: Newcomer, survey: Survey) -> list[Group]:
     """The groups that have answered, and that the node may have been started for."""
     found = []
     for group in survey.groups():
-        reports = [report_of(answer, node.origin, node.name) for answer in survey.answers_of(group)]
+        reports = [report_of(answer, node.name) for answer in survey.answers_of(group)]
         if joinable(node, dict(enumerate(reports))):
             found.append(group)
     return found
@@ -243,10 +240,7 @@ def _newcomer(options: NodeOptions, founder: Founder, restored: Directory | None
 
 
 def _decide(node: Newcomer, answers: Mapping[int, Welcome], waited_s: float) -> Start | Wait:
-    # Such a node may hold the group's data, and cannot send them to this one.
-    if old := [number for number, answer in answers.items() if not answer.version]:
-        return Wait(node.founder, f"waits, because {needs_upgrade(min(old))}")
-    reports = {number: report_of(answer, node.origin, node.name) for number, answer in answers.items()}
+    reports = {number: report_of(answer, node.name) for number, answer in answers.items()}
     return decide_start(node, reports, waited_s > PATIENCE_S, new_id())
 
 
@@ -263,10 +257,10 @@ def _directory_of(options: NodeOptions, start: Start, told: Directory | None = N
     return directory
 
 
-async def is_outdated(options: NodeOptions, directory: Directory, members: tuple[int, ...]) -> bool:
+async def is_outdated(options: NodeOptions, directory: Directory) -> bool:
     """Whether a member that answers now knows that this node's folder is an older copy.
 
-    All members count, also those that are missing from the folder's own `members`.
+    All members count, also those that are missing from the folder's own list.
     """
     survey = await find_group(options, directory)
     answers = survey.answers_of(directory.own_group)

@@ -46,17 +46,16 @@ class Members:
         directory: Directory,
         log: Callable[[str], None],
         removed: Callable[[str], None],
-        is_current: Mapping[int, bool] | None = None,
-        why_not_add: Callable[[int, Address], Awaitable[str]] | None = None,
-        left: Callable[[int], None] = lambda member: None,
-        detours: Mapping[int, str] | None = None,
+        why_not_add: Callable[[int, Address], Awaitable[str]],
+        left: Callable[[int], None],
+        detours: Mapping[int, str],
     ) -> None:
-        """`is_current` says by number whether a peer runs this version; `why_not_add` checks a node at an address.
+        """`why_not_add` checks a node at an address.
 
         `left` ends a member's connections, so that it greets again. It is called when a removal is committed.
         `detours` has, by number, the addresses to call in place of the directory's.
         """
-        self._detours = detours if detours is not None else {}
+        self._detours = detours
         self._left = left
         self._seen_members: set[int] = set()
         self._runner = runner
@@ -64,9 +63,7 @@ class Members:
         self._directory = directory
         self._log = log
         self._removed = removed
-        self._is_current = is_current if is_current is not None else {}
         self._why_not_add = why_not_add
-        self._all_current = bool(directory.identity)
         self._invited: set[int] = set()
 
     async def run(self) -> None:
@@ -78,8 +75,7 @@ class Members:
                 self._removed(f"node {self._directory.number} was removed from the group. {REJOIN_HINT}")
             self._note_joiners()
             self._note_leavers()
-            self._connect()
-            self._directory.all_upgraded = self.all_upgraded()
+            self.connect()
             change = self._next_change()
             if change is not None:
                 await self._make(change)
@@ -110,7 +106,7 @@ class Members:
             self._left(member)
             self._seen_members.remove(member)
 
-    def _connect(self) -> None:
+    def connect(self) -> None:
         """Keep connections to all members; a node that has no group yet, to everybody that it knows.
 
         A node that is behind has an old list of members. It must still answer a new leader or candidate (thesis §4.1).
@@ -127,24 +123,6 @@ class Members:
         for number in wanted:
             if number != directory.number and number in directory.peers:
                 transport.keep(number, self._detours.get(number) or directory.peers[number].address)
-
-    def all_upgraded(self) -> bool:
-        """Whether all members know the commands that the first release did not have."""
-        directory, members = self._directory, self._runner.node.configuration.members
-        if directory.identity or directory.all_upgraded:
-            return True
-        met = {number for number, peer in directory.peers.items() if peer.member}
-        # The first release had no generations.
-        return bool(members) and all(member in met or member != number_of(member) for member in members)
-
-    def all_current(self) -> bool:
-        """Whether no member runs a version from before revisions and leases. Once true, it stays true."""
-        return self._all_current
-
-    def finish_upgrade(self) -> None:
-        """Connect anew, now that the group has an identity and all earlier connections have ended."""
-        self._connect()
-        self._all_current = True
 
     # --- What the leader does by itself
 
@@ -165,7 +143,7 @@ class Members:
     # --- What an operator asks for
 
     def describe(self) -> list[dict[str, Any]]:
-        """The members, for a person. Those that hold an upgrade back have `is_current` False, or None if not met."""
+        """The members, for a person."""
         node, directory = self._runner.node, self._directory
         now = node.configuration
         connected = self._transport.connected()
@@ -183,7 +161,6 @@ class Members:
                     "is_connected": member == node.id
                     or (connected.get(number, False) and self._transport.member_at(number) == member),
                     "behind": None if progress is None else max(0, node.log.last_index - progress.match),
-                    "is_current": self._all_current or member == node.id or self._is_current.get(number),
                 }
             )
         return found
@@ -201,13 +178,13 @@ class Members:
             if known is not None and known.address == str(address):
                 return
             raise MembershipError(f"node {number} is a member and running; remove it first", "is-running")
-        if self._why_not_add is not None and (reason := await self._why_not_add(number, address)):
+        if reason := await self._why_not_add(number, address):
             raise MembershipError(reason, "other-group")
         self._directory.learn(number, str(address))
         member = 0
         self._invited.add(number)
         try:
-            self._connect()
+            self.connect()
             with trio.move_on_after(ANSWER_TIMEOUT_S):
                 while not transport.member_at(number):  # noqa: ASYNC110
                     await trio.sleep(POLL_S / 2)

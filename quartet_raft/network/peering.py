@@ -31,7 +31,7 @@ from quartet_raft.network.probing import probe_at, probe_known
 from quartet_raft.network.server import Server
 from quartet_raft.network.transport import TcpTransport
 from quartet_raft.network.upgrade import Upgrade
-from quartet_raft.network.wire import PEER, Hello, WireError
+from quartet_raft.network.wire import WireError
 from quartet_raft.runner import NodeRunner
 
 CALLERS_MAX: Final = 64
@@ -49,12 +49,10 @@ class Peering:
         self.directory: Directory | None = None
         self.http_url = options.http_url
         self._machine_version = 1
-        self._server = Server(self, options.id, log, secret=options.secret, tls=options.tls_server)
+        self._server = Server(self, log, secret=options.secret, tls=options.tls_server)
         self._waiting: Wait | None = None
         self._upgrade: Upgrade | None = None
         self._numbers_on_disk: tuple[int, ...] = ()
-        self._is_current: dict[int, bool] = {}
-        """By number, whether a peer ran this version when it last connected."""
         self._saving = trio.Lock()
         self._run = secrets.randbits(52)
         self._has_unsaved = trio.Event()
@@ -79,7 +77,7 @@ class Peering:
                 self._callers[greeting.number] = greeting
         else:
             told = self._about_group(directory, number_of(greeting.member))
-        if directory is not None and directory.identity and not greeting.version:
+        if not greeting.version:
             told["refused"] = needs_upgrade(number_of(greeting.member))
         elif greeting.kind == "probe":
             pass
@@ -116,7 +114,6 @@ class Peering:
             "members": self._numbers(),
             "url": self.http_url,
             "known": self._known(),
-            "all_upgraded": directory.all_upgraded,
             "leaders": self._leaders(),
             "digests": tuple(comparison.digests) if comparison is not None else None,
             "has_leader": node.leader != 0 if node is not None else None,
@@ -128,7 +125,7 @@ class Peering:
         if greeting.kind == "client" and not greeting.group:
             return {}
         theirs = Group(greeting.group, greeting.identity)
-        if reason := why_apart(directory.own_group, theirs, number, greeting.version):
+        if reason := why_apart(directory.own_group, theirs, number):
             return {"refused": reason}
         if greeting.kind == "client":
             return {}
@@ -171,16 +168,11 @@ class Peering:
             if greeting.configuration >= 0:
                 seen = Sighting(greeting.address, greeting.member, greeting.starts, greeting.configuration)
                 directory.sightings[number] = seen
-            self._note(directory, number, greeting)
+            self._note(greeting)
             if directory != before:
                 # A call that is cut off must not leave a peer that is known only in memory.
                 with trio.CancelScope(shield=True):
                     await trio.to_thread.run_sync(deepcopy(directory).save, self.options.data_dir)
-
-    def meet_old(self, hello: Hello) -> None:
-        """A node or client of the first release calls, which names no group. Raises WireError if it is not welcome."""
-        if hello.kind == PEER or (self.directory is not None and self.directory.identity):
-            raise WireError(needs_upgrade(hello.sender))
 
     def note_leader(self, message: Message, greeting: Greeting) -> None:
         """Take note of a term's first message from or to a leader. Raises WireError when the term had another."""
@@ -209,7 +201,6 @@ class Peering:
             url=self.http_url,
             configuration=self._index_as_member(),
             known=self._known(),
-            all_upgraded=directory.all_upgraded,
             starts=directory.starts,
             run=self._run,
             leaders=self._leaders(),
@@ -229,7 +220,7 @@ class Peering:
     def _welcomed(self, number: int, welcome: Welcome) -> None:
         assert self.directory is not None
         self.directory.learn(number, "", welcome.url)
-        self._note(self.directory, number, welcome)
+        self._note(welcome)
 
     async def ask_members(self) -> dict[int, Welcome]:
         """By member, the answers of the connected members of this group."""
@@ -246,12 +237,10 @@ class Peering:
         answer = await probe_at(self.options, number, str(address))
         if answer is None:
             return ""
-        if not answer.version:
-            return needs_upgrade(number)
         if self.runner is not None and answer.machine_version < (needed := self.runner.machine.group_version):
             return f"node {number} has version {answer.machine_version} of the state machine; the group needs {needed}"
         if answer.has_begun:
-            return why_apart(directory.own_group, answer.own_group, number, answer.version)
+            return why_apart(directory.own_group, answer.own_group, number)
         if directory.name is not None and answer.name not in (None, directory.name) and not answer.member:
             return f"node {number} has --group {answer.name!r}, and the group {directory.name!r}"
         return ""
@@ -284,10 +273,8 @@ class Peering:
         assert self.directory is not None
         return note_on_peers(self.options, self.directory, self._numbers())
 
-    def _note(self, directory: Directory, number: int, told: Greeting | Welcome) -> None:
+    def _note(self, told: Greeting | Welcome) -> None:
         """Take what a peer of this group tells."""
-        self._is_current[number] = True
-        directory.all_upgraded |= told.all_upgraded
         if not forked_term(self._leaders(), told.leaders):
             self._learn_leaders(told.leaders)
         if self._addresses is not None:

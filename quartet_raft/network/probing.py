@@ -7,18 +7,16 @@ from typing import Final, NamedTuple
 
 import trio
 
-from quartet_raft.core.configuration import number_of
 from quartet_raft.core.identity import Group, is_same_group
 from quartet_raft.network.directory import Address, Directory
-from quartet_raft.network.handshake import Greeting, OldPeer, Welcome, call, new_nonce
+from quartet_raft.network.handshake import Greeting, Welcome, call, new_nonce
 from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.tls import TlsFailed
 from quartet_raft.network.transport import BROKEN, connect
-from quartet_raft.network.wire import CLIENT, Hello, WireError, encode_hello, encode_read, framed
+from quartet_raft.network.wire import WireError
 
 GLANCE_S: Final = 1.0
 """How long a node that has a group waits for the answers to its probes."""
-OLD: Final = Welcome(refused="it runs the first release")
-"""Stands for the answer of a node that does not know this protocol."""
 
 
 class Contact(NamedTuple):
@@ -100,8 +98,6 @@ class Survey:
         try:
             with trio.fail_after(self._within_s):
                 self.answers[contact] = await _probe(self._options, contact)
-        except OldPeer:
-            self.silences[contact] = Silence("it ends the connection without an answer")
         except WireError as error:
             self.silences[contact] = Silence(str(error), is_refusal=True)
         except (*BROKEN, ValueError) as error:
@@ -113,30 +109,15 @@ async def _probe(options: NodeOptions, contact: Contact) -> Welcome:
     try:
         greeting = Greeting(kind="probe", to=contact.number, nonce=new_nonce(), member=options.id)
         return await call(stream, greeting, options.secret)
-    except OldPeer:
-        if await _is_first_release(options, contact):
-            return OLD
-        raise
     finally:
         await trio.aclose_forcefully(stream)
-
-
-async def _is_first_release(options: NodeOptions, contact: Contact) -> bool:
-    """Whether a peer answers in the old protocol. A dying node, or a proxy without its node, also hangs up on us."""
-    if options.secret or options.tls_client is not None:
-        return False
-    hello = framed(encode_hello(Hello(CLIENT, 0, contact.number, "")))
-    try:
-        async with await connect(contact.address, None) as stream:
-            await stream.send_all(hello + framed(encode_read(1, b"")))
-            return bool(await stream.receive_some())
-    except BROKEN:
-        return False
 
 
 def _why_silent(error: BaseException) -> str:
     if isinstance(error, trio.TooSlowError):
         return "it does not answer in time"
+    if isinstance(error, trio.EndOfChannel | trio.BrokenResourceError) and not isinstance(error, TlsFailed):
+        return "it ends the connection without an answer"
     if isinstance(error, socket.gaierror):
         return f"its name cannot be resolved ({error.strerror})"
     if isinstance(error, OSError) and isinstance(error.__cause__, BaseExceptionGroup):
@@ -149,19 +130,12 @@ def _why_silent(error: BaseException) -> str:
 
 def learn_addresses(directory: Directory, tellers: Iterable[Greeting | Welcome], skip: Iterable[int] = ()) -> bool:
     """Take the addresses that nodes of the group tell, except for the numbers in `skip`. Return whether any is new."""
-    tellers = list(tellers)
     skip = {directory.number, *skip}
     has_changed = False
     for teller in tellers:
         for number, known in teller.known.items():
             if number not in skip:
                 has_changed |= directory.hear(number, known.address, known.url, known.seen)
-    for teller in tellers:
-        number = number_of(teller.member)
-        own = teller.known.get(number)
-        # Release 0.3.0 tells no sightings, but a member knows its own address best.
-        if own is not None and own.seen is None and number not in skip and directory.may_be(teller.member):
-            has_changed |= directory.learn(number, own.address, own.url)
     return has_changed
 
 

@@ -21,7 +21,7 @@ _BOUNDS_S: Final = tuple(0.0001 * 2**power for power in range(16))
 
 
 class RoundTrips:
-    """Times the handshake of a probe, which nodes of earlier releases answer too. `run` first."""
+    """Times the handshake of a probe. `run` first."""
 
     def __init__(self, transport: TcpTransport, options: NodeOptions) -> None:
         self._transport = transport

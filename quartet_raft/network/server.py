@@ -11,9 +11,7 @@ from quartet_raft.core.configuration import number_of
 from quartet_raft.core.effects import Reason
 from quartet_raft.core.messages import AppendEntries, AppendResponse, InstallSnapshot, Message, RequestVote
 from quartet_raft.network.handshake import (
-    MAGIC,
     Greeting,
-    Kind,
     Welcome,
     challenge_caller,
     decode_record,
@@ -22,15 +20,7 @@ from quartet_raft.network.handshake import (
 )
 from quartet_raft.network.tls import Answerer
 from quartet_raft.network.transport import TcpTransport, receive_some
-from quartet_raft.network.wire import (
-    Frames,
-    Hello,
-    Told,
-    WireError,
-    decode_hello,
-    decode_request,
-    frame_answers,
-)
+from quartet_raft.network.wire import Frames, Told, WireError, decode_request, frame_answers
 from quartet_raft.requests import Outcome
 from quartet_raft.runner import NodeRunner, NodeStopped
 
@@ -64,10 +54,6 @@ class Host(Protocol):
         """Write down that a peer was met, before it can count on this node."""
         ...
 
-    def meet_old(self, hello: Hello) -> None:
-        """A node or client of the first release calls. Raises WireError when it is not welcome."""
-        ...
-
     def note_leader(self, message: Message, greeting: Greeting) -> None:
         """Take note of a term's first message from or to a leader. Raises WireError when the term had another."""
         ...
@@ -76,11 +62,8 @@ class Host(Protocol):
 class Server:
     """Serves connections for one node."""
 
-    def __init__(
-        self, host: Host, number: int, log: Callable[[str], None], *, secret: bytes, tls: ssl.SSLContext | None
-    ) -> None:
+    def __init__(self, host: Host, log: Callable[[str], None], *, secret: bytes, tls: ssl.SSLContext | None) -> None:
         self._host = host
-        self._number = number
         self._log = log
         self._secret = secret
         self._answerer = None if tls is None else Answerer(tls, log)
@@ -115,25 +98,20 @@ class Server:
                 if self._answerer is not None:
                     stream = await self._answerer.shake_hands(stream)
                 payloads = await next_payload(stream, frames)
-                kind, sender, greeting = await self._greeted(stream, frames, payloads.pop(0))
+                greeting = await self._greeted(stream, frames, payloads.pop(0))
             runner = self._host.runner
-            if kind == "peer" and runner is not None:
-                self._connections[scope] = sender
-                await self._serve_peer(runner, stream, frames, sender, greeting, payloads)
-            elif kind == "client" and runner is not None:
+            if greeting.kind == "peer" and runner is not None:
+                self._connections[scope] = greeting.member
+                await self._serve_peer(runner, stream, frames, greeting, payloads)
+            elif greeting.kind == "client" and runner is not None:
                 await _ClientConnection(runner, stream, self._host.transport).serve(frames, payloads)
         except* (WireError, Malformed) as errors:
             self._complain(str(errors.exceptions[0]))
         except* trio.BrokenResourceError, trio.ClosedResourceError, trio.EndOfChannel, trio.TooSlowError:
             pass
 
-    async def _greeted(
-        self, stream: trio.abc.Stream, frames: Frames, payload: bytes
-    ) -> tuple[Kind, int, Greeting | None]:
+    async def _greeted(self, stream: trio.abc.Stream, frames: Frames, payload: bytes) -> Greeting:
         """Find out who calls: what for, and as which member. Raises WireError for those who are not welcome."""
-        if not payload.startswith(MAGIC):
-            self._accept_legacy_client(payload)
-            return "client", 0, None
         greeting = decode_record(payload, Greeting)
         await challenge_caller(stream, frames, greeting, self._secret)
         welcome = self._host.answer_to(greeting)
@@ -144,35 +122,22 @@ class Server:
             raise trio.EndOfChannel(welcome.refused)
         if welcome.refused:
             raise WireError(f"node {number_of(greeting.member)} at {greeting.address}: {welcome.refused}")
-        return greeting.kind, greeting.member, greeting
-
-    def _accept_legacy_client(self, payload: bytes) -> None:
-        hello = decode_hello(payload)
-        if self._secret or self._answerer is not None:
-            raise WireError("a node or client of the first release cannot connect where a secret or TLS is asked for")
-        if hello.to != self._number:
-            raise WireError(f"node {hello.sender} looks for node {hello.to}, this is node {self._number}")
-        self._host.meet_old(hello)
+        return greeting
 
     async def _serve_peer(
-        self,
-        runner: NodeRunner,
-        stream: trio.abc.Stream,
-        frames: Frames,
-        sender: int,
-        greeting: Greeting | None,
-        payloads: list[bytes],
+        self, runner: NodeRunner, stream: trio.abc.Stream, frames: Frames, greeting: Greeting, payloads: list[bytes]
     ) -> None:
+        sender = greeting.member
         noted_term = 0
         while True:
             messages = [decode_message(payload) for payload in payloads]
             for message in messages:
                 if message.sender != sender:
                     raise WireError(f"node {sender} speaks for node {message.sender}")
-                if message.term != noted_term and greeting and _shows_a_leader(message):
+                if message.term != noted_term and _shows_a_leader(message):
                     noted_term = message.term
                     self._host.note_leader(message, greeting)
-                if type(message) is RequestVote and greeting and self._host.answer_to(greeting).is_removed:
+                if type(message) is RequestVote and self._host.answer_to(greeting).is_removed:
                     # Nobody sends a removed member the entry that says so. It is told when it connects again.
                     raise trio.EndOfChannel(f"node {sender} is no longer a member")
             runner.receive_now(messages)

@@ -20,7 +20,7 @@ from quartet_raft.core.codec import encode
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.messages import AppendEntries, InstallSnapshot, Message
 from quartet_raft.network.directory import parse_address
-from quartet_raft.network.handshake import Greeting, OldPeer, Refused, Welcome, call
+from quartet_raft.network.handshake import Greeting, Refused, Welcome, call
 from quartet_raft.network.tls import TlsFailed, shake_hands
 from quartet_raft.network.wire import WireError, framed
 
@@ -250,9 +250,6 @@ class TcpTransport:
                 await self._greet(stream, number, peer)
             peer.complaint = ""
             await self._write(stream, peer)
-        except OldPeer:
-            # A node that is dying also hangs up, so this is no reason for a complaint.
-            return False
         except (WireError, TlsFailed) as error:
             self._complain(number, peer, error)
             return False

@@ -1,8 +1,4 @@
-"""Gives a group of an earlier version its identity, once all of its members run this version.
-
-Release 0.1.1 refuses the folder of a node whose group has an identity. From then on the log may hold commands that
-this release does not know.
-"""
+"""Gives the group in folders of 0.1.1 or older its identity, once all of its members answer."""
 
 from typing import Final
 
@@ -21,9 +17,9 @@ SPREAD_S: Final = 3.0
 
 
 class Upgrade:
-    """One node's part. `is_old` is unused; releases up to 0.3.0 have this argument."""
+    """One node's part."""
 
-    def __init__(self, options: NodeOptions, directory: Directory, runner: NodeRunner, is_old: object = None) -> None:
+    def __init__(self, options: NodeOptions, directory: Directory, runner: NodeRunner) -> None:
         self._options = options
         self._directory = directory
         self._runner = runner
@@ -37,7 +33,7 @@ class Upgrade:
         self.founder = await trio.to_thread.run_sync(open_founder, options.data_dir, group.origin)
         while True:
             answers = await probe_known(options, directory, self._members() or directory.peers)
-            reports = {number: report_of(a, group.origin, "") for number, a in answers.items() if a.version}
+            reports = {number: report_of(answer, "") for number, answer in answers.items()}
             step = decide_upgrade(directory.member, group, self.founder, self._members(), reports, new_id())
             if isinstance(step, Group):
                 return step

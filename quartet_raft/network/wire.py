@@ -4,10 +4,6 @@ peer      a message, as in `core.codec`
 client →  b"W" and a `Propose` as in `core.codec` (tags are the client's own), or b"R" tag i64, key
 → client  b"A" answers, each: tag i64, outcome u8, index i64, leader u32, size u32, result or reason
 An answer that does not fit into a frame comes in pieces with the same tag; all but the last have the outcome `PIECE`.
-
-The first release began with a `Hello` instead. A node refuses its peers, and serves its clients until the group has an
-identity:
-hello     b"QRAFT1" kind(1: P peer, C client) from u32, to u32, HTTP URL of the sender
 """
 
 import struct
@@ -23,28 +19,14 @@ FRAME_BYTES_MAX: Final = 4 * 1024 * 1024
 CONTENT_BYTES_MAX: Final = FRAME_BYTES_MAX - 1024
 """The largest command, or piece of an answer, that a frame has room for."""
 PIECE: Final = 255
-"""Earlier releases take this outcome for "unknown", which fails that request alone."""
-PEER: Final = b"P"
-CLIENT: Final = b"C"
-MAGIC: Final = b"QRAFT1"
 
 _LENGTH: Final = struct.Struct("<I")
-_HELLO: Final = struct.Struct("<6sc2I")
 _ANSWER: Final = struct.Struct("<qBqII")
 _TAG: Final = struct.Struct("<q")
 
 
 class WireError(HostError):
     """The other side does not speak this protocol; the connection ends."""
-
-
-class Hello(NamedTuple):
-    """Identifies sender and recipient. Clients are 0; `url` is the sender's HTTP address, or "" if none."""
-
-    kind: bytes
-    sender: int
-    to: int
-    url: str
 
 
 class Told(NamedTuple):
@@ -85,21 +67,6 @@ class Frames:
             at += 4 + size
         self._buffer = buffer[at:]
         return found
-
-
-def encode_hello(hello: Hello) -> bytes:
-    """The first payload of a connection."""
-    return _HELLO.pack(MAGIC, hello.kind, hello.sender, hello.to) + hello.url.encode()
-
-
-def decode_hello(payload: bytes) -> Hello:
-    """Decode a hello. Raises WireError if the payload is invalid."""
-    if len(payload) < _HELLO.size or len(payload) > 512:
-        raise WireError("a connection begins with a hello")
-    magic, kind, sender, to = _HELLO.unpack_from(payload)
-    if magic != MAGIC or kind not in (PEER, CLIENT):
-        raise WireError("a connection begins with a hello of this protocol")
-    return Hello(kind, sender, to, payload[_HELLO.size :].decode("utf-8", "replace"))
 
 
 def encode_commands(items: tuple[tuple[int, bytes], ...]) -> bytes:

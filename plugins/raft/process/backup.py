@@ -97,7 +97,7 @@ def bumped(sessions: Sessions, store: Store, bump: int, term: int, configuration
     """
     assert bump > 0, "the empty history would claim to hold the events of the last revision"
     sessions.applied_index += bump
-    if store.is_upgraded:
+    if store.revision:
         store.revision += bump
         store.history.clear(store.revision, sessions.applied_index)
         for owner in list(store.timers.owners(b"")):

@@ -30,9 +30,10 @@ STOP_TIMEOUT_S: Final = 5.0
 if TYPE_CHECKING:
     from host.api import MutualTls
     from plugins.raft.process.client_port import ClientPort
-    from plugins.raft.process.node import NodeOptions, NodeProcess
+    from plugins.raft.process.node import NodeProcess
     from quartet_raft.core.store import Limits
     from quartet_raft.network.directory import Address
+    from quartet_raft.network.options import NodeOptions
 
 _EXAMPLE: Final = """example, three nodes on one machine, each in a terminal of its own (N is 1, 2 and 3):
   quartet raft node --id N --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \\

@@ -17,8 +17,10 @@ from plugins.raft.process.backup import send_backup
 from plugins.raft.process.login import knows_secret
 from plugins.raft.process.probes import add_probes, add_waiting_probes
 from plugins.raft.process.store_routes import StoreRoutes
+from plugins.raft.process.upkeep import wait_for_revisions
 from plugins.raft.process.watch import Feed
 from plugins.raft.receipts import ReceiptSessions
+from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.store import Store
 from quartet_raft.health import Health
@@ -36,8 +38,9 @@ Result = TypeVar("Result")
 class ProcessStore:
     """Operations on one node. Writes at another than the leader are answered 307, with the leader's address."""
 
-    def __init__(self, runner: NodeRunner, directory: Directory, timeout_s: float) -> None:
+    def __init__(self, runner: NodeRunner, store: Store, directory: Directory, timeout_s: float) -> None:
         self._runner = runner
+        self._store = store
         self._directory = directory
         self._timeout_s = timeout_s
 
@@ -51,12 +54,20 @@ class ProcessStore:
 
     async def change(self, command: bytes, path: str, session: Session | None, node: int | None) -> Answer:
         """Have any command of the store applied; `path` is where the leader takes it."""
-        answer = await self.call(
-            node, path, lambda: kv_client.write_command(self._runner, command, session, self._timeout_s)
-        )
+        answer = await self.call(node, path, lambda: self._write(command, session))
         if isinstance(sessions := self._runner.machine, ReceiptSessions):
             answer = kv_client.as_first_answered(answer, sessions.take_repeat(answer.index))
         return answer._replace(node=self._directory.number)
+
+    async def _write(self, command: bytes, session: Session | None) -> Answer:
+        """Write behind the store's first `Configure`. Before that entry, a lifetime would make the command fail."""
+        node = self._runner.node
+        if not self._store.revision:
+            if node.role is not Role.LEADER:
+                raise NotTaken("not-leader" if node.leader else "no-leader", node.leader)
+            if not await wait_for_revisions(self._store):
+                raise NotTaken("no-leader", 0)
+        return await kv_client.write_command(self._runner, command, session, self._timeout_s)
 
     async def read(self, key: bytes, node: int | None, *, is_stale: bool) -> Answer:
         """Read on this node, regardless of which node leads."""
@@ -117,13 +128,13 @@ def make_app(
     directory: Directory,
     transport: TcpTransport,
     options: NodeOptions,
-    health: Health | None = None,
-    collectors: Sequence[Collector] = (),
+    health: Health,
+    collectors: Sequence[Collector],
 ) -> Router:
     """The whole app: the store, `/backup`, `/members`, `/status`, `/metrics`, `/livez`, `/readyz`."""
     router = Router(checks_inputs=True)
-    store = ProcessStore(runner, directory, options.timeout_s)
-    StoreRoutes(store, machine, feed, members.all_upgraded, members.all_current).add_to(router)
+    store = ProcessStore(runner, machine, directory, options.timeout_s)
+    StoreRoutes(store, machine, feed).add_to(router)
     add_probes(router, runner, machine, transport, health, collectors)
 
     def admit(request: Request) -> None:
@@ -133,8 +144,7 @@ def make_app(
 
     @HttpOperation("GET", "/members", "The members")
     async def get_members(request: Request) -> Response:
-        group = {"group": directory.group, "identity": directory.identity, "is_upgraded": members.all_current()}
-        return json_response(group | {"members": members.describe()})
+        return json_response({"group": directory.group, "identity": directory.identity, "members": members.describe()})
 
     @HttpOperation("POST", "/members", "Add a member", request=MemberRequest)
     async def add_member(request: Request) -> Response:
@@ -166,7 +176,7 @@ def make_app(
     return router
 
 
-def waiting_app(number: int, reason: Callable[[], str] = str, collectors: Sequence[Collector] = ()) -> Router:
+def waiting_app(number: int, reason: Callable[[], str], collectors: Sequence[Collector]) -> Router:
     """The app of a node that does not run yet: it waits for others, or reads its disk. `reason` may say more."""
     router = Router()
 

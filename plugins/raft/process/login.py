@@ -62,7 +62,7 @@ class Login:
                 name = password = b""
             self._check_password(scope, name, password)
             return
-        token = rest if scheme.lower() == b"bearer" else given
+        token = _token_in(given)
         if not (self._secret and hmac.compare_digest(token, self._secret)) and not self._is_valid(scope, token):
             raise _refusal("invalid-token", "the token is wrong or has expired: log in again")
 
@@ -99,7 +99,13 @@ class Login:
 
 def knows_secret(scope: Scope, secret: bytes) -> bool:
     """Whether a request has the group's secret as its token."""
-    return hmac.compare_digest(_credential(scope).removeprefix(b"Bearer "), secret)
+    return hmac.compare_digest(_token_in(_credential(scope)), secret)
+
+
+def _token_in(credential: bytes) -> bytes:
+    """etcd's clients send a token without a scheme, which Werkzeug's parser does not take."""
+    scheme, _, rest = credential.partition(b" ")
+    return rest if scheme.lower() == b"bearer" else credential
 
 
 def _credential(scope: Scope) -> bytes:

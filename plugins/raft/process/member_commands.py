@@ -105,7 +105,7 @@ async def _ask_leader(client: httpx.AsyncClient, method: str, url: str, body: An
 
 
 def location_of(answer: httpx.Response) -> str:
-    """Where a redirect leads. Raises httpx.InvalidURL, because earlier releases take any `--http-url`."""
+    """Where a redirect leads. Raises httpx.InvalidURL if the leader has told a wrong `--http-url`."""
     try:
         return url_of(answer.headers["location"])
     except ArgumentTypeError as error:

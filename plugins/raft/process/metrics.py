@@ -21,7 +21,7 @@ CONTENT_TYPE = b"text/plain; version=0.0.4; charset=utf-8"
 class _Node(Collector):
     """Reads the node when Prometheus asks."""
 
-    def __init__(self, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health | None) -> None:
+    def __init__(self, runner: NodeRunner, store: Store, transport: TcpTransport, health: Health) -> None:
         self._health = health
         self._runner = runner
         self._store = store
@@ -61,14 +61,14 @@ class _Node(Collector):
         }
         for name, (text, value) in counters.items():
             yield CounterMetricFamily(f"quartet_raft_{name}", text, value)
-        if (health := self._health) is not None:
-            text = "1 while the node cannot commit or catch up; /status says why"
-            yield GaugeMetricFamily("quartet_raft_is_stalled", text, int(bool(health.problem)))
-            text = "For how long the disk has finished no write that waits"
-            yield GaugeMetricFamily("quartet_raft_disk_wait_seconds", text, health.disk_wait_s)
-            text = "How long this leader's last advance of the lease clock took, rounded down to 0.1 s"
-            yield GaugeMetricFamily("quartet_raft_lease_commit_seconds", text, health.lease_commit_s)
-            yield CounterMetricFamily("quartet_raft_leader_changes", "Leaders seen", health.leader_changes)
+        health = self._health
+        text = "1 while the node cannot commit or catch up; /status says why"
+        yield GaugeMetricFamily("quartet_raft_is_stalled", text, int(bool(health.problem)))
+        text = "For how long the disk has finished no write that waits"
+        yield GaugeMetricFamily("quartet_raft_disk_wait_seconds", text, health.disk_wait_s)
+        text = "How long this leader's last advance of the lease clock took, rounded down to 0.1 s"
+        yield GaugeMetricFamily("quartet_raft_lease_commit_seconds", text, health.lease_commit_s)
+        yield CounterMetricFamily("quartet_raft_leader_changes", "Leaders seen", health.leader_changes)
         if (comparison := self._runner.comparison) is not None:
             text = "1 while the state of this node or another differs; /status says which"
             yield GaugeMetricFamily("quartet_raft_state_differs", text, int(bool(comparison.differences())))
@@ -115,8 +115,8 @@ def add_metrics(
     runner: NodeRunner,
     store: Store,
     transport: TcpTransport,
-    health: Health | None = None,
-    collectors: Sequence[Collector] = (),
+    health: Health,
+    collectors: Sequence[Collector],
 ) -> None:
     """Add `GET /metrics`, with the node's own metrics and those of `collectors`."""
     _add_route(router, [_Node(runner, store, transport, health), *collectors])
@@ -131,7 +131,7 @@ class _WaitingNode(Collector):
             yield GaugeMetricFamily(name, "1 while the node knows a leader", 0)
 
 
-def add_waiting_metrics(router: Router, collectors: Sequence[Collector] = ()) -> None:
+def add_waiting_metrics(router: Router, collectors: Sequence[Collector]) -> None:
     """Add `GET /metrics` of a node that does not run yet, so that the alerts for a missing leader fire."""
     _add_route(router, [_WaitingNode(), *collectors])
 

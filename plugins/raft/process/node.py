@@ -37,7 +37,7 @@ from plugins.raft.receipts import ReceiptSessions
 from quartet_raft.core.store import Limits, Store
 from quartet_raft.network.directory import Address
 from quartet_raft.network.members import Members
-from quartet_raft.network.options import NodeOptions as NodeOptions
+from quartet_raft.network.options import NodeOptions
 from quartet_raft.replica import Replica
 from quartet_raft.runner import NodeRunner
 
@@ -62,10 +62,10 @@ class NodeProcess(Replica):
         self._port = port or ClientPort()
         self._limits = limits or Limits()
         self._store = Store()
-        self._feed = Feed(self._store)
         super().__init__(options, self._store, log)
         self.machine = ReceiptSessions(self._store)
-        self._store.index = self._feed.index = lambda: self.machine.applied_index
+        self._store.index = lambda: self.machine.applied_index
+        self._feed = Feed(self._store)
         self._app: ASGIApp = waiting_app(options.id, lambda: self.waits_for, [self._expiries])
         self._gateway: ASGIApp = serve_starting
         self._drained: trio.Event | None = None
@@ -173,7 +173,7 @@ class NodeProcess(Replica):
         nursery.start_soon(etcd_metrics.run)
         nursery.start_soon(self._feed.run)
         nursery.start_soon(self._gate.run)
-        nursery.start_soon(run_upkeep, runner, self._store, members, self._limits, self.health)
+        nursery.start_soon(run_upkeep, runner, self._store, self._limits, self.health)
 
 
 async def _serve_within(

@@ -27,8 +27,8 @@ def add_probes(
     runner: NodeRunner,
     store: Store,
     transport: TcpTransport,
-    health: Health | None = None,
-    collectors: Sequence[Collector] = (),
+    health: Health,
+    collectors: Sequence[Collector],
 ) -> None:
     """Add all of them to a router. `collectors` have further metrics."""
     add_metrics(router, runner, store, transport, health, collectors)
@@ -53,7 +53,7 @@ def add_probes(
 
 
 def add_waiting_probes(
-    router: Router, number: int, problem: Callable[[], str], collectors: Sequence[Collector] = ()
+    router: Router, number: int, problem: Callable[[], str], collectors: Sequence[Collector]
 ) -> None:
     """Add `/livez`, `/readyz` and `/metrics` of a node that does not run yet. `problem` says why."""
     add_waiting_metrics(router, collectors)
@@ -97,13 +97,13 @@ def _chosen(request: Request, query: ProbeQuery, names: Sequence[str]) -> list[s
     return [wanted]
 
 
-async def _find_problem(check: str, runner: NodeRunner, health: Health | None) -> str:
+async def _find_problem(check: str, runner: NodeRunner, health: Health) -> str:
     """Why the node fails one of `READY_CHECKS`, or ""."""
-    if check == "data_corruption" and health and runner.id in health.differences():
+    if check == "data_corruption" and runner.id in health.differences():
         return health.difference or "its state differs"
     if check == "linearizable_read":
         # Reads go on while disks hang, so only `health` knows of that.
-        if health and health.stall:
+        if health.stall:
             return f"this node cannot commit: {health.stall}"
         return await _try_read(runner)
     if check == "non_learner" and runner.id not in runner.node.configuration.voters:
@@ -120,7 +120,7 @@ async def _try_read(runner: NodeRunner) -> str:
     return ""
 
 
-def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health | None = None) -> dict[str, Any]:
+def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health) -> dict[str, Any]:
     """A node's status."""
     node = runner.node
     return {
@@ -139,8 +139,8 @@ def status_of(runner: NodeRunner, connected: dict[int, bool], health: Health | N
         "syncs": runner.storage.syncs,
         "bytes_written": runner.storage.bytes_written,
         "log_bytes": runner.snapshots.log_bytes,
-        "problem": health.problem if health is not None else "",
-        "note": health.note if health is not None else "",
-        "difference": health.difference if health is not None else "",
+        "problem": health.problem,
+        "note": health.note,
+        "difference": health.difference,
         "agreed": runner.comparison.agreed_index if runner.comparison is not None else 0,
     }

@@ -40,7 +40,7 @@ def recover_alone(folder: Path, number: int, group: str, bump: int = BUMP) -> in
         persist, last = Persist(1, term, 0, 0, False, None, (alone,)), last + 1
         with suppress(ValueError):
             sessions, store = load_store(durable.snapshot, durable.entries)
-            if bump and store.is_upgraded:
+            if bump and store.revision:
                 ahead = bumped(sessions, store, bump, term, alone.data)
                 persist, last = Persist(1, term, 0, ahead.index, True, ahead, ()), ahead.index
         # The identity changes first. After a crash in between, the node must not lead the old group alone.

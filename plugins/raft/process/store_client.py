@@ -11,7 +11,7 @@ import trio
 
 from host.api import OutcomeUnknown
 from plugins.raft.process.batches import Batches
-from plugins.raft.process.upkeep import wait_for_upgrade
+from plugins.raft.process.upkeep import wait_for_revisions
 from quartet_raft.core.store import Store, StoreError, check, encode_command, is_read
 from quartet_raft.core.store.keyspace import Keyspace
 from quartet_raft.core.store.ranges import STEP_KEYS, defer_range, read_page, scan
@@ -70,8 +70,13 @@ class StoreClient:
         """Whether the store is proven to differ from the majority's."""
         return self._runner.is_withdrawn
 
+    @property
+    def has_revisions(self) -> bool:
+        """Whether this node has applied the store's first `Configure`."""
+        return self.store.revision > 0
+
     def submit(self, request: Request, stale: bool, caller: Caller, tell: Tell) -> None:
-        """`execute` without a task, on an upgraded store. Either it raises, or `tell` is called once, later."""
+        """`execute` without a task, on a store with revisions. Either it raises, or `tell` is called once, later."""
         batches, item, size_bytes = self._prepare(request, stale, caller, tell)
         batches.add(item, size_bytes)
 
@@ -94,9 +99,9 @@ class StoreClient:
             StoreError, NotTaken: nothing happened.
             OutcomeUnknown: a write may have happened, or may yet.
         """
-        if not self.store.is_upgraded:
+        if not self.has_revisions:
             check(request)
-            await self.wait_for_upgrade()
+            await self.wait_for_revisions()
         await trio.lowlevel.checkpoint_if_cancelled()
         batches, item, size_bytes = self._prepare(request, stale, task := _Task(), _Task.finish)
         try:
@@ -125,13 +130,10 @@ class StoreClient:
         async with self._turn:
             pass
 
-    async def wait_for_upgrade(self) -> None:
-        """Wait until the store has revisions. Raises StoreError while older members prevent that, or NotTaken."""
-        replica = self._replica
-        await replica.read(b"", replica.options.timeout_s)
-        if replica.members is not None and replica.members.all_current():
-            await wait_for_upgrade(self.store)
-        if not self.store.is_upgraded:
+    async def wait_for_revisions(self) -> None:
+        """Wait for the store's first `Configure`. Raises NotTaken without a leader, StoreError if it writes none."""
+        await self._replica.read(b"", self._replica.options.timeout_s)
+        if not await wait_for_revisions(self.store):
             raise StoreError("not-upgraded")
 
     async def _read(self, stale: bool, batch: list[tuple[Caller, Tell, Request]]) -> None:

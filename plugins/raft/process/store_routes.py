@@ -6,7 +6,7 @@ POST   /changes                       {"if": [{"key", "value"}], "writes": [{"ke
 GET    /watch?prefix=…&after=INDEX    server-sent events, one for each entry that changed something
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from contextlib import suppress
 from itertools import count, groupby, islice
 from math import ceil
@@ -32,7 +32,6 @@ from plugins.raft.kv_routes import (
     session_of,
     wants_stale,
 )
-from plugins.raft.process.upkeep import wait_for_upgrade, wall_clock_ms
 from plugins.raft.process.watch import STEPS_MAX, Change, Feed
 from quartet_raft.core import kv
 from quartet_raft.core.store import TIMED_CHANGES, Changes, Store, Write, encode_changes
@@ -129,22 +128,13 @@ class ProcessStore(kv_routes.Store, Protocol):
 
 
 class StoreRoutes(KvRoutes):
-    """The handlers. `all_upgraded` says whether all members know `Changes`, `all_current` whether they know leases."""
+    """The handlers."""
 
-    def __init__(
-        self,
-        store: ProcessStore,
-        machine: Store,
-        feed: Feed,
-        all_upgraded: Callable[[], bool],
-        all_current: Callable[[], bool] = lambda: False,
-    ) -> None:
+    def __init__(self, store: ProcessStore, machine: Store, feed: Feed) -> None:
         super().__init__(store, "/kv")
         self._process = store
         self._machine = machine
         self._feed = feed
-        self._all_upgraded = all_upgraded
-        self._all_current = all_current
 
     def add_to(self, router: Router) -> None:
         """Add all of them to a router."""
@@ -164,14 +154,14 @@ class StoreRoutes(KvRoutes):
         body = await request.json(PutBody, BODY_BYTES_MAX)
         value = _value(body.value)
         if expects_no_key(body):
-            command = await self._changes(Changes(((key, None),), (Write(key, value, _ttl_ms(body.ttl_s)),)))
+            command = encode_changes(Changes(((key, None),), (Write(key, value, _ttl_ms(body.ttl_s)),)), TIMED_CHANGES)
         elif body.ttl_s is None:
             expected = None if body.expected is None else _value(body.expected)
             kind: kv.Kind = "put" if expected is None else "swap"
             command = kv.encode_operation(kv.Operation(kind, key, value, expected or b""))
         else:
             conditions = () if body.expected is None else ((key, body.expected.encode() or None),)
-            command = await self._changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)))
+            command = encode_changes(Changes(conditions, (Write(key, value, _ttl_ms(body.ttl_s)),)), TIMED_CHANGES)
         answer = await self._process.change(command, self.path_of(key), session_of(request), node_of(request))
         if expects_no_key(body) and kv_client.is_mismatch(answer):
             detail = f"the key exists. To write it without a condition, leave `expected` out ({NULL_STEP})"
@@ -186,30 +176,12 @@ class StoreRoutes(KvRoutes):
             (check_key(one.key), None if one.value is None else _value(one.value)) for one in body.conditions
         )
         writes = tuple(_write_of(one) for one in body.writes)
-        answer = await self._process.change(
-            await self._changes(Changes(conditions, writes)), "/changes", session_of(request), None
-        )
+        command = encode_changes(Changes(conditions, writes), TIMED_CHANGES)
+        answer = await self._process.change(command, "/changes", session_of(request), None)
         if kv_client.is_mismatch(answer):
             key = answer.output[1:].decode()
             raise HttpProblem(409, f"{key!r} does not have the expected value", type="mismatch", key=key)
         return json_response(answer.place())
-
-    async def _changes(self, changes: Changes) -> bytes:
-        """The command for changes whose lifetimes are durations."""
-        if not self._machine.is_upgraded and self._all_current():
-            try:
-                await wait_for_upgrade(self._machine)
-            except NotTaken as error:
-                raise kv_client.problem_of(error) from None
-        if self._machine.is_upgraded:
-            return encode_changes(changes, TIMED_CHANGES)
-        if not self._all_upgraded():
-            text = "ttl_s and /changes need every member upgraded and connected at least once: check /members"
-            raise HttpProblem(503, text, type="upgrade")
-        # Older members know only lifetimes that end by a wall clock.
-        now_ms = wall_clock_ms()
-        writes = tuple(Write(key, value, ttl_ms and now_ms + ttl_ms) for key, value, ttl_ms in changes.writes)
-        return encode_changes(changes._replace(writes=writes))
 
     @Operation("GET", "/kv", "List keys in order", parameters=(_PREFIX, _AFTER, _LIMIT, STALE_PARAMETER))
     async def list(self, request: Request) -> Response:

@@ -5,12 +5,10 @@ from typing import Final, NamedTuple
 
 import trio
 
-from quartet_raft.core.store import Limits, Store, history
-from quartet_raft.core.store.history import STAMP, History
-from quartet_raft.core.store.keyspace import OLD_STAMP
+from quartet_raft.core.store import Store, history
+from quartet_raft.core.store.history import STAMP
 from quartet_raft.core.store.records import FROM_KEY
 
-KEPT_BYTES_MAX: Final = Limits().history_bytes
 STEPS_MAX: Final = 200
 """The changes that a watcher looks at in one turn, which takes about 1 ms."""
 TURNS_MAX: Final = 16
@@ -36,19 +34,18 @@ def _told(changes: Iterable[history.Change]) -> list[Change]:
 class Feed:
     """Hears of changes from the store (`store.Listener`)."""
 
-    def __init__(self, store: Store | None = None) -> None:
-        """Follow `store` and read its history. Without a store, the feed keeps the changes that it is told of."""
-        self.index: Callable[[], int] = lambda: 0
-        """The index that is being applied."""
+    def __init__(self, store: Store) -> None:
+        """Follow `store` and read its history. Set the store's `index` first."""
+        self.index = store.index
+        """Gives the index that is being applied."""
         self.catch_up: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint_if_cancelled
         """A watch "from now" waits for this, or it would get old changes as new ones. Raises NotTaken."""
         self._store = store
-        self._history = History() if store is None else store.history
+        self._history = store.history
         self._history.on_compaction = self._wake
         self._woken: trio.Event | None = None
         self._turns = trio.Semaphore(TURNS_MAX)
-        if store is not None:
-            store.listener, store.index = self, lambda: self.index()  # noqa: PLW0108 - `index` is set later
+        store.listener = self
 
     async def run(self) -> None:
         """Keep forgotten changes for a moment, so that a compaction or a huge revision ends no watch that keeps up."""
@@ -59,21 +56,15 @@ class Feed:
 
     def fading(self) -> tuple[int, int]:
         """A revision and its log index. A client whose place is before them could soon not resume its watch."""
-        room_bytes = KEPT_BYTES_MAX if self._store is None else self._store.limits.history_bytes
-        return self._history.fading(int(FRESH_SHARE * room_bytes))
+        return self._history.fading(int(FRESH_SHARE * self._store.limits.history_bytes))
 
     def changed(self, key: bytes, value: bytes | None) -> None:
         """Wake the watchers."""
-        if self._store is None:
-            self._history.add((0, self.index(), key, b"" if value is None else OLD_STAMP + value, b""))
-            self._history.trim(KEPT_BYTES_MAX)
         if self._woken is not None:
             self._wake()
 
     def replaced(self) -> None:
         """A snapshot took the place of the store."""
-        if self._store is None:
-            self._history.clear(-1, self.index())
         self._wake()
 
     def _wake(self) -> None:

@@ -106,7 +106,6 @@ class Invariants:
         self._disks = disks
         self._nodes = nodes
         self._report = report
-        self._lost_disks: dict[int, list[DurableLog]] = {}
         self._leaders: dict[int, int] = _Window(window) if window else {}
         self._votes: dict[tuple[int, int], int] = _Window(window) if window else {}
         self._entries: dict[tuple[int, int], tuple[int, int]] = _Window(window) if window else {}
@@ -160,15 +159,10 @@ class Invariants:
             if self._applied.setdefault(entry.index, mine) != mine:
                 self._report("StateMachineSafety", f"node {node} has another entry or result at {entry.index}")
 
-    def disk_replaced(self, node: int, old_disk: DurableLog | None = None) -> None:
-        """Forget the votes of a node whose disk was lost or restored from an older copy.
-
-        `old_disk` still counts towards a quorum, because a leader may hold acknowledgements of its entries.
-        """
+    def disk_replaced(self, node: int) -> None:
+        """Forget the votes of a node whose disk was lost or restored from an older copy."""
         for key in [key for key in self._votes if key[0] == node]:
             del self._votes[key]
-        if old_disk is not None:
-            self._lost_disks.setdefault(node, []).append(old_disk)
 
     def _check_vote(self, node: int, term: int, candidate: int) -> None:
         self.checked["VoteOnce"] += 1
@@ -257,12 +251,7 @@ class Invariants:
         """Whether a majority of each voting group of the configuration in force at `at` holds the entry durably."""
         configuration = node.configuration_at(at)
         for group in (configuration.voters, configuration.outgoing):
-            holding = sum(1 for voter in group if self._holds(voter, index, term))
+            holding = sum(1 for voter in group if self._disks[voter].holds(index, term))
             if group and holding * 2 <= len(group):
                 return False
         return True
-
-    def _holds(self, node: int, index: int, term: int) -> bool:
-        return self._disks[node].holds(index, term) or any(
-            disk.holds(index, term) for disk in self._lost_disks.get(node, ())
-        )

@@ -4,9 +4,9 @@ import struct
 from typing import Final, NamedTuple
 
 CHANGES: Final = 16
-"""First byte of `Changes`: no kind of operation in `kv`. Nodes of the first release answer it with `BAD`."""
+"""First byte of `Changes`: no kind of operation in `kv`. Only old logs hold it."""
 TIMED_CHANGES: Final = 17
-"""First byte of `Changes` in which each `ends_ms` is a duration on the lease clock. It needs an upgraded store."""
+"""First byte of `Changes` in which each `ends_ms` is a duration on the lease clock. It is `BAD` at revision 0."""
 
 _CHANGES: Final = struct.Struct("<BqII")
 _SIZES: Final = struct.Struct("<Hi")
@@ -24,7 +24,7 @@ class Write(NamedTuple):
 class Changes(NamedTuple):
     """Make all `writes` if all `conditions` hold: each a key with the value that it must have, None for none.
 
-    First, a store that is not upgraded yet removes the keys whose lifetime ended at `now_ms`. 0 removes none.
+    First, a store at revision 0 removes the keys whose lifetime ended at `now_ms`. 0 removes none.
     """
 
     conditions: tuple[tuple[bytes, bytes | None], ...] = ()

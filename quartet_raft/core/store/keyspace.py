@@ -66,7 +66,7 @@ def _key_bytes(key: bytes, stamped: bytes | None) -> int:
 
 
 class Keyspace:
-    """All that the store replicates. `revision` is 0 until the upgrade."""
+    """All that the store replicates. `revision` is 0 until the first `Configure`, which calls `upgrade`."""
 
     __slots__ = (
         "_attached",
@@ -93,7 +93,7 @@ class Keyspace:
         self.clear()
 
     def clear(self) -> None:
-        """Become an empty store that is not upgraded."""
+        """Become an empty store at revision 0."""
         self.values = Blocks()
         self.timers = Timers()
         self.limits = Limits()

@@ -38,11 +38,6 @@ class Store(Keyspace):
         return len(self.values)
 
     @property
-    def is_upgraded(self) -> bool:
-        """Whether the store has revisions, leases and limits."""
-        return self.revision > 0
-
-    @property
     def compacted(self) -> int:
         """The oldest revision at which every key can be read and watched; -1 while the history is whole."""
         return self.history.compacted
@@ -51,11 +46,6 @@ class Store(Keyspace):
     def lease_count(self) -> int:
         """The number of leases and of keys with a lifetime."""
         return len(self.timers)
-
-    @property
-    def next_end_ms(self) -> int:
-        """No lifetime ends earlier; 0 when no key has one."""
-        return self.timers.next_deadline_ms or 0
 
     # --- Commands
 
@@ -74,7 +64,7 @@ class Store(Keyspace):
         if kind == REQUEST:
             return self._request(command)
         try:
-            if kind == CHANGES or (kind == TIMED_CHANGES and self.is_upgraded):
+            if kind == CHANGES or (kind == TIMED_CHANGES and self.revision):
                 changes = decode_changes(command)
                 result = BAD if changes is None else self._change(changes, is_timed=kind == TIMED_CHANGES)
             else:
@@ -101,7 +91,7 @@ class Store(Keyspace):
 
     def _change(self, changes: Changes, *, is_timed: bool) -> bytes:
         timers = self.timers
-        if changes.now_ms and not self.is_upgraded:
+        if changes.now_ms and not self.revision:
             for owner in timers.due(changes.now_ms):
                 self.end(owner)
         for key, expected in changes.conditions:
@@ -144,7 +134,7 @@ class Store(Keyspace):
     def _run(self, command: Command, *, is_wanted: bool = True) -> Result:
         check(command)
         if isinstance(command, Configure):
-            if not self.is_upgraded:
+            if not self.revision:
                 self.upgrade(min(max(command.now_ms, 0), TTL_MS_MAX))
             self.limits = Limits(command.quota_bytes, max(command.history_bytes, 0))
             self.commit()
@@ -191,6 +181,11 @@ class Store(Keyspace):
     def freeze(self) -> Iterator[bytes]:
         """A point-in-time snapshot, generated lazily in parts while the store keeps running."""
         return snapshots.freeze(self)
+
+    @property
+    def is_comparable(self) -> bool:
+        """False at revision 0, where nodes of 0.4.0 hash another format, and would outvote a sound node."""
+        return self.revision > 0
 
     def canonical_state(self) -> Iterator[bytes]:
         """What replicas compare. Equal stores have snapshots with equal bytes."""

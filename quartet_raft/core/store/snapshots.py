@@ -1,10 +1,10 @@
-"""The store's snapshots, in two formats. All numbers are little-endian.
+"""The store's snapshots. All numbers are little-endian.
 
-Until the upgrade, a snapshot has the format of `kv.KeyValue`, which older nodes read. The end of a key's lifetime
-stands in it as a key with the prefix LIFETIMES.
+A snapshot is MAGIC and a head, then items: timers, keys, and the history. An item is its kind (1 byte), the lengths of
+its name and its body (4 bytes each), its name and its body.
 
-After the upgrade it is MAGIC and a head, then items: timers, keys, and the history. An item is its kind (1 byte), the
-lengths of its name and its body (4 bytes each), its name and its body.
+Earlier releases wrote a store at revision 0 in the format of `kv.KeyValue`, which is still read. The end of a key's
+lifetime stands in it as a key with the prefix LIFETIMES.
 
 The annex (see `sessions.Machine`) is a head of its own, then the traces of the dropped history. A store that is
 restored without it knows nothing about the revisions before its history.
@@ -25,9 +25,9 @@ from quartet_raft.core.store.timers import TIMER, Timers
 CHUNK_BYTES: Final = 256 * 1024
 CHUNK_KEYS: Final = 512
 LIFETIMES: Final = b"\0lifetime\0"
-"""Before the upgrade, clients cannot use keys that begin with a zero."""
+"""At revision 0, clients could not use keys that begin with a zero."""
 MAGIC: Final = b"\3\xff\xff\xff\xff\xff\xffQSTORE3"
-"""An older node reads this as a value of 4 GiB that is cut short, and refuses the snapshot."""
+"""No snapshot of the old format begins so: it would be a value of 4 GiB."""
 
 _OLD_ITEM: Final = struct.Struct("<BHI")
 _TIME: Final = struct.Struct("<q")
@@ -45,13 +45,14 @@ Item = tuple[int, bytes, bytes]
 def freeze(keys: Keyspace) -> Iterator[bytes]:
     """The snapshot of this moment. Its parts are made when they are asked for, while the store goes on."""
     timers, values, history = _items_in(keys.timers.freeze()), _items_in(keys.values.freeze()), keys.history
-    if not keys.revision:
-        return _chunks(b"", _OLD_ITEM, _old_items(timers, values))
-    # Nodes know different changes from before the upgrade. None of them is in the snapshot.
-    forgotten_index = max(history.forgotten_index, keys.upgrade_index)
+    # Nodes know different changes from before the first revision. None of them is in the snapshot.
+    if keys.revision:
+        changes, forgotten_index = history.all_from(0), max(history.forgotten_index, keys.upgrade_index)
+    else:
+        changes, forgotten_index = [], keys.index()
     clock = (keys.timers.clock_ms, keys.timers.advances, keys.timers.renewals)
     head = _HEAD.pack(keys.revision, keys.upgrade_index, history.compacted, forgotten_index, *keys.limits, *clock)
-    return chain(_chunks(MAGIC + head, _ITEM, _items(timers, values)), _history_chunks(history.all_from(0)))
+    return chain(_chunks(MAGIC + head, _items(timers, values)), _history_chunks(changes))
 
 
 def _items_in(frozen: tuple[Block, ...]) -> Iterator[tuple[bytes, bytes]]:
@@ -60,13 +61,6 @@ def _items_in(frozen: tuple[Block, ...]) -> Iterator[tuple[bytes, bytes]]:
     # Each block is released here. Freeing all overwritten blocks at the end would stall the node.
     while blocks:
         yield from sorted(blocks.popleft().items())
-
-
-def _old_items(timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]]) -> Iterator[Item]:
-    for owner, timer in timers:
-        yield 0, LIFETIMES + owner[1:], _TIME.pack(TIMER.unpack(timer)[1])
-    for key, stamped in values:
-        yield 0, key, stamped[STAMP.size :]
 
 
 def _items(timers: Iterable[tuple[bytes, bytes]], values: Iterable[tuple[bytes, bytes]]) -> Iterator[Item]:
@@ -95,10 +89,10 @@ def _history_chunks(changes: list[Change]) -> Iterator[bytes]:
         yield b"".join(parts)
 
 
-def _chunks(first: bytes, head: struct.Struct, items: Iterator[Item]) -> Iterator[bytes]:
+def _chunks(first: bytes, items: Iterator[Item]) -> Iterator[bytes]:
     parts, size = [first], 0
     for kind, name, body in items:
-        parts += (head.pack(kind, len(name), len(body)), name, body)
+        parts += (_ITEM.pack(kind, len(name), len(body)), name, body)
         size += len(name) + len(body)
         if size >= CHUNK_BYTES or len(parts) >= 3 * CHUNK_KEYS:
             yield b"".join(parts)
@@ -129,7 +123,7 @@ def restore_annex(keys: Keyspace, data: bytes) -> None:
     history = keys.history
     try:
         revision, compacted, since, requested_compaction = _ANNEX_HEAD.unpack_from(data)
-        # Early releases take an annex for a session, and copy it into their later snapshots.
+        # Early releases took an annex for a session, and copied it into their later snapshots.
         if revision == keys.revision and compacted == history.compacted:
             history.traces.load(data[_ANNEX_HEAD.size :])
             history.traces.since = since

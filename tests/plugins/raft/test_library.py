@@ -116,28 +116,6 @@ async def test_mistakes_are_reported_before_the_node_starts(tmp_path: Path) -> N
             await stack.enter_async_context(open_replica(1, {1: "127.0.0.1:0"}, tmp_path, object()))
 
 
-def test_earlier_names_are_the_same_modules() -> None:
-    import plugins.raft.core.node
-    import plugins.raft.process.lane
-    import quartet_raft.core.node
-    import quartet_raft.network.lane
-    import quartet_raft.runner
-    from plugins.raft.shell import Shell
-
-    assert Shell is quartet_raft.runner.NodeRunner
-    assert plugins.raft.core.node is quartet_raft.core.node
-    assert plugins.raft.process.lane is quartet_raft.network.lane
-    assert quartet_raft.core.node.__spec__.name == "quartet_raft.core.node"
-
-
-def test_released_parts_of_the_node_still_import() -> None:
-    program = (
-        "from quartet_raft.core.base import Base, Durable; from plugins.raft.core.election import Elections;"
-        "from quartet_raft.core.node import Node; assert Base is Elections is Node"
-    )
-    subprocess.run([sys.executable, "-c", program], check=True)
-
-
 def test_library_works_in_a_program_with_a_package_named_plugins(tmp_path: Path) -> None:
     (tmp_path / "plugins").mkdir()
     (tmp_path / "plugins" / "__init__.py").write_text("mine = True\n")

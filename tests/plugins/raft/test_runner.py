@@ -8,12 +8,13 @@ import trio.testing
 
 from host.api import OutcomeUnknown
 from plugins.raft.kv_client import command_of
+from quartet_raft.callers import PROPOSALS_MAX
 from quartet_raft.core.effects import Role
 from quartet_raft.core.kv import Operation
 from quartet_raft.core.messages import AppendResponse, VoteResponse
 from quartet_raft.core.node import DISK_PATIENCE
 from quartet_raft.requests import NotTaken, Outcome
-from quartet_raft.runner import PROPOSALS_MAX, NodeStopped
+from quartet_raft.runner import NodeStopped
 from quartet_raft.storage import StorageFailed
 from tests.plugins.raft.kit import PUT, Group, group_of
 from tests.waiting import eventually

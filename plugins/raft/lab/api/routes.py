@@ -31,7 +31,7 @@ from plugins.raft.lab.recording.archive import Archive, parsed
 from plugins.raft.lab.recording.lessons import LESSONS
 from plugins.raft.lab.recording.replay_documents import block_of, steps_between
 from plugins.raft.lab.recording.simulation_runs import recording_of
-from plugins.raft.lab.visitors.limits import Bucket, Shares
+from plugins.raft.lab.visitors.limits import Shares
 from plugins.raft.lab.visitors.permissions import VISITORS_ACTIONS, Permissions, permissions_of
 from plugins.raft.lab.visitors.visitors import Visitors
 from plugins.raft.sim.link import LinkError, decode_link
@@ -122,10 +122,7 @@ _STEPS_PARAMETERS: Final = (
 
 
 class LabRoutes:
-    """The lab's handlers. Their owner runs `visitors.run` and `recording_service.run`.
-
-    A `bucket` limits all callers together.
-    """
+    """The lab's handlers. Their owner runs `visitors.run` and `recording_service.run`."""
 
     def __init__(
         self,
@@ -135,14 +132,13 @@ class LabRoutes:
         store: LabStore,
         player: Player,
         archive: Archive,
-        bucket: Bucket | None = None,
     ) -> None:
         self._ctx = ctx
         self._cluster = cluster
         self._operator = operator
         self._player = player
         settings = cluster.settings
-        self.shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst), bucket)
+        self.shares = Shares(ctx, RateLimit(settings.actions_per_s, settings.actions_burst))
         self.visitors = Visitors(ctx, operator, store, self.shares)
         self.computing = trio.CapacityLimiter(1)
         self.recording_service = RecordingService(

@@ -15,8 +15,7 @@ from typing import Any, Final
 
 from plugins.raft.lab.branch.outcome import run_to_outcome, usual_link
 from plugins.raft.lab.branch.request import BranchRequest
-from plugins.raft.lab.branch.simulated import Impossible as Impossible
-from plugins.raft.lab.branch.simulated import SimulatedLab
+from plugins.raft.lab.branch.simulated import Impossible, SimulatedLab
 from plugins.raft.lab.recording.recording import Recording, Step
 from plugins.raft.lab.recording.replay_documents import ReplayScene, of_any_file
 from quartet_raft.core.effects import Effects

@@ -4,10 +4,6 @@ from collections.abc import Callable
 from typing import Final
 
 from plugins.raft.lab.recording.recording import Recording
-from plugins.raft.lab.recording.stage import FLIGHT_US as FLIGHT_US
-from plugins.raft.lab.recording.stage import PAUSE_US as PAUSE_US
-from plugins.raft.lab.recording.stage import SETTINGS as SETTINGS
-from plugins.raft.lab.recording.stage import Links as Links
 from plugins.raft.lab.recording.stage import Stage
 
 NODES: Final = range(1, 6)

@@ -2,7 +2,7 @@
 
 import hmac
 import secrets
-from typing import Final, Protocol
+from typing import Final
 
 from host.api import ClientLimiter, PluginContext, RateLimit, Scope, client_in
 
@@ -10,18 +10,13 @@ PLACES: Final = 9
 """A visitor's requests in one line. The page fetches three blocks of a recording at once."""
 
 
-class Bucket(Protocol):
-    def take(self, count: int) -> None: ...
-
-
 class Shares:
-    """Names visitors, and counts their requests. A `bucket` also limits all callers together."""
+    """Names visitors, and counts their requests."""
 
-    def __init__(self, ctx: PluginContext, actions: RateLimit, bucket: Bucket | None = None) -> None:
+    def __init__(self, ctx: PluginContext, actions: RateLimit) -> None:
         self.is_admin = ctx.is_admin
         self._actions = ClientLimiter(actions, "requests to the lab")
         self._burst = actions.burst
-        self._bucket = bucket
         self._secret = secrets.token_bytes(16)
 
     def visitor(self, scope: Scope) -> str | None:
@@ -34,5 +29,3 @@ class Shares:
         """Count a request. Raises HttpProblem 429."""
         if not self.is_admin(scope):
             self._actions.take(scope, min(cost, self._burst))
-        if self._bucket is not None:
-            self._bucket.take(cost)

@@ -158,10 +158,10 @@ def _inner_header(result: OperationResult) -> bytes:
     return b'"header":{"revision":"%d"}' % result.revision
 
 
-def write_fields(fields: Fields, written: bytes = b"") -> Iterator[bytes]:
-    """Any message whose first field is no list. It begins with the fields that are `written` already."""
-    yield b"{" + written
-    comma = b"," if written else b""
+def write_fields(fields: Fields) -> Iterator[bytes]:
+    """Any message whose first field is no list."""
+    yield b"{"
+    comma = b""
     for name, value in fields.items():
         if isinstance(value, (list, tuple)):
             yield from _list(name.encode(), map(_value, value))

@@ -69,7 +69,8 @@ _OF_STORE: Final[dict[Reason, tuple[int, str]]] = {
     "ttl-too-large": (OUT_OF_RANGE, "etcdserver: too large lease TTL"),
     "not-upgraded": (
         UNAVAILABLE,
-        "etcd's API is not available until every member runs this version and a leader is elected",
+        "etcd's API is not available until the leader has configured the store. If this lasts, upgrade the leader's "
+        "node (see /-/manual/raft/node#upgrades)",
     ),
 }
 _OF_LOGIN: Final = {"no-login": NO_USER, "invalid-token": INVALID_TOKEN, "wrong-password": WRONG_PASSWORD}

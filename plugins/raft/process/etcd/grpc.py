@@ -70,11 +70,11 @@ def route_unary(service: Service, scope: Scope) -> Callable[[UnaryCall, bytes], 
         began_s = monotonic()
         try:
             admit()
-            if client.store.is_upgraded:
+            if client.has_revisions:
                 operation, is_serializable = protobuf.read_operation(kind, data)
                 client.submit(operation, is_serializable, call, partial(tell, began_s))
             else:
-                call.hand_to()  # A task can wait for the upgrade.
+                call.hand_to()  # A task can wait for the first revision.
         except Exception as error:
             tell(began_s, call, error)
 

@@ -130,8 +130,8 @@ class Service:
         store, requests = self.client.store, messages.read_watches(await channel.receive())
         if not requests and not channel.is_duplex:
             raise EtcdError(INVALID_ARGUMENT, "the body needs a create_request")
-        if not store.is_upgraded:
-            await self.client.wait_for_upgrade()
+        if not self.client.has_revisions:
+            await self.client.wait_for_revisions()
         watches = WatchStream(channel, store, self._feed, self.member, self._idle, needs_leader=needs_leader)
         await (watches.serve_duplex if channel.is_duplex else watches.serve)(requests)
 

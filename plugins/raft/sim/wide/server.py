@@ -12,11 +12,13 @@ from plugins.raft.sim.wide.groups import Groups
 from plugins.raft.sim.wide.judge import Annex, Applied, Meaning, Tick
 from quartet_raft.core.effects import Answer, ReadReady
 from quartet_raft.core.inputs import AUTO, ChangeMembership, Propose, Read, SnapshotTaken
+from quartet_raft.core.kv import Operation, encode_operation
 from quartet_raft.core.messages import Entry, Snapshot
 from quartet_raft.core.refill import next_change
 from quartet_raft.core.sessions import Sessions, session_command
-from quartet_raft.core.store import TICK_US, Changes, Configure, StoreError, encode_changes, encode_command
+from quartet_raft.core.store import TICK_US, Changes, Configure, Store, StoreError, encode_changes, encode_command
 from quartet_raft.core.store.records import Result
+from quartet_raft.core.store.snapshots import LIFETIMES
 
 SNAPSHOT_MS_MAX: Final = 40
 """The longest time between freezing a store and reading its parts."""
@@ -24,11 +26,31 @@ ANNEX_LOST_EVERY: Final = 4
 """A snapshot whose index is a multiple of this has no annex, as if release 0.2.0 had written it."""
 
 
+def _old_snapshot(store: Store) -> bytes:
+    """A store at revision 0, as earlier releases wrote it."""
+    items = []
+    for owner in store.timers.owners(b""):
+        timer = store.timers.get(owner)
+        assert timer is not None
+        items.append((LIFETIMES + owner[1:], timer[1].to_bytes(8, "little", signed=True)))
+    items += store.items(b"")
+    return b"".join(encode_operation(Operation("put", key, value)) for key, value in items)
+
+
 class _Sessions(Sessions):
-    """The annex travels beside the snapshot. Its bytes would change the runs that released links name."""
+    """Writes the snapshots of the release that made the first links. Other bytes would change their runs."""
+
+    machine: Store
 
     def _snapshot_annex(self) -> bytes:
+        """The annex travels beside the snapshot."""
         return b""
+
+    def _snapshot_machine(self) -> bytes:
+        return self.machine.snapshot() if self.machine.revision else _old_snapshot(self.machine)
+
+    def _freeze_machine(self, freeze: Callable[[], Iterator[bytes]]) -> Iterator[bytes]:
+        return freeze() if self.machine.revision else iter([_old_snapshot(self.machine)])
 
 
 class Server:
@@ -139,7 +161,7 @@ class Server:
         if change is not None:
             world.feed(machine, ChangeMembership(-1, AUTO, change.voters, change.learners))
         wall_ms = world.wall_ms(machine.id)
-        if store.is_upgraded:
+        if store.revision:
             if world.plan.lease_clock > 1:
                 if machine.node and (command := self._keeper.look(machine.node, world.keeper_clock_us(machine))):
                     self._propose(command, Tick())
@@ -148,7 +170,8 @@ class Server:
         elif world.now >= world.plan.upgrade_ms * MS:
             configure = Configure(world.plan.quota_bytes, world.plan.history_bytes, wall_ms)
             self._propose(encode_command(configure), configure)
-        elif 0 < store.next_end_ms <= wall_ms:
+        elif 0 < (store.timers.next_deadline_ms or 0) <= wall_ms:
+            # Until `upgrade_ms`, the leader writes the log of an earlier release, which must keep replaying.
             self._propose(encode_changes(Changes(now_ms=wall_ms)), Changes(now_ms=wall_ms))
 
     def answered(self, answer: Answer, request: int) -> None:

@@ -111,7 +111,7 @@ class IndexWatch(Watch):
             self._compare(server, f"index {first}", got, events)
             return
         self._world.counts["watches by index told to list again"] += 1
-        # The snapshots of a store that is not upgraded hold no history.
+        # The snapshots of a store at revision 0 hold no history.
         has_history = first < state.index and self._world.judge.states[first].revision > 0
         if has_history and (not events or events[0].revision >= state.compacted):
             raise Violation("Watch", f"node {server.machine.id} has lost the changes after index {first}")

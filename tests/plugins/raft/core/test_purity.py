@@ -5,7 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from plugins.raft import core, sim
+from plugins.raft import sim
+from quartet_raft import core
 from quartet_raft.core.configuration import Configuration
 from quartet_raft.core.effects import Effects
 from quartet_raft.core.inputs import Tick

@@ -3,12 +3,31 @@
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from plugins.raft.process.backup import load_store
 from quartet_raft.core import blocks
 from quartet_raft.core.kv import BAD, KINDS, MISMATCH, OK, KeyValue, Operation, encode_operation
-from quartet_raft.core.store import EXPIRED_MAX, Changes, Store, Write, decode_changes, encode_changes
+from quartet_raft.core.messages import COMMAND, Entry, Snapshot
+from quartet_raft.core.sessions import session_command
+from quartet_raft.core.store import (
+    EXPIRED_MAX,
+    Changes,
+    Configure,
+    Limits,
+    Store,
+    Write,
+    decode_changes,
+    encode_changes,
+    encode_command,
+)
 
 keys = st.binary(min_size=1, max_size=2).filter(lambda key: key[0] != 0)
 operations = st.builds(Operation, st.sampled_from(KINDS), keys, st.binary(max_size=3), st.binary(max_size=3))
+
+
+def restored(snapshot: bytes) -> Store:
+    store = Store()
+    store.restore(snapshot)
+    return store
 
 
 @settings(deadline=None)
@@ -23,12 +42,10 @@ def test_store_answers_as_the_small_one_and_its_frozen_state_stays(done: list[Op
                 frozen, then = store.freeze(), small.snapshot()
             command = encode_operation(operation)
             assert store.apply(command) == small.apply(command)
-        assert store.snapshot() == small.snapshot()
-        assert b"".join(frozen) == then
+        assert list(store.items(b"")) == sorted(small.values.items())
+        assert store.snapshot() == restored(small.snapshot()).snapshot()
+        assert b"".join(frozen) == restored(then).snapshot()
         assert len(store) == len(small.values)
-        again = Store()
-        again.restore(small.snapshot())
-        assert list(again.items(b"")) == sorted(small.values.items())
     finally:
         blocks.BLOCK_MAX = limit  # type: ignore[misc]
 
@@ -61,6 +78,26 @@ def test_lifetimes_end_alike_on_a_node_that_was_restored() -> None:
     assert list(store.items(b"")) != []
     changed(store, now=99)
     assert list(store.items(b"")) == [(b"kept", b"y")]
+
+
+def test_old_log_ends_in_the_same_store_wherever_a_snapshot_replaces_its_beginning() -> None:
+    commands = [
+        encode_operation(Operation("put", b"plain", b"1")),
+        encode_changes(Changes(writes=(Write(b"early", b"2", 50), Write(b"late", b"3", 500)))),
+        encode_changes(Changes(now_ms=60)),
+        encode_command(Configure(*Limits(), now_ms=100)),
+        encode_operation(Operation("append", b"plain", b"4")),
+    ]
+    entries = tuple(Entry(index, 1, COMMAND, session_command(-1, 0, one)) for index, one in enumerate(commands, 1))
+    _, whole = load_store(None, entries)
+    assert (whole.revision, whole.timers.next_deadline_ms) == (3, 500)
+    assert list(whole.items(b"")) == [(b"late", b"3"), (b"plain", b"14")]
+    for index in range(1, len(entries)):
+        sessions, _ = load_store(None, entries[:index])
+        snapshot = Snapshot(index, 1, b"", sessions.snapshot())
+        # A watch by index must learn that the changes before the snapshot are gone.
+        assert load_store(snapshot)[1].history.next_after(index - 1) is None
+        assert load_store(snapshot, entries[index:])[1].snapshot() == whole.snapshot()
 
 
 @given(st.binary(max_size=60))

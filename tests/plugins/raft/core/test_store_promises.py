@@ -171,11 +171,6 @@ def test_watch_from_before_the_upgrade_is_told_that_it_cannot_be_served():
         Watcher(store, b"old", start_revision=1).take()
 
 
-def test_older_node_refuses_the_snapshot_of_an_upgraded_store():
-    with pytest.raises(ValueError, match="cut short"):
-        kv.KeyValue().restore(locked(1).snapshot())
-
-
 @pytest.mark.parametrize("seed", range(5))
 def test_past_revisions_and_events_are_the_same_after_any_snapshot(seed, monkeypatch):
     monkeypatch.setattr(blocks, "BLOCK_MAX", 3)

@@ -14,7 +14,7 @@ from plugins.raft.process.etcd.member import Member
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
 from plugins.raft.process.gate import Gate
 from plugins.raft.process.store_client import StoreClient
-from quartet_raft.core.store import Store, StoreError
+from quartet_raft.core.store import StoreError
 from quartet_raft.runner import NodeRunner
 from tests.plugins.raft.etcd.grpc_kit import PATHS
 from tests.plugins.raft.etcd.served import b64, served
@@ -37,7 +37,7 @@ class Refusal(NamedTuple):
     """Bytes that follow the request in its message."""
 
 
-async def refuse_upgrade(client):
+async def give_up_on_revisions(client):
     raise StoreError("not-upgraded")
 
 
@@ -49,9 +49,9 @@ REFUSALS = {
     "no leader": Refusal("14 etcdserver: no leader", {"hasleader": "true"}, ((Member, "has_leader", False),)),
     "too many wait": Refusal("8 etcdserver: too many requests", patches=((Batches, "_waiting", ALWAYS_FULL),)),
     "damaged request": Refusal("13 grpc: error unmarshalling", ending=b"\xff"),
-    "older members": Refusal(
+    "no revisions": Refusal(
         "14 etcd's API is not available",
-        patches=((Store, "is_upgraded", False), (StoreClient, "wait_for_upgrade", refuse_upgrade)),
+        patches=((StoreClient, "has_revisions", False), (StoreClient, "wait_for_revisions", give_up_on_revisions)),
     ),
 }
 
@@ -95,7 +95,7 @@ async def test_each_refusal_holds_on_both_paths(tmp_path, monkeypatch, is_fast):
                 for method in REQUESTS:
                     in_a_task.clear()
                     assert (await status_of(method, refusal)).startswith(refusal.status), (name, method)
-                    assert bool(in_a_task) == (not is_fast or name == "older members")
+                    assert bool(in_a_task) == (not is_fast or name == "no revisions")
         _, found = await group.ask("kv/range", {"key": b64("kept")}, headers=login)
         assert found["header"]["revision"] == written["header"]["revision"]
 

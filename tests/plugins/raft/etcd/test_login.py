@@ -110,13 +110,14 @@ async def test_strangers_reach_only_probes(tmp_path: Path) -> None:
         assert (status, answer["error"]) == (400, "etcdserver: authentication failed, invalid user ID or password")
         assert (await group.ask("auth/authenticate", {"name": "x" * 100_000}))[0] == 429
         token = (await group.ask("auth/authenticate", ANN))[1]["token"]
-        for given in (token, f"Bearer {token}", basic(b"bob:other"), b"Bearer " + SECRET):
+        with_secret = (b"Bearer " + SECRET, b"bearer " + SECRET)
+        for given in (token, f"Bearer {token}", basic(b"bob:other"), *with_secret):
             headers = {"authorization": given}
             assert (await group.ask("kv/put", {"key": b64("a")}, headers=headers))[0] == 200
             assert (await group.client.get(group.url("/kv/a"), headers=headers)).status_code == 200
             for method, path, status in (("GET", "/backup", 200), ("DELETE", "/members/9", 404)):
                 answer = await group.client.request(method, group.url(path), headers=headers)
-                assert answer.status_code == (status if given == b"Bearer " + SECRET else 401)
+                assert answer.status_code == (status if given in with_secret else 401)
 
 
 @pytest.mark.trio

@@ -17,16 +17,16 @@ class MixedGroup(LocalGroup):
     """The nodes in `old` start as the release."""
 
     def __init__(self, folder: Path, release: Path, options: tuple[str, ...] = OPTIONS) -> None:
-        super().__init__(folder, 3, options)
+        super().__init__(folder, 3, options, spare=1)
         self.old = {1, 2, 3}
-        self._release = release
+        self.release = release
 
     def _command(self, number: int) -> list[str]:
         command = super()._command(number)
         if number not in self.old:
             return command
         # The release refuses the keys that this checkout's config.toml has gained.
-        return ["env", f"PYTHONPATH={self._release}", *command, "--config", str(self._release / "config.toml")]
+        return ["env", f"PYTHONPATH={self.release}", *command, "--config", str(self.release / "config.toml")]
 
     def restart(self, number: int, *, is_old: bool = False, loses_disk: bool = False) -> None:
         self.stop(number)
@@ -45,6 +45,11 @@ class MixedGroup(LocalGroup):
             self.start(number)
         for url in self.urls.values():
             wait_until(lambda url=url: httpx.get(f"{url}/readyz", timeout=WAIT_S).is_success)
+
+    def wait_for_agreement(self) -> None:
+        """Wait until all running nodes have compared a state that has the writes so far, and found it equal."""
+        index = httpx.get(f"{self.urls[self.running[0]]}/kv", timeout=WAIT_S).json()["index"]
+        wait_until(lambda: all((self.status(number) or {}).get("agreed", 0) >= index for number in self.running))
 
     def members(self, number: int) -> dict[str, Any]:
         return httpx.get(f"{self.urls[number]}/members", timeout=WAIT_S).json()

@@ -11,11 +11,9 @@ from typing import Any
 
 import pytest
 
-from plugins.raft.process.chaos import Run, main, verdict_of
+from plugins.raft.process.chaos import main
 from plugins.raft.process.judge.faults import FAULTS
 from plugins.raft.process.local import LocalGroup, local_group
-from plugins.raft.sim.history import Seen
-from quartet_raft.core.kv import Operation
 from tests.closed_port import CLOSED
 
 pytestmark = pytest.mark.timeout(300)
@@ -110,23 +108,3 @@ def test_node_begins_no_empty_store_above_its_imported_folder(tmp_path: Path, is
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert done.returncode == 2
     assert (f"--data-dir {tmp_path / 'n1'}" in done.stderr) != is_in_use
-
-
-def a_run(history: list[Seen], acknowledged: list[tuple[bytes, bytes]]) -> Run:
-    return Run(history=history, acknowledged=acknowledged)
-
-
-def test_acknowledged_write_that_is_gone_or_doubled_breaks_the_verdict() -> None:
-    run = a_run([], [(b"k", b"<1.1>")])
-    assert verdict_of(run, {b"k": b"<1.1>"})["verdict"] == "holds"
-    assert verdict_of(run, {b"k": b""})["lost"] == 1
-    assert verdict_of(run, {b"k": b"<1.1><1.1>"})["verdict"] == "broke"
-
-
-def test_history_that_no_order_explains_breaks_the_verdict() -> None:
-    append = Operation("append", b"k", b"<1.1>")
-    history = [
-        Seen(1, append, 0, 10, b"+<1.1>", 2),
-        Seen(2, Operation("get", b"k"), 20, 30, b"-", 5),
-    ]
-    assert verdict_of(a_run(history, []), {})["not_linearizable"] == ["k"]

@@ -9,8 +9,8 @@ import trio
 
 from quartet_raft.network.directory import Address
 from quartet_raft.network.handshake import Greeting, call, new_nonce
-from quartet_raft.network.joining import probe
 from quartet_raft.network.options import NodeOptions
+from quartet_raft.network.probing import probe_at
 from quartet_raft.network.wire import encode_read, framed
 from tests.plugins.raft.process.nodes import nodes_in
 
@@ -40,6 +40,6 @@ async def test_port_that_only_closes_connections_is_not_counted_as_a_node(tmp_pa
     address = Address(*listeners[0].socket.getsockname())
     async with trio.open_nursery() as nursery:
         await nursery.start(trio.serve_listeners, trio.aclose_forcefully, listeners)
-        answer = await probe(NodeOptions(1, {1: address, 2: address}, tmp_path), 2)
+        answer = await probe_at(NodeOptions(1, {1: address, 2: address}, tmp_path), 2, str(address))
         nursery.cancel_scope.cancel()
     assert answer is None

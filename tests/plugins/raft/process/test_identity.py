@@ -9,6 +9,7 @@ import trio.testing
 
 from plugins.raft.process.backup import restore
 from plugins.raft.process.recovery import recover_alone
+from quartet_raft import NotThisGroup
 from quartet_raft.network import joining
 from quartet_raft.network import members as membership
 from quartet_raft.network.directory import Directory, load_directory
@@ -22,8 +23,7 @@ from quartet_raft.network.handshake import (
     next_payload,
 )
 from quartet_raft.network.lane import Lane
-from quartet_raft.network.wire import CLIENT, Frames, Hello, WireError, encode_hello, encode_read, framed
-from quartet_raft.replica import NotThisGroup
+from quartet_raft.network.wire import Frames, WireError
 from quartet_raft.storage import Storage, StorageDamaged, StorageFailed
 from tests.archives import unpack
 from tests.plugins.raft.process.nodes import Nodes, nodes_in
@@ -96,9 +96,6 @@ async def test_node_of_another_group_is_not_added_and_gets_no_command_through(tm
         assert 2 not in directory_of(nodes, 1).peers
         with pytest.raises(WireError, match="started apart"):
             await Lane.open(nodes.peers[1], 1, own=directory_of(nodes, 2))
-        async with await trio.open_tcp_stream(*nodes.peers[1]) as stream:
-            await stream.send_all(framed(encode_hello(Hello(CLIENT, 0, 1, ""))) + framed(encode_read(1, b"owner")))
-            assert await stream.receive_some() == b""
 
 
 async def test_adding_a_node_that_refuses_says_why(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -184,17 +181,16 @@ async def test_released_groups_with_one_id_are_kept_apart_once_one_is_upgraded(t
     async with nodes_in(tmp_path, 4) as nodes:
         await nodes.start(1, 2, among=(1, 2, 3))
         await nodes.put(1, "owner", "production")
-        described = await nodes.until(1, lambda members: members[2]["is_current"])
-        assert described[3]["is_current"] is None
-        assert not nodes.processes[1].members.all_current()
-        # A new node has never met the dead member, and hears from the others that it knows lifetimes.
+        assert not directory_of(nodes, 1).identity
+        assert any("no identity until all members have answered" in line for line in nodes.log)
+        # The store does not wait for the dead member.
+        assert (await nodes.insist(1, "POST", "/v3/lease/grant", {"TTL": 600}))[0] == 200
         await nodes.start(4, among=(1, 4), joins=True, group="sample")
         assert (await nodes.insist(1, "POST", "/members", {"id": 4, "address": str(nodes.peers[4])}))[0] == 202
         await nodes.get(4, "owner")
-        assert nodes.processes[4].members.all_upgraded()
 
         await nodes.start(3, among=(1, 2, 3))
-        await eventually(lambda: all(one.members and one.members.all_current() for one in nodes.processes.values()))
+        await eventually(lambda: sum("all members are upgraded" in line for line in nodes.log) == 4)
         await nodes.lose_disk(3)
         (tmp_path / "twin").rename(nodes.data_dir(3))
         await nodes.start(3, among=(1, 2, 3))
@@ -320,7 +316,6 @@ async def test_node_that_joins_while_a_member_is_dead_offers_every_feature(tmp_p
         await nodes.start(4, among=(1, 4), joins=True)
         assert (await nodes.insist(1, "POST", "/members", {"id": 4, "address": str(nodes.peers[4])}))[0] == 202
         await nodes.get(4, "owner")
-        assert nodes.processes[4].members.all_current()
         assert (await nodes.insist(4, "PUT", "/kv/lock", {"value": "a", "ttl_s": 600}))[0] == 200
 
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from benchmarks import raft_judge
-from benchmarks.raft_history import Done, judge
 from plugins.raft.process.judge import history
+from plugins.raft.process.judge.history import Done, judge
 from plugins.raft.process.judge.leases import earliest_end
 from plugins.raft.process.judge.requests import encoded
 from plugins.raft.process.judge.tokens import Tokens

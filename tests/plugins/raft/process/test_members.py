@@ -7,14 +7,12 @@ from pathlib import Path
 import pytest
 import trio
 
-from plugins.raft.process.node import NotThisGroup
 from plugins.raft.process.recovery import recover_alone
-from quartet_raft.network.directory import Address, group_of
-from quartet_raft.network.folder import NodeRemoved
+from quartet_raft.core.identity import Founder, Newcomer, Start, Wait, decide_start
+from quartet_raft.network.directory import group_of
+from quartet_raft.network.folder import NodeRemoved, NotThisGroup
 from quartet_raft.network.handshake import VERSION, Welcome
-from quartet_raft.network.joining import OLD, PATIENCE_S, decide
-from quartet_raft.network.options import NodeOptions
-from quartet_raft.network.wire import PEER, Hello, encode_hello, framed
+from quartet_raft.network.joining import report_of
 from tests.archives import unpack
 from tests.plugins.raft.process.nodes import are_voters, nodes_in
 from tests.waiting import eventually
@@ -189,11 +187,6 @@ async def test_folders_of_the_first_release_keep_opening(tmp_path: Path) -> None
         assert await nodes.get(3, "key-10") is None
 
 
-def options(number: int = 3, **more: bool) -> NodeOptions:
-    peers = {n: Address("127.0.0.1", 7100 + n) for n in (1, 2, 3)}
-    return NodeOptions(number, peers, Path("/nowhere"), **more)
-
-
 GROUP = group_of((1, 2, 3))
 # These members have folders of 0.1.1, so their group has no identity yet.
 FRESH = Welcome(version=VERSION, member=1, group=GROUP)
@@ -202,46 +195,42 @@ KNOWN = BEGUN.model_copy(update={"met": 3})
 APART = Welcome(version=VERSION, member=1, group=group_of((1,)), has_begun=True, members=(1,))
 
 
+def start_of_node_3(answers: dict[int, Welcome], *, has_waited: bool, joins: bool = False) -> Start | Wait:
+    node = Newcomer(3, (1, 2, 3), GROUP, Founder("token"), joins=joins)
+    reports = {number: report_of(answer, "") for number, answer in answers.items()}
+    return decide_start(node, reports, has_waited, "random")
+
+
 @pytest.mark.parametrize(
-    ("answers", "waited_s", "is_first"),
+    ("answers", "has_waited", "is_first"),
     [
-        ({}, 99, None),
-        ({1: FRESH}, 0, True),
-        ({1: APART}, 99, None),
-        ({1: APART, 2: FRESH}, 0, None),
-        ({1: BEGUN, 2: BEGUN}, 0, True),  # nobody ever met it: it only comes late
-        ({1: BEGUN}, 0, None),  # the other may have
-        ({1: BEGUN}, PATIENCE_S + 1, False),
-        ({1: BEGUN, 2: KNOWN}, 0, False),
-        ({1: KNOWN}, 0, False),
-        ({1: OLD, 2: FRESH}, 99, None),
-        ({1: BEGUN.model_copy(update={"version": 0}), 2: BEGUN}, 99, None),
+        ({}, True, None),
+        ({1: FRESH}, False, True),
+        ({1: APART}, True, None),
+        ({1: APART, 2: FRESH}, False, None),
+        ({1: BEGUN, 2: BEGUN}, False, True),  # nobody ever met it: it only comes late
+        ({1: BEGUN}, False, None),  # the other may have
+        ({1: BEGUN}, True, False),
+        ({1: BEGUN, 2: KNOWN}, False, False),
+        ({1: KNOWN}, False, False),
     ],
 )
 def test_node_without_a_log_begins_as_the_others_say(
-    answers: dict[int, Welcome], waited_s: float, is_first: bool | None
+    answers: dict[int, Welcome], has_waited: bool, is_first: bool | None
 ) -> None:
-    directory = decide(options(), answers, waited_s)
-    assert (None if directory is None else directory.member == 3) is is_first
-    if directory is not None:
-        assert (directory.group, directory.number) == (GROUP, 3)
+    step = start_of_node_3(answers, has_waited=has_waited)
+    if is_first is None:
+        assert isinstance(step, Wait)
+    else:
+        assert isinstance(step, Start)
+        assert (step.group.id, step.is_first) == (GROUP, is_first)
 
 
 def test_node_that_joins_is_never_a_first_member() -> None:
-    assert decide(options(joins=True), {1: FRESH, 2: FRESH}, 99) is None
-    joined = decide(options(joins=True), {1: BEGUN, 2: BEGUN}, 0)
-    assert joined is not None
-    assert (joined.member != 3, joined.number, joined.group) == (True, 3, GROUP)
-
-
-async def test_peer_that_calls_as_the_first_release_did_is_refused(tmp_path: Path) -> None:
-    """By the first release's greeting, a node that lost its disk could not be told from its predecessor."""
-    async with nodes_in(tmp_path, 2) as nodes:
-        await nodes.start(1, 2)
-        await nodes.put(1, "colour", "red")
-        async with await trio.open_tcp_stream(*nodes.peers[1]) as stream:
-            await stream.send_all(framed(encode_hello(Hello(PEER, 2, 1, ""))))
-            assert await stream.receive_some() == b""
+    assert isinstance(start_of_node_3({1: FRESH, 2: FRESH}, has_waited=True, joins=True), Wait)
+    joined = start_of_node_3({1: BEGUN, 2: BEGUN}, has_waited=False, joins=True)
+    assert isinstance(joined, Start)
+    assert (joined.group.id, joined.is_first) == (GROUP, False)
 
 
 async def test_node_whose_port_is_taken_says_so_and_leaves_no_socket_open(tmp_path: Path) -> None:

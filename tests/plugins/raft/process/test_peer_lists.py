@@ -9,9 +9,9 @@ import trio
 from plugins.raft.process.backup import restore
 from plugins.raft.process.local import free_addresses
 from plugins.raft.process.member_commands import MEMBER
+from quartet_raft import NotThisGroup
 from quartet_raft.network import joining
 from quartet_raft.network.directory import Address, Directory, Sighting, load_directory
-from quartet_raft.replica import NotThisGroup
 from tests.plugins.raft.process.kit import run
 from tests.plugins.raft.process.nodes import Nodes, are_voters, nodes_in
 from tests.waiting import eventually

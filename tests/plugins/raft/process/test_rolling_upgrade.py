@@ -4,7 +4,7 @@ import json
 import threading
 from base64 import b64decode
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -26,7 +26,7 @@ pytestmark = pytest.mark.slow
 
 
 @contextmanager
-def writing(group: LocalGroup) -> Iterator[list[str]]:
+def writing(group: LocalGroup, prefix: str = "key") -> Iterator[list[str]]:
     """Write new keys to all nodes in turn, every other one with a lifetime. Yields those that were acknowledged."""
     written: list[str] = []
     done = threading.Event()
@@ -34,9 +34,9 @@ def writing(group: LocalGroup) -> Iterator[list[str]]:
     def write() -> None:
         with httpx.Client(follow_redirects=True, timeout=5) as client:
             for n in count():
-                key = f"key-{n:06}"
+                key = f"{prefix}-{n:06}"
                 body = {"value": key, "ttl_s": LONG_TTL_S} if n % 2 else {"value": key}
-                with suppress(httpx.HTTPError):
+                with suppress(httpx.HTTPError, KeyError):  # A node that has never started has no URL.
                     if client.put(f"{group.urls[n % 3 + 1]}/kv/{key}", json=body).is_success:
                         written.append(key)
                 if done.wait(0.005):
@@ -101,10 +101,6 @@ def test_quiet_watches_resume_exactly_where_a_node_has_traces(tmp_path: Path) ->
                 first = next(line for line in stream.iter_lines() if "created" not in line)
             return "compact_revision" not in first and "events" not in first
 
-        def wait_for_agreement() -> None:
-            index = httpx.get(f"{group.urls[1]}/kv", timeout=WAIT_S).json()["index"]
-            wait_until(lambda: all((group.status(number) or {}).get("agreed", 0) >= index for number in group.peers))
-
         unknown = churn()
         group.upgrade_all()
         known = churn()
@@ -112,7 +108,7 @@ def test_quiet_watches_resume_exactly_where_a_node_has_traces(tmp_path: Path) ->
         assert not resumes(1, GONE, unknown)
         assert not resumes(1, GONE, known)
         call(1, "kv/compaction", {"revision": known})
-        wait_for_agreement()
+        group.wait_for_agreement()
 
         # A follower gets the traces with its leader's snapshot, and keeps them when all nodes crash.
         group.kill(3)
@@ -134,10 +130,11 @@ def write_past_a_snapshot(written: list[str]) -> None:
 
 
 def check_keys(group: LocalGroup, acknowledged: list[str]) -> None:
-    found = [keys_by_etcd_api(url) for url in group.urls.values()]
+    found = [keys_by_etcd_api(group.urls[number]) for number in group.running]
     for key in acknowledged:
-        assert found[0][key] == found[1][key] == found[2][key]
+        assert all(keys[key] == found[0][key] for keys in found)
         assert b64decode(found[0][key]["value"]).decode() == key
+    assert not [number for number in group.peers if "differ" in group.log(number).read_text()]
 
 
 def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path) -> None:
@@ -161,6 +158,86 @@ def test_rolling_upgrade_under_load_loses_nothing(tmp_path: Path) -> None:
         write_past_a_snapshot(written)
         group.restart(last)
         check_keys(group, list(written))
+
+
+def start_to_lead(group: MixedGroup, number: int) -> None:
+    group.start(number, "--election-timeout-ms", "500")
+
+
+def start_to_follow(group: MixedGroup, number: int) -> None:
+    """Start a node whose election time-out is so long that another node wins."""
+    group.start(number, "--election-timeout-ms", "60000")
+
+
+@pytest.mark.parametrize("old", [{1, 3}, {2, 4}], ids=["old leader", "new leader"])
+def test_mixed_nodes_found_a_group_under_load_and_add_a_member(tmp_path: Path, old: set[int]) -> None:
+    with ExitStack() as stack:
+        group = stack.push(MixedGroup(tmp_path, code_of(LAST), ("--snapshot-every", "40")))
+        group.old = old
+        written = stack.enter_context(writing(group))
+        start_to_follow(group, 2)
+        start_to_follow(group, 3)
+        start_to_lead(group, 1)
+        for _ in range(4):
+            write_past_a_snapshot(written)
+        assert group.leads(1)
+
+        group.peers[4] = group.spare[4]
+        group.start(4, "--join")
+        joiner = {"id": 4, "address": str(group.peers[4])}
+        wait_until(lambda: httpx.post(f"{group.urls[1]}/members", json=joiner, timeout=WAIT_S).is_success)
+        wait_until(lambda: [one["role"] for one in group.members(1)["members"]] == ["voter"] * 4)
+        group.wait_for_agreement()
+        check_keys(group, list(written))
+
+
+def test_store_that_never_got_revisions_is_upgraded_node_by_node(tmp_path: Path) -> None:
+    """On folders of 0.1.1, the last release writes no `Configure` while a member is missing."""
+    with MixedGroup(tmp_path, code_of("0.1.1"), ("--snapshot-every", "40")) as group:
+        written: list[str] = []
+
+        def write_and_level() -> None:
+            """Write past a snapshot, and wait for equal logs, so that node 1 can win the next election."""
+            with writing(group, prefix=f"after-{len(written)}") as more:
+                write_past_a_snapshot(more)
+            written.extend(more)
+            wait_until(lambda: len({group.status(number)["durable"] for number in group.running}) == 1)
+
+        write_and_level()
+        for number in group.peers:
+            group.kill(number)
+        group.release = code_of(LAST)
+        group.old = {1}
+        start_to_lead(group, 1)
+        start_to_follow(group, 2)
+
+        # Today's node follows, takes snapshots at revision 0, and says what to do.
+        before = group.status(2)["snapshot"]
+        write_and_level()
+        wait_until(lambda: group.status(2)["snapshot"] > before)
+        refusal = httpx.post(f"{group.urls[2]}/v3/kv/range", json={"key": QUIET}, timeout=WAIT_S)
+        assert refusal.status_code == 503
+        assert "upgrade the leader's node" in refusal.text
+
+        # The release opens such a snapshot, and finds its state equal.
+        group.stop(2)
+        group.old = {1, 2}
+        start_to_follow(group, 2)
+        write_and_level()
+        group.wait_for_agreement()
+
+        # Today's leader gives the store its revisions, and the release follows.
+        group.kill(1)
+        group.kill(2)  # Otherwise it would keep its promise to the old leader for a whole election time-out.
+        group.old = {2}
+        start_to_lead(group, 1)
+        start_to_follow(group, 2)
+        write_and_level()
+        check_keys(group, written)
+        start_to_follow(group, 3)
+        write_and_level()
+        group.wait_for_agreement()
+        check_keys(group, written)
 
 
 def test_node_refuses_nodes_of_0_1_1_and_their_writes_outlive_the_upgrade_of_all(tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ import pytest
 import trio
 import trustme
 
+from plugins.raft.process import upkeep
 from plugins.raft.process.backup import restore
 from quartet_raft.core.kv import KeyValue
 from quartet_raft.network.directory import Address, Directory
@@ -21,6 +22,16 @@ from tests.plugins.raft.process.nodes import Nodes, are_voters, nodes_in
 
 async def put(nodes: Nodes, key: str, **body: Any) -> tuple[int, Any]:
     return await nodes.ask(1, "PUT", f"/kv/{key}", body)
+
+
+async def test_first_write_of_a_group_has_a_revision(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # The write then reaches the new leader before the leader has configured the store.
+    monkeypatch.setattr(upkeep, "TICK_S", 2.0)
+    async with nodes_in(tmp_path, 1) as nodes:
+        await nodes.start(1)
+        assert (await nodes.insist(1, "PUT", "/kv/a", {"value": "1", "ttl_s": 600}))[0] == 200
+        _, found = await nodes.insist(1, "POST", "/v3/kv/range", {"key": "YQ=="})
+        assert [one["create_revision"] for one in found["kvs"]] == ["2"]
 
 
 async def test_store_keeps_large_values_lists_prefixes_and_changes_keys_together(tmp_path: Path) -> None:

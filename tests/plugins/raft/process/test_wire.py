@@ -7,19 +7,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from quartet_raft.network.wire import (
-    CLIENT,
     FRAME_BYTES_MAX,
-    PEER,
     Frames,
-    Hello,
     Told,
     WireError,
     decode_answers,
-    decode_hello,
     decode_request,
     encode_answers,
     encode_commands,
-    encode_hello,
     encode_read,
     framed,
 )
@@ -42,22 +37,12 @@ def test_frame_that_is_too_large_is_refused_before_it_is_read() -> None:
         Frames().feed((FRAME_BYTES_MAX + 1).to_bytes(4, "little"))
 
 
-def test_hello_commands_reads_and_answers_are_read_back() -> None:
-    hello = Hello(PEER, 1, 2, "http://127.0.0.1:8101")
-    assert decode_hello(encode_hello(hello)) == hello
+def test_commands_reads_and_answers_are_read_back() -> None:
     items = ((7, b"a"), (8, b""))
     assert decode_request(encode_commands(items)) == items
     assert decode_request(encode_read(9, b"key")) == (9, b"key")
     answers = [Told(7, 0, 12, 0, b"+"), Told(-1, 3, 0, 2, b"not-leader")]
     assert decode_answers(encode_answers(answers)) == answers
-
-
-@pytest.mark.parametrize(
-    "payload", [b"", b"QRAFT1", b"QRAFT2" + bytes(9), encode_hello(Hello(CLIENT, 0, 1, "x" * 600))]
-)
-def test_what_is_no_hello_is_refused(payload: bytes) -> None:
-    with pytest.raises(WireError):
-        decode_hello(payload)
 
 
 @given(st.binary(max_size=100))

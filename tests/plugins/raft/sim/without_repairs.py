@@ -97,7 +97,7 @@ class IndexWatchSkipsSnapshot(WideWorld):
     class store_class(Store):
         def restore(self, data: bytes) -> None:
             super().restore(data)
-            if not self.is_upgraded:
+            if not self.revision:
                 self.history.forgotten_index = 0
 
 

@@ -1,4 +1,4 @@
-"""Programs of earlier releases build the lab's handlers themselves, and visitors bring their files and links."""
+"""Visitors bring the files and links of earlier releases."""
 
 import zlib
 from pathlib import Path
@@ -7,43 +7,15 @@ from typing import Any
 import pytest
 import trio
 
-from host.api import HttpProblem, PluginContext, Router
-from plugins import raft
+from host.api import HttpProblem
 from plugins.raft.lab.api import jobs
-from plugins.raft.lab.api.routes import API, LabRoutes
-from plugins.raft.lab.api.rule_routes import RuleRoutes
-from plugins.raft.lab.rate_limit import Bucket
 from plugins.raft.lab.recording import serialization
 from plugins.raft.lab.recording.archive import Archive
 from plugins.raft.lab.recording.lessons import figure_8
 from plugins.raft.lab.recording.recording import MAGIC, decode_recording, encode_recording
-from plugins.raft.service import RaftLab
-from tests.plugins.raft.lab.api.kit import lab
 from tests.plugins.raft.lab.visitors.kit import BINARY, public_lab
 
 RELEASED = Path(__file__).parents[1] / "released"
-
-
-async def test_handlers_built_as_in_the_release_use_its_archive_and_bucket(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    archive, bucket = Archive(tmp_path / "elsewhere", 5), Bucket(0.001, 2)
-    name = archive.keep(figure_8())["id"]
-
-    class Released(RaftLab):
-        def __init__(self, ctx: PluginContext) -> None:
-            super().__init__(ctx)
-            self.routes = LabRoutes(ctx, self.cluster, self.operator, self.store, self.player, archive, bucket)
-            self.router = Router()
-            self.routes.add_to(self.router)
-            RuleRoutes(f"{API}/rules", take=bucket.take, limiter=self.routes.computing).add_to(self.router)
-
-    monkeypatch.setattr(raft, "RaftLab", Released)
-    async with lab(tmp_path) as host:
-        assert (await host.http.get(f"{API}/recordings/{name}/file")).content == archive.read(name)
-        presses = [("/actions", {"action": "heal"}), ("/rules/vote-once/search", {})] * 2
-        answers = [await host.http.post(API + path, json=body) for path, body in presses]
-        assert [answer.status_code for answer in answers] == [200, 200, 429, 429]
 
 
 @pytest.mark.slow

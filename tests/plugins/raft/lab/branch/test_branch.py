@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 import trio
 
-from plugins.raft.lab.branch.branch import Impossible, branch_of
+from plugins.raft.lab.branch.branch import branch_of
 from plugins.raft.lab.branch.request import BranchRequest
-from plugins.raft.lab.branch.simulated import STEPS_MAX
+from plugins.raft.lab.branch.simulated import STEPS_MAX, Impossible
 from plugins.raft.lab.recording.recording import Recording, decode_recording, encode_recording
 from plugins.raft.lab.recording.replay_documents import replay_document, state_at
 from tests.plugins.raft.lab.helpers import SteadyClock, recorded
