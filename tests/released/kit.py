@@ -127,7 +127,7 @@ class Samples:
         assert known_part(get("certificate").json(), certificate) == certificate
         assert known_part(get("archive/0").json(), board["archive"]) == board["archive"]
         assert get(f"images/{board['image']}").status_code == board["image_status"]
-        async with Client(version=3).connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
+        async with Client().connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
             assert client.board.digest.hex() == board["digest"]
             await client.draw()
             await client.saved()

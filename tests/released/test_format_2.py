@@ -204,14 +204,14 @@ def test_protected_board_needs_its_key_and_its_password(site):
 @pytest.mark.parametrize("name", ["compacted", "meeting", "own-marks"])
 async def test_client_gets_the_same_picture(host_url, name):
     board = BOARDS[name]
-    async with Client(version=2).connected(host_url, board["room"], key=board["edit_key"]) as client:
+    async with Client().connected(host_url, board["room"], key=board["edit_key"]) as client:
         assert picture_of(client).digest().hex() == board["picture_digest"]
 
 
 async def test_earlier_author_goes_on_writing_in_a_shared_note(site, host_url):
     board = BOARDS["protected"]
     note = OpId(bytes.fromhex(board["note"][0]), board["note"][1])
-    author = Client(version=2)
+    author = Client()
     author.site, author.token, author.seq = bytes.fromhex(board["site"]), bytes.fromhex(board["token"]), board["seq"]
     async with author.connected(host_url, board["room"], key=board["edit_key"], password=board["password"]):
         assert picture_of(author).digest().hex() == board["picture_digest"]

@@ -62,7 +62,7 @@ def test_boards_keep_their_owner_links_and_image(site):
 
 
 async def test_board_has_its_strokes_and_takes_another(site):
-    async with Client(version=2).connected(str(site.base_url), BOARD["room"], key=BOARD["edit_key"]) as client:
+    async with Client().connected(str(site.base_url), BOARD["room"], key=BOARD["edit_key"]) as client:
         assert client.board.digest.hex() == BOARD["digest"]
         await client.draw()
         await client.saved()

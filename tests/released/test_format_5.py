@@ -109,7 +109,7 @@ async def test_board_has_its_certificate_history_and_receipts_and_takes_a_stroke
 # This changes what the test above compares, so it comes after it.
 async def test_late_undo_brings_a_stroke_back_from_the_archive(site):
     board = BOARDS["revived"]
-    author, reader, known = Client(version=3), Client(version=3), board["author"]
+    author, reader, known = Client(), Client(), board["author"]
     author.site, author.token, author.seq = bytes.fromhex(known["site"]), bytes.fromhex(known["token"]), known["seq"]
     async with author.connected(str(site.base_url), board["room"], key=board["edit_key"]):
         await author.draw(o.Visibility(False, (board["erasure"],)))
@@ -121,7 +121,7 @@ async def test_late_undo_brings_a_stroke_back_from_the_archive(site):
 
 async def test_visitors_go_on_sharing_their_demo_board(site):
     room = site.post("/api/liveboard/demo", json={}).json()["room"]
-    async with Client(version=3).connected(str(site.base_url), room) as client:
+    async with Client().connected(str(site.base_url), room) as client:
         assert (room, client.board.digest.hex()) == (HOST["demo_board"], HOST["demo_digest"])
 
 

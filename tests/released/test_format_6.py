@@ -117,7 +117,7 @@ def test_board_follows_only_the_person_who_has_its_renewed_link(site):
 
 
 async def test_board_keeps_its_rules_and_takes_a_stroke_after_the_freeze(site):
-    pupil = Client(version=3)
+    pupil = Client()
     pupil.subprotocols.append("rules")
     async with pupil.connected(str(site.base_url), BOARD["room"], key=BOARD["edit_key"]):
         rules = await pupil.expect(f.OwnerRules)

@@ -142,12 +142,12 @@ async def test_board_keeps_its_revived_note_and_revives_another_from_the_shared_
     released = json.loads((SAMPLES.files / "certificate-revived.json").read_bytes())
     certificate = site.get(f"{ROOMS}/{board['room']}/certificate", headers=editor).json()
     assert known_part(certificate, released) == released
-    async with Client(version=3).connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
+    async with Client().connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
         assert client.board.digest.hex() == board["digest"]
         assert words(client) == ["wanted", "later"]
     wish = {"token": client.token.hex(), "marks": board["deleted"]}
     site.post(f"/api/liveboard/revivals/{board['room']}", json=wish, headers=editor).raise_for_status()
-    async with Client(version=3).connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
+    async with Client().connected(str(site.base_url), board["room"], key=board["edit_key"]) as client:
         assert sorted(words(client)) == ["gone", "later", "wanted"]
 
 

@@ -133,7 +133,7 @@ def test_certificate_is_as_released(site):
 async def test_board_opens_at_its_address(site, name):
     board = BOARDS[name]
     key = board.get("view_key", "")
-    async with Client(version=3).connected(str(site.base_url), board["room"], key=key) as client:
+    async with Client().connected(str(site.base_url), board["room"], key=key) as client:
         assert client.board.digest.hex() == board["digest"]
 
 

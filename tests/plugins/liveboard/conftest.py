@@ -27,7 +27,7 @@ def stroke(x: int = 0) -> o.Stroke:
 class Client:
     """A page in Python: keeps the board, its own unsaved operations, and all frames that it has not looked for."""
 
-    def __init__(self, name: str = "tester", version: int = 1) -> None:
+    def __init__(self, name: str = "tester", version: int = 3) -> None:
         self.version = version
         self.name = name
         self.site = secrets.token_bytes(8)

@@ -40,7 +40,7 @@ async def test_plugin_and_person_on_another_host_edit_one_note(public_host, post
         public_host("two") as two,
         opened(one) as board,
         opened(two) as twin,
-        Client(version=3).connected(two.url, "room") as person,
+        Client().connected(two.url, "room") as person,
     ):
         note = await board.add("note", text="red tea", x=10)
         assert sql(postgres_url, SAVED) == 2
@@ -124,7 +124,7 @@ async def test_plugin_outlives_compaction_and_lost_commits_and_learns_of_each_en
         with pytest.raises(ServiceUnavailable, match="open it again"):
             await board.changes()
 
-    person = Client(version=3)
+    person = Client()
     async with public_host(poll_interval=0.02) as host:
         async with opened(host) as board:
             await board.remove(await board.add("line"))

@@ -27,7 +27,7 @@ def changes_of(mark: o.OpId) -> list[o.Body]:
 @pytest.mark.parametrize("who", ["author", "owner", "stranger"])
 async def test_mark_is_changed_by_its_author_and_by_the_owner(host, postgres_url, who) -> None:
     made = await make(host, others=False)
-    room, drawing, changing = made["room"], Client(version=2), Client(version=2)
+    room, drawing, changing = made["room"], Client(), Client()
     if who == "author":
         changing.token = drawing.token
     # It connects first, as a tab does that was open before the other one.

@@ -40,7 +40,7 @@ async def test_only_the_wanted_mark_comes_back_for_every_version(host, removal) 
 
 async def test_site_of_an_older_client_gets_no_operation(host) -> None:
     board = await make(host)
-    async with Client(version=3).connected(host.url, board["room"], key=board["edit_key"]) as old:
+    async with Client().connected(host.url, board["room"], key=board["edit_key"]) as old:
         [mark] = await notes(old, "old")
         await do(old, erasing(mark))
         answer = (await revive(host, board, page(), mark)).json()

@@ -18,7 +18,7 @@ FROZEN = (Refusal.RATE, 4)
 
 
 def page() -> Client:
-    client = Client(version=3)
+    client = Client()
     client.subprotocols.append("rules")
     return client
 

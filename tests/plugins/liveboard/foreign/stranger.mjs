@@ -23,7 +23,7 @@ let highest = 0;
 const operations = [];
 
 function hello() {
-  const start = Buffer.concat([Buffer.from([1]), varint(1), site, randomBytes(16)]);
+  const start = Buffer.concat([Buffer.from([1]), varint(3), site, randomBytes(16)]);
   return Buffer.concat([start, block(Buffer.of()), block(Buffer.of()), block(Buffer.from("étranger")), varint(0x7247d6), varint(0), Buffer.alloc(32)]);
 }
 

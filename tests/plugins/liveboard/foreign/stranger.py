@@ -55,7 +55,7 @@ class Stranger:
 
     def hello(self) -> bytes:
         name, color = b"stranger", 0x0C8577
-        head = b"\x01" + varint(1) + self.site + secrets.token_bytes(16)
+        head = b"\x01" + varint(3) + self.site + secrets.token_bytes(16)
         return head + block(b"") + block(b"") + block(name) + varint(color) + varint(0) + bytes(32)
 
     def take(self, message: bytes) -> list[bytes]:

@@ -25,7 +25,7 @@ async def host(postgres_url, redis_url, tmp_path):
 
 
 async def test_old_client_sees_what_new_ones_write_and_they_see_what_it_moves(host) -> None:
-    old, new = Client("old"), Client("new", version=2)
+    old, new = Client("old", version=1), Client("new", version=2)
     async with old.connected(host.url, "mixed"), new.connected(host.url, "mixed"):
         assert old.welcome is not None
         assert new.welcome is not None
@@ -45,7 +45,7 @@ async def test_old_client_sees_what_new_ones_write_and_they_see_what_it_moves(ho
 
 
 async def test_late_old_client_gets_the_board_as_it_was_changed(host) -> None:
-    new, old = Client("new", version=2), Client("old")
+    new, old = Client("new", version=2), Client("old", version=1)
     async with new.connected(host.url, "late"):
         (note,) = await new.draw(NOTE)
         await new.draw(p.Resize((note.operation.id,), ((0, 0, 3200, 0),)))
@@ -61,7 +61,7 @@ async def test_old_client_may_change_its_own_mark_where_that_is_all_one_may(host
     room = (
         await host.http.post("/api/liveboard/rooms", json={"title": "Own", "access": "open", "others": False})
     ).json()["room"]
-    old, new = Client("old"), Client("new", version=2)
+    old, new = Client("old", version=1), Client("new", version=2)
     async with old.connected(host.url, room), new.connected(host.url, room):
         (mine,) = await new.draw(NOTE)
         await new.draw(p.Resize((mine.operation.id,), ((0, 0, 3200, 0),)))

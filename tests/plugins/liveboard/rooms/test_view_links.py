@@ -85,7 +85,7 @@ def received(client):
 
 @pytest.mark.parametrize("version", [1, 2, 3])
 async def test_viewer_gets_no_deleted_text_and_the_same_words_and_digest(host, room, version):
-    editor, viewer = Client(version=3), Client(version=version)
+    editor, viewer = Client(), Client(version=version)
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         await write_and_delete(editor)
         async with viewer.connected(host.url, room["room"], key=room["view_key"]):
@@ -98,7 +98,7 @@ async def test_viewer_gets_no_deleted_text_and_the_same_words_and_digest(host, r
 
 
 async def test_viewer_that_returns_gets_nothing_of_what_came_and_went_meanwhile(host, room):
-    editor, viewer = Client(version=3), Client(version=3)
+    editor, viewer = Client(), Client()
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         for _ in range(3):
             await write_and_delete(editor)
@@ -109,7 +109,7 @@ async def test_viewer_that_returns_gets_nothing_of_what_came_and_went_meanwhile(
 
 
 async def test_viewer_whose_board_is_unknown_gets_no_deleted_text_by_a_resync(host, room):
-    editor, viewer = Client(version=3), Client(version=3)
+    editor, viewer = Client(), Client()
     viewer.rev = 1
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         erased = await make(editor, note("SECRET"))
@@ -122,7 +122,7 @@ async def test_viewer_whose_board_is_unknown_gets_no_deleted_text_by_a_resync(ho
 
 
 async def test_stand_ins_of_an_earlier_text_do_not_reach_a_viewer(host, room):
-    editor, old, viewer = Client(version=3), Client(), Client(version=3)
+    editor, old, viewer = Client(), Client(version=1), Client()
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         async with old.connected(host.url, room["room"], key=room["edit_key"]):
             id = await make(editor, note("a "))
@@ -135,7 +135,7 @@ async def test_stand_ins_of_an_earlier_text_do_not_reach_a_viewer(host, room):
 
 
 async def test_viewers_certificate_verifies_and_holds_no_deleted_text(host, room):
-    editor = Client(version=3)
+    editor = Client()
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         await write_and_delete(editor)
     path = f"/api/liveboard/rooms/{room['room']}/certificate"
@@ -146,7 +146,7 @@ async def test_viewers_certificate_verifies_and_holds_no_deleted_text(host, room
 
 
 async def test_board_without_deletions_reaches_a_viewer_unchanged(host, room):
-    editor, viewer = Client(version=3), Client(version=3)
+    editor, viewer = Client(), Client()
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         id = await make(editor, note("a"))
         lead_in = p.Letters(editor.site, editor.seq + 1, 0, 8)
@@ -206,14 +206,14 @@ async def test_viewers_of_a_busy_board_cost_only_what_has_changed(host, room, mo
     decoded = []
     decode = redacting.decode_operation
     monkeypatch.setattr(redacting, "decode_operation", lambda data: decoded.append(data) or decode(data))
-    editor = Client(version=3)
+    editor = Client()
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         notes = await editor.draw(*[note("a SECRET")] * 200)
         for entry in notes[:10]:
             id = entry.operation.id
             await editor.draw(p.Write((id,), (p.Letters(*id, 2, 6),), ()))
             await editor.saved()
-            async with Client(version=3).connected(host.url, room["room"], key=room["view_key"]) as viewer:
+            async with Client().connected(host.url, room["room"], key=room["view_key"]) as viewer:
                 assert b"SECRET" not in viewer.board.get(id).data
     assert len(decoded) < 250
 
@@ -222,7 +222,7 @@ async def test_viewers_of_a_busy_board_cost_only_what_has_changed(host, room, mo
 async def test_viewers_who_arrive_together_do_not_overfill_a_room(postgres_url, redis_url, tmp_path):
     async with open_host(postgres_url, redis_url, tmp_path, clients_per_room_max=3) as host:
         room = (await host.http.post("/api/liveboard/rooms", json={})).json()
-        viewers = [Client(version=3) for _ in range(12)]
+        viewers = [Client() for _ in range(12)]
         answered = []
 
         async def view(viewer):
@@ -232,7 +232,7 @@ async def test_viewers_who_arrive_together_do_not_overfill_a_room(postgres_url, 
                     nursery.cancel_scope.cancel()
                 await trio.sleep_forever()
 
-        async with Client(version=3).connected(host.url, room["room"], key=room["edit_key"]) as editor:
+        async with Client().connected(host.url, room["room"], key=room["edit_key"]) as editor:
             await editor.draw(*[note("a")] * 2000)
             await editor.saved()
             async with trio.open_nursery() as nursery:
@@ -242,7 +242,7 @@ async def test_viewers_who_arrive_together_do_not_overfill_a_room(postgres_url, 
 
 
 async def test_viewer_with_an_editors_site_leaves_that_editor_connected(host, room):
-    editor, viewer = Client(version=3), Client(version=3)
+    editor, viewer = Client(), Client()
     viewer.site = editor.site
     async with (
         editor.connected(host.url, room["room"], key=room["edit_key"]),

@@ -82,7 +82,7 @@ async def test_late_undo_takes_marks_and_their_votes_back_from_the_archive(
             await prune(*arguments)
 
         for room in ("other-host", "closed-host", "trimmed", "race"):
-            author, watcher = Client(version=3), Client(version=3)
+            author, watcher = Client(), Client()
             mark = (o.OpId(author.site, 1),)
             async with author.connected(two.url, room), watcher.connected(one.url, room):
                 made = await author.draw(stroke(), Attach(mark, "vote", "{}"), o.Erase(mark, ((),)))
@@ -104,7 +104,7 @@ async def test_late_undo_takes_marks_and_their_votes_back_from_the_archive(
                 assert (await watcher.expect(f.Bye)).reason == f.ByeReason.RESYNC
                 if room == "closed-host":
                     await service_of(two).rooms.open[room].compact(keep_history=False)
-                async with Client(version=3).connected(one.url, room) as newcomer:
+                async with Client().connected(one.url, room) as newcomer:
                     await author.has(newcomer.rev)
             assert seen(author) == seen(newcomer) == ([] if room == "trimmed" else [stroke()]), room
             assert room == "trimmed" or [each.data for each in newcomer.board][:3] == [each.data for each in made]
