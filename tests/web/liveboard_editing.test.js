@@ -147,12 +147,13 @@ test("others see what somebody is about to do, until it is done or let go", () =
   const hear = (/** @type {Uint8Array} */ bytes) => others.moved({ moves: [{ person: 2, state: new Uint8Array(), inks: [bytes] }] }, 1);
   const kinds = () => others.previews.get(2)?.operations.map(({ kind }) => kind);
   const move = /** @type {Body} */ ({ kind: "move", targets: [{ site: "a".repeat(16), seq: 1 }], dx: 8, dy: 0 });
-  hear(encodePreview([move, shape("ellipse", 0, 0, 8, 8), { ...move, targets: [] }]));
+  const named = (/** @type {Body[]} */ bodies) => bodies.map((body, at) => ({ ...body, site: "b".repeat(16), seq: at + 1, lamport: 2 }));
+  hear(encodePreview(named([move, shape("ellipse", 0, 0, 8, 8), { ...move, targets: [] }])));
   assert.deepEqual(kinds(), ["move", "shape"]);
   assert.equal(others.ink.size, 0);
   hear(encodePreview([]));
   assert.deepEqual(kinds(), []);
-  hear(encodePreview([move]));
+  hear(encodePreview(named([move])));
   others.did("b".repeat(16));
   assert.equal(kinds(), undefined);
 });

@@ -185,14 +185,16 @@ test("where nothing can be kept, everything else goes on", async () => {
   assert.equal((await none.takeOver(full.replica)).size, 0);
 });
 
-test("a place is stored where a released page, which would delete its site's rows, does not look", async () => {
+test("a place that a page of 0.4.0 has stored under its own name for the room is taken over", async () => {
   const [store, locks] = [new Store(), new Locks()];
   const before = open(store, locks);
   const place = { kind: "place", targets: [{ site: before.replica.identity.site, seq: 1, dx: 8, dy: 0 }] };
   for (const body of [STROKE, place, STROKE]) before.replica.make(body);
   await before.outbox.sync(before.replica);
   locks.end(before.page);
-  assert.deepEqual((await store.read("room")).map(({ seq }) => seq), [1, 3]);
+  const row = (await store.read("room")).find(({ seq }) => seq === 2);
+  await store.write([], [row]);
+  await store.write([{ ...row, room: "room 3" }], []);
 
   const after = open(store, locks);
   await after.outbox.takeOver(after.replica);

@@ -27,7 +27,7 @@ export async function withArchived({ room, person }, entries) {
   if (!entries.some(({ operation }) => operation.kind === "pruned")) return entries;
   /** By hash, which proves that it is the operation that stood there. @type {Map<string, Entry>} */
   const whole = new Map();
-  for (let rev = 0; ; ) {
+  for (let rev = 0; ;) {
     const { data } = await askBoard({ room, person }, `/archive/${rev}`);
     if (data.operations.length === 0) return entries.map((entry) => whole.get(toHex(entry.leaf)) ?? entry);
     for (const { bytes } of data.operations) {

@@ -33,7 +33,7 @@ export class Images {
 
   /**
    * Keeps the next pages of a PDF as images. @param {Blob} file @param {number} first counts from 1
-   * @returns {Promise<{total: number, pages: (KeptImage & {width: number, height: number, width_pt?: number, height_pt?: number, not_kept?: Record<string, number>})[]}>}
+   * @returns {Promise<{total: number, pages: (KeptImage & {width: number, height: number, width_pt: number, height_pt: number, not_kept: Record<string, number>})[]}>}
    */
   async putPdf(file, first) {
     const response = await this.#fetch(`/api/liveboard/pdf/${this.#room}?first=${first}`, { method: "POST", body: file, headers: { "content-type": "application/pdf" } }, PDF_TIMEOUT_MS);

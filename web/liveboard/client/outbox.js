@@ -11,8 +11,8 @@ import { openKept } from "./storage.js";
 
 /** As much of the Web Locks API as is needed here. @typedef {Pick<LockManager, "request">} Locks */
 
-/** An older page in another tab deletes all rows of a site if it cannot read one. It does not look under this suffix. */
-const NEWER = " 3";
+/** Pages up to 0.4.0 stored each `place` under the room's name with this suffix. */
+const PLACES = " 3";
 const LEFT = "liveboard-left ";
 
 /**
@@ -133,7 +133,7 @@ export class Outbox {
       await this.#kept.write(puts, deletes);
       localStorage.removeItem(item);
     }
-    const shelves = await Promise.all([this.#room, this.#room + NEWER].map((name) => this.#kept?.read(name) ?? []));
+    const shelves = await Promise.all([this.#room, this.#room + PLACES].map((name) => this.#kept?.read(name) ?? []));
     return shelves.flat().sort((one, other) => one.seq - other.seq);
   }
 
@@ -191,8 +191,8 @@ function resume(replica, site, rows) {
 function rowsOf(room, replica) {
   const tokens = new Map([replica.identity, ...replica.earlier].map(({ site, token }) => [site, token]));
   return new Map(
-    replica.unsaved.map(({ operation: { kind, site, seq }, bytes }) => {
-      const row = { room: kind === "place" ? room + NEWER : room, site, seq, token: tokens.get(site) ?? "", bytes, ...(signedIn && { person: signedIn.id }) };
+    replica.unsaved.map(({ operation: { site, seq }, bytes }) => {
+      const row = { room, site, seq, token: tokens.get(site) ?? "", bytes, ...(signedIn && { person: signedIn.id }) };
       return [keyOf(row), row];
     }),
   );

@@ -3,24 +3,20 @@
 import { CodecError, Reader, Writer } from "../core/bytes.js";
 import { decodeOperation, encodeOperation } from "../core/codec.js";
 
-/** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Operation} Operation */
 
 /** The server passes on no more than 4,096 at a time. */
 const BYTES_MAX = 4000;
-/** The site of a preview that does not say which names its operations will have. */
-export const UNNAMED = "0".repeat(16);
-const STAMP = { site: UNNAMED, seq: 1, lamport: 1 };
-/** No stroke in a hand begins like this: older pages leave it out. */
+/** No stroke in a hand begins like this. */
 const HEAD = [0, 0, 0];
 
-/** As much of it as there is room for. @param {Body[]} bodies */
-export function encodePreview(bodies) {
+/** As much of it as there is room for. @param {Operation[]} operations */
+export function encodePreview(operations) {
   const writer = new Writer();
   for (const number of HEAD) writer.varint(number);
   let size = HEAD.length;
-  for (const body of bodies) {
-    const bytes = bytesOf(body);
+  for (const operation of operations) {
+    const bytes = bytesOf(operation);
     size += bytes.length + 2;
     if (size > BYTES_MAX) break;
     writer.block(bytes);
@@ -28,10 +24,10 @@ export function encodePreview(bodies) {
   return writer.bytes();
 }
 
-/** What is no operation yet, or not any more, is left out: nobody needs it. @param {Body} body */
-function bytesOf(body) {
+/** What is no operation yet, or not any more, is left out: nobody needs it. @param {Operation} operation */
+function bytesOf(operation) {
   try {
-    return encodeOperation(/** @type {Operation} */ ({ ...STAMP, ...body }));
+    return encodeOperation(operation);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     return new Uint8Array();

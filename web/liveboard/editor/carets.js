@@ -6,7 +6,6 @@ import { LINE_HEIGHT } from "../geometry/text_layout.js";
 import { hexOf } from "../render/colours.js";
 import { isInField, offsetAfter } from "./anchors.js";
 import { decodeCaret } from "./caret_bytes.js";
-import { draftOf } from "./editor_state.js";
 import { fieldScaleOf, setType, textBoxOf } from "./text_box.js";
 
 /** @typedef {import("./editor_state.js").EditorState} EditorState */
@@ -113,20 +112,17 @@ class Carets {
     const { board, stage, view } = this.#editor;
     const caret = decodeCaret(bytes);
     if (!caret) return null;
-    const key = caret.mark ? keyOf(caret.mark) : "";
-    const preview = board.others.previews.get(number)?.operations.find(({ kind }) => kind === "text");
-    const open = key && this.open?.key === key ? this.open : null;
-    const mark = key ? (stage.looks.get(key) ?? stage.scene.get(key)) : preview && draftOf(preview);
+    const key = keyOf(caret.mark);
+    const open = this.open?.key === key ? this.open : null;
+    const mark = stage.looks.get(key) ?? stage.scene.get(key);
     // In History the scene has another text than the picture.
     if (!mark || this.#editor.isReadOnly) return null;
-    const inputs = [bytes.join(), key ? mark : preview, open, stage.font];
+    const inputs = [bytes.join(), mark, open, stage.font];
     const known = this.#cache.get(number);
     if (known?.inputs.every((input, at) => input === inputs[at])) return known.drawing;
-    const slots = key ? board.replica.picture.slots(key) : [];
+    const slots = board.replica.picture.slots(key);
     const isShown = open ? isInField : (/** @type {{isGone: boolean}} */ { isGone }) => !isGone;
-    const [fixed = null, moving = null] = caret.ends.map((end) =>
-      key ? offsetAfter(slots, end, isShown) : (end?.at ?? -1) + 1,
-    );
+    const [fixed = null, moving = null] = caret.ends.map((end) => offsetAfter(slots, end, isShown));
     // A caret can arrive before its letter.
     if (fixed === null || moving === null) return known?.drawing ?? null;
     const box = open?.box ?? textBoxOf(mark, stage.measure);

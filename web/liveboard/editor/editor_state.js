@@ -46,7 +46,7 @@ export class EditorState extends EventTarget {
   tool = "pen";
   /** What is being drawn, and does not belong to the board yet. @type {Shown[]} */
   draft = [];
-  /** The same for others to see, and what is being moved or written. @type {Body[]} */
+  /** The same for others to see, and what is being moved or written. @type {Operation[]} */
   preview = [];
   /** What the current gesture would do, for this page to show (proposals.js). @type {Operation[]} */
   proposal = [];

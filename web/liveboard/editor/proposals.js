@@ -39,7 +39,7 @@ export function commit(editor) {
 /** Ends the preview of a finished gesture, once its operations are saved or lost. @param {EditorState} editor */
 export function settle(editor) {
   const [first] = editor.preview;
-  if (first && "seq" in first && !proposed.has(editor) && !editor.board.replica.unsaved.length) propose(editor, []);
+  if (first && !proposed.has(editor) && !editor.board.replica.unsaved.length) propose(editor, []);
 }
 
 /**
@@ -55,11 +55,11 @@ export function stamped({ board: { replica } }, bodies, first) {
   });
 }
 
-/** @param {Body[]} preview */
+/** @param {import("../core/types.d.ts").Operation[]} preview */
 const arrivesWhole = (preview) => decodePreview(encodePreview(preview))?.length === preview.length;
 
 /**
- * A `place` that shifts all its targets equally, as a `move`. That is much shorter, and older pages can show it.
+ * A `place` that shifts all its targets equally, as a `move`. That is much shorter.
  * @param {Body} body @param {import("../geometry/scene.js").Scene} scene @returns {Body}
  */
 function shortened(body, scene) {

@@ -33,7 +33,7 @@ const RECIPES = new Map([
 ]);
 
 /**
- * A recipe travels as an attachment, which older pages skip.
+ * A recipe travels as an attachment.
  * @param {"stretch" | "rotate" | "copy"} key @param {Shown[]} marks sorted as targets are @param {Numbers} numbers
  * @returns {Body}
  */

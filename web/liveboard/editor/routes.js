@@ -55,7 +55,7 @@ export function reshaping({ operation: { site, seq }, features, dx, dy }, vertic
 
 /**
  * The same operations, but each `reshape` stores the line as it will be drawn. Then bound ends do not pull the bends away,
- * and older pages, which know no routes, draw an elbow too.
+ * and clients that know no routes draw an elbow too.
  * @param {EditorState} editor @param {Body[]} bodies @returns {Body[]}
  */
 export function settled(editor, bodies) {

@@ -71,7 +71,7 @@ export function revealSelection(editor) {
 /** How far right a box must go to cover nothing. A mark that lies all around it is a background. @param {Scene} scene @param {Box} box */
 export function shiftToFreeSpace(scene, box) {
   const row = boxesOf(scene, scene.marks()).sort((one, other) => one.x0 - other.x0);
-  for (let dx = 0; ; ) {
+  for (let dx = 0; ;) {
     const there = { ...box, x0: box.x0 + dx, x1: box.x1 + dx };
     const covered = row.findLast((other) => meets(other, there) && !holds(other, grown(there, GAP_UNITS)));
     if (!covered) return dx;

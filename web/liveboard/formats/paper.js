@@ -24,13 +24,11 @@ const SIDE_MIN = 0.001;
 const SIDE_MAX = 14_400 * 75_000;
 
 /**
- * What the image of a page needs in its `set`. The size is a part of the attachment `style`, because earlier
- * releases keep that one in copies and files. Hosts of those releases send no size.
- * @param {{width_pt?: number, height_pt?: number}} page as the host describes it
+ * What the image of a page needs in its `set`. The size is a part of the attachment `style`.
+ * @param {{width_pt: number, height_pt: number}} page as the host describes it
  * @returns {import("../core/types.d.ts").Settings}
  */
 export function paperSettings({ width_pt, height_pt }) {
-  if (!width_pt || !height_pt) return {};
   return { attachments: [{ key: "style", value: JSON.stringify({ paper: [width_pt, height_pt] }) }] };
 }
 

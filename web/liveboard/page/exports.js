@@ -4,7 +4,6 @@ import { exportBoard } from "../client/board_file.js";
 import { titleOf, UNTITLED } from "../client/title.js";
 import { compareRanks } from "../core/features.js";
 import { keyOf } from "../core/operations.js";
-import { decodeCaret } from "../editor/caret_bytes.js";
 import { pngWithScene, sceneElements } from "../formats/embedded.js";
 import { toExcalidraw } from "../formats/excalidraw/export.js";
 import { csvOf, markdownOf, sectionsOf } from "../formats/notes_export.js";
@@ -37,14 +36,7 @@ function contentOf(editor, isSelection) {
   const poll = pollOf(editor.picture);
   const notes = [];
   if (!board.replica.isSynced) notes.push("This page is not up to date, so the latest changes may be missing.");
-  // A page of 0.3.0 keeps a new text off the board until its field closes.
-  const writers = [...board.others.carets].filter(([, { bytes }]) => decodeCaret(bytes)?.mark === null);
-  const namesOf = (/** @type {number[]} */ numbers) =>
-    numbers.flatMap((number) => board.others.people.get(number)?.name ?? []).join(", ");
-  const names = namesOf(writers.map(([number]) => number));
-  const next = board.rules?.frozen ? "export after the freeze" : "export again";
-  if (names) notes.push(`Unfinished texts are missing. Ask ${names} to click beside their text, then ${next}.`);
-  const waiting = namesOf([...board.others.waiting]);
+  const waiting = [...board.others.waiting].flatMap((number) => board.others.people.get(number)?.name ?? []).join(", ");
   if (waiting)
     notes.push(`Changes by ${waiting} are missing, because they wait for the freeze to end. Export again then.`);
   if (poll && changeOfResult(poll)) notes.push(changeOfResult(poll));

@@ -14,11 +14,11 @@ import { byId } from "./elements.js";
 const UNITS_PER_DOT = UNITS_PER_PIXEL / 2;
 const PROGRESS_MS = 1000;
 
-/** A space and a sentence on what the pictures lack, or an empty string. @param {{not_kept?: Record<string, number>}[]} pages */
+/** A space and a sentence on what the pictures lack, or an empty string. @param {{not_kept: Record<string, number>}[]} pages */
 function lossesOf(pages) {
   /** @type {Map<string, number>} */
   const counts = new Map();
-  for (const [what, count] of pages.flatMap((page) => Object.entries(page.not_kept ?? {})))
+  for (const [what, count] of pages.flatMap((page) => Object.entries(page.not_kept)))
     counts.set(what, (counts.get(what) ?? 0) + count);
   const listed = [...counts].map(([what, count]) => `${what} (${count})`).join(", ");
   return listed && ` Not kept: ${listed}.`;

@@ -84,7 +84,7 @@ function show(here, standings) {
 /** @param {Standing} standing */
 function expiryOf({ expires_at, boards_expire }) {
   if (!expires_at) return "does not expire";
-  return `expires ${dayOf(expires_at * 1000)}${boards_expire === false ? " if it stays empty" : ""}`;
+  return `expires ${dayOf(expires_at * 1000)}${boards_expire ? "" : " if it stays empty"}`;
 }
 
 /** @param {Known} board @param {Standing[]} standings none until the server has answered @param {string} here */

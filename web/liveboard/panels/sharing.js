@@ -47,8 +47,7 @@ async function refresh(board) {
       ? "Everybody with the edit link owns this board. Renew the edit link to become its only owner."
       : "Open the owner link on your other devices. Whoever has it can delete the board.";
   byId("owning-link").replaceChildren(about.owned_by === "edit" ? "" : ownedRow(board, about, "owner"));
-  // A host of 0.3.0 does not send this field, and its boards always expire.
-  byId("keep-board-choice").hidden = about.boards_expire === false;
+  byId("keep-board-choice").hidden = !about.boards_expire;
   const kept = fieldById("keep-board");
   kept.checked = about.kept;
   kept.onchange = () => act(board, () => askBoard(board, "/kept", { method: kept.checked ? "PUT" : "DELETE" }));
@@ -96,7 +95,7 @@ function expiryOf({ expires_at, boards_expire, owned_by, demo }) {
     return "This is a demo board, and the host empties it after a while. Use New board for work that you want to keep.";
   if (!expires_at) return "This board does not expire.";
   const day = dayOf(expires_at * 1000);
-  if (boards_expire === false)
+  if (!boards_expire)
     return `This board is empty, and expires on ${day} if nobody opens it. Once somebody draws on it, it does not expire.`;
   const words = `This board expires on ${day}, unless somebody opens it before then.`;
   return owned_by ? words : `${words} It has no owner, so nobody can keep or delete it.`;
@@ -192,7 +191,7 @@ async function renew(board, about, [link, ...weaker]) {
   } finally {
     if (isOwnKey) board.link.connect();
   }
-  // An older host renews only the link in the path.
+  // During an upgrade, a host of 0.4.0 may answer. It renews only the link in the path.
   const left = weaker.filter((each) => renewed[`${each}_url`] === about[`${each}_url`]);
   if (left.length) await renew(board, renewed, left);
 }
