@@ -34,6 +34,10 @@ if os.environ.get("QUARTET_TEST_PROXIES") == "others":
 # A worker writes to its cache only when it has fetched all files.
 IS_KEPT = "([cacheName, url]) => caches.match(url, { cacheName, ignoreVary: true }).then(Boolean)"
 FORGET = "([name, url]) => caches.open(name).then((cache) => cache.delete(url, { ignoreVary: true }))"
+HAS_LATEST_WORKER = """async (scope) => {
+  const { active, installing, waiting } = await navigator.serviceWorker.getRegistration(scope);
+  return active.state === "activated" && !installing && !waiting;
+}"""
 HAS_COPY = """async (url) => {
   const copy = await (await (await import(`${url}/liveboard/client/offline_copy.js`)).openCopy("plan ")).read();
   return copy?.frames.flatMap((frame) => frame.operations).length >= document.querySelector(".board").dataset.rev;
@@ -133,7 +137,7 @@ def record_files(page: Page) -> list[str]:
 
 
 def upgrade_under_an_open_page(context: BrowserContext, site: Site) -> Page:
-    """Returns a page of the new version, which was opened beside the old one."""
+    """Uses pages of both versions side by side. Returns a new page under the new service worker."""
     site.old.start()
     old = opened(context, f"{site.url}/liveboard/plan")
     expect_state(old, "live")
@@ -154,7 +158,15 @@ def upgrade_under_an_open_page(context: BrowserContext, site: Site) -> Page:
     assert saved_notes(old) == {"old"}
     use_panels(old)
     assert asked == []
+
+    # A changed worker takes over only when all pages of Liveboard have closed.
+    elsewhere = loaded(context, f"{site.url}/healthz")
     old.close()
+    page.close()
+    wait_until(elsewhere, HAS_LATEST_WORKER, f"{site.url}/liveboard")
+    page = opened(context, f"{site.url}/liveboard/plan")
+    expect_state(page, "live")
+    wait_until(page, IS_KEPT, ["liveboard-page-2", script])
     return page
 
 
@@ -197,30 +209,3 @@ def test_a_board_works_through_an_upgrade_and_without_its_host(context: BrowserC
         expect_state(each, "live")
     settle(page, colleague)
     assert saved_notes(colleague) == {"old", "away", "reloaded"}
-
-
-@pytest.mark.slow
-@pytest.mark.long
-@pytest.mark.parametrize("site", [("nginx", "")], indirect=True, ids=["nginx"])
-def test_a_browser_with_the_stored_worker_of_0_1_2_gets_todays_page(context: BrowserContext, site: Site) -> None:
-    board, script = f"{site.url}/liveboard/plan", f"{site.url}/liveboard/page/first_visit.js"
-    site.old = site.host.program("0.1.2")
-    site.old.start()
-    old = opened(context, board)
-    expect_state(old, "live")
-    wait_until(old, IS_KEPT, ["liveboard-page", script])
-    add_note(old, "old", 400, 300)
-    settle(old)
-    old.close()
-    site.old.stop()
-
-    site.new.start()
-    page = opened(context, board)
-    expect_state(page, "live")
-    wait_until(page, IS_KEPT, ["liveboard-page-2", script])
-    wait_until(page, HAS_COPY, site.url)
-    site.new.kill()
-    page.reload()
-    expect(page.locator(BOARD)).to_have_attribute("data-rev", re.compile("^[1-9]"))
-    add_note(page, "away", 900, 500)
-    assert saved_notes(page) == {"old", "away"}

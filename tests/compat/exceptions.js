@@ -7,9 +7,6 @@ const POPOVERS = "web/liveboard/page/popovers.js stands in for it.";
 export const GUARDED = {
   "web/frontrow/door/door.js": { "api.Navigator.vibrate": "The call is optional." },
   "web/liveboard/editor/pointers.js": { "api.PointerEvent.getCoalescedEvents": "The call is optional." },
-  "web/liveboard/page/upgrade.js": {
-    "top-level await in an imported module": "It waits only for a reload, before a second import can start.",
-  },
   "web/liveboard/": {
     "api.HTMLElement.beforetoggle_event": POPOVERS,
     "api.HTMLElement.hidePopover": POPOVERS,

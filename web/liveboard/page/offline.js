@@ -57,6 +57,7 @@ export async function loadCopy(board, place) {
 async function keepPage(board) {
   isPageKept = true;
   const workers = navigator.serviceWorker;
+  // Browsers have stored the worker under this address, with its query.
   const registration = await workers?.register("/liveboard/page/service-worker.js?2", { scope: "/liveboard" }).catch(() => void (isPageKept = false));
   if (board.link.state === "live") void loadTools();
   else isPageKept = false;

@@ -1,8 +1,6 @@
 // Keeps the board's page in this browser, so that it opens and works while its host is away. Answers only then.
 
 const KEPT = "liveboard-page-2";
-/** A browser whose last visit was to 0.1.2 still has this cache, until `keep` deletes it. */
-const FORMER = "liveboard-page";
 const PAGE = "/liveboard";
 /** The page of every other board, which has no second screen. */
 const BOARD = "/liveboard/lobby";
@@ -23,9 +21,8 @@ const worker = /** @type {any} */ (globalThis);
 /** Pages that came from the cache, and their workers. Their files come from there too. @type {Set<string>} */
 const offlineClients = new Set();
 
-// Only 0.1.2 registers this file without a query.
-worker.addEventListener("install", () => location.search && worker.skipWaiting());
-worker.addEventListener("activate", (/** @type {any} */ event) => event.waitUntil(caches.has(FORMER).then((has) => has || worker.clients.claim())));
+// A new version of this file waits until all pages have closed. If it replaced the worker under a page that is loading, Chromium could hang.
+worker.addEventListener("activate", (/** @type {any} */ event) => event.waitUntil(worker.clients.claim()));
 // A page asks for this each time it was loaded: what is kept is of one version of the site.
 worker.addEventListener("message", (/** @type {any} */ event) => event.waitUntil(keep(event.data, event.source.url).catch((error) => event.source.postMessage(error.name))));
 worker.addEventListener("fetch", (/** @type {any} */ event) => {
@@ -38,7 +35,7 @@ worker.addEventListener("fetch", (/** @type {any} */ event) => {
 /** @param {{request: Request, clientId: string, resultingClientId: string}} event */
 async function answer({ request, clientId, resultingClientId }) {
   const isPage = request.mode === "navigate";
-  const kept = await caches.match(isPage ? pageFor(request.url) : request, { cacheName: location.search ? KEPT : FORMER, ignoreVary: true });
+  const kept = await caches.match(isPage ? pageFor(request.url) : request, { cacheName: KEPT, ignoreVary: true });
   if (!kept) return fromHost(request);
   if (isPage || !offlineClients.has(clientId)) {
     const fresh = await Promise.race([fromHost(request).catch(() => null), new Promise((done) => setTimeout(done, isPage ? ANSWER_MS : FILE_MS))]);
@@ -54,8 +51,7 @@ const pageFor = (url) => (new URL("lobby", url).pathname === EMBEDDED ? EMBEDDED
 
 /** Fonts are kept as they come: nobody needs all of them. @param {Request} request */
 async function fromHost(request) {
-  // A new request has this file as its referrer. That tells it from the requests of pages of 0.1.2.
-  const response = await fetch(request.mode === "navigate" ? request : request.url);
+  const response = await fetch(request);
   if (response.ok && request.url.endsWith(".woff2")) await (await caches.open(KEPT)).put(request, response.clone()).catch(() => {});
   return response;
 }
@@ -84,5 +80,4 @@ async function keep(fonts, url) {
   }
   await Promise.all([...found].map(([path, response]) => cache.put(path, response)));
   for (const old of await cache.keys()) if (!found.has(new URL(old.url).pathname) && !old.url.endsWith(".woff2")) await cache.delete(old);
-  if ((await worker.clients.matchAll({ includeUncontrolled: true })).length <= 1) await caches.delete(FORMER);
 }

@@ -1,14 +1,7 @@
-// Keeps the scripts of two versions apart.
+// Offers a reload when a script does not load, as after an upgrade of the host.
 
 import { button, html } from "/assets/dom.js";
 import { byId } from "./elements.js";
-
-const workers = navigator.serviceWorker;
-// A browser may have stored the worker of 0.1.2. If the new worker replaces it under this page, a reload can hang.
-if (workers?.controller?.scriptURL.endsWith("/liveboard/page/service-worker.js")) {
-  await (await workers.getRegistration())?.unregister();
-  await new Promise(() => location.reload());
-}
 
 /** A browser does not ask twice for a module that failed to load. */
 export function offerReload() {
