@@ -9,17 +9,19 @@ import hmac
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
+from plugins.liveboard.core import operations as o
+from plugins.liveboard.core import property_codec
+from plugins.liveboard.core.codec import KINDS, as_pruned
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.opset import Added, Entry, OperationSet, entry_of
 from plugins.liveboard.core.picture import Picture
-from plugins.liveboard.core.stand_ins import for_version_1, version_of
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 FORMAT: Final = "liveboard-certificate-1"
-_FIELDS: Final = {1: "bytes", 2: "whole", 3: "newer"}
-"""Where an operation stands, by the first version of the protocol that knows it."""
+_FIELDS: Final = dict.fromkeys(property_codec.KINDS.values(), "whole") | {KINDS[o.Place]: "newer"}
+"""The kinds that the format keeps in a field of their own. The field `bytes` then holds the pruned operation."""
 
 
 class CertificateError(ValueError):
@@ -46,9 +48,11 @@ def signed(secret: bytes, room: str, rev: int, digest: bytes, root: bytes) -> di
 
 
 def certified(data: bytes, leaf: bytes) -> dict[str, str]:
-    """An operation as a certificate has it. A kind that older verifiers cannot read stands beside its hash."""
-    field = _FIELDS[version_of(data)]
-    return {"bytes": for_version_1(data, leaf).hex(), field: data.hex()}
+    """An operation as a certificate has it."""
+    field = _FIELDS.get(data[0])
+    if field is None:
+        return {"bytes": data.hex()}
+    return {"bytes": as_pruned(data, leaf).hex(), field: data.hex()}
 
 
 def verify(certificate: Mapping[str, Any], key: str | None = None) -> dict[str, Any]:

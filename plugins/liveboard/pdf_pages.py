@@ -60,12 +60,6 @@ def _user_units(data: bytes, total: int) -> list[float]:
     return [unit if 0 < unit <= _USER_UNIT_MAX else 1.0 for unit in units]
 
 
-def render_pages(data: bytes, first: int, bytes_max: int) -> tuple[int, list[_Page]]:
-    """The number of pages, and the WebP file, width and height of the next pages from number `first` on."""
-    batch = render_batch(data, first, bytes_max)
-    return batch.total, [(page.file, page.width, page.height) for page in batch.pages]
-
-
 def render_batch(data: bytes, first: int, bytes_max: int) -> Batch:
     """The next pages from number `first` on, with their sizes on paper."""
     import pypdfium2  # type: ignore[import-untyped]

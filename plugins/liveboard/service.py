@@ -65,7 +65,7 @@ class Liveboard:
         self.storage = self.rooms.storage
         self.expiry = Expiry(self.rooms, ctx.postgres, ctx.log)
         passwords = BoardPasswords(ctx.postgres, self.rooms.visitors)
-        self.handler = WebSocketHandler(self.rooms, passwords, ctx.log)
+        self.handler = WebSocketHandler(self.rooms, passwords)
         demos = SharedDemos(ctx.postgres, self.settings)
         self._demo_routes = DemoRoutes(self.rooms, demos)
         routes = RoomRoutes(self.rooms, passwords, ctx.threads, self.figures_document, demos)

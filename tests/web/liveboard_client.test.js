@@ -67,7 +67,7 @@ class Server {
   /** @param {Replica} replica */
   join(replica) {
     const { rev } = replica.hello({ name: "x", color: 0 });
-    const effects = [replica.receive({ type: "welcome", floor: 0, resync: false, versions: [] })];
+    const effects = [replica.receive({ type: "welcome", resync: false, versions: [] })];
     if (rev < this.log.length) effects.push(replica.receive({ type: "committed", rev: rev + 1, operations: this.log.slice(rev) }));
     effects.push(replica.receive({ type: "synced", rev: this.log.length, digest: this.set.digest }));
     return effects;
@@ -121,7 +121,7 @@ test("a missing revision and a digest that differs end the connection", () => {
   assert.match(replica.receive({ type: "synced", rev: 0, digest: "00".repeat(31) + "01" }).problem ?? "", /differs/);
 });
 
-for (const reason of ["clock", "floor", "retired", "equivocation"]) {
+for (const reason of ["clock", "equivocation"]) {
   test(`after "${reason}" everything unsaved gets a new site and keeps its content`, () => {
     const replica = new Replica(identity);
     const first = replica.make(STROKE).entry.operation;
@@ -222,7 +222,7 @@ test("a replica whose board is no beginning of the server's gives back what the 
   for (let count = 0; count < 3; count += 1) replica.make(STROKE);
   for (const frame of replica.offers()) for (const answer of server.take(frame)) replica.receive(answer);
   const first = /** @type {any} */ (replica.saved.entries[0]);
-  const welcome = { type: "welcome", floor: 0, resync: true, versions: [[first.operation.site, 1]] };
+  const welcome = { type: "welcome", resync: true, versions: [[first.operation.site, 1]] };
   replica.hello({ name: "x", color: 0 });
   const { send } = replica.receive(welcome);
   assert.deepEqual(send.map(({ type }) => type), ["known", "restore"]);

@@ -88,7 +88,7 @@ test("trees have the roots of the vectors, however they grew", () => {
 });
 
 test("boards come out as the vectors say, in whatever order and however often operations arrive", () => {
-  for (const [number, board] of [...vectors("boards"), ...vectors("edited"), ...vectors("placed")].entries()) {
+  for (const [number, board] of [...vectors("boards"), ...vectors("edited"), ...vectors("placed"), ...vectors("stand_ins")].entries()) {
     const entries = board.operations.map((/** @type {string} */ bytes) => entryOf(fromHex(bytes)));
     for (let seed = 0; seed < 8; seed += 1) {
       const random = randomOf(100 * number + seed);
@@ -112,7 +112,7 @@ test("boards come out as the vectors say, in whatever order and however often op
 });
 
 test("pruned operations change no digest, and show what was shown", () => {
-  for (const board of [...vectors("boards"), ...vectors("edited")]) {
+  for (const board of [...vectors("boards"), ...vectors("edited"), ...vectors("stand_ins")]) {
     const set = new OperationSet();
     const fresh = new OperationSet();
     const picture = new Picture();

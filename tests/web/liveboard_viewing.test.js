@@ -120,7 +120,7 @@ test("a page goes on from the offline copy of a lean board", async () => {
 test("a lean page gives the server back what it lost, and ends with its digest", () => {
   const replica = leanReplica();
   const { digest } = replica.saved;
-  const { send } = replica.receive({ type: "welcome", floor: 0, resync: true, versions: [[site, 2]] });
+  const { send } = replica.receive({ type: "welcome", resync: true, versions: [[site, 2]] });
   assert.deepEqual(send, [
     { type: "known", versions: [] },
     { type: "restore", operations: committed(3, [NOTE]).operations },

@@ -37,9 +37,8 @@ class BoardPasswords:
         self._key = secrets.token_bytes(32)
         self._right: LRUCache[bytes, bool] = LRUCache(REMEMBERED_MAX)
 
-    async def hash(self, password: str, scope: Scope | None = None) -> bytes:
+    async def hash(self, password: str, scope: Scope) -> bytes:
         """Hash a password for storage. Raises `HttpProblem` 429 or 503 if there are too many."""
-        scope = scope or {"type": "http", "headers": []}
         async with self._visitors.line(scope, "hash"):
             self._visitors.hashes.take(scope)
             return await self._hasher.hash(password)

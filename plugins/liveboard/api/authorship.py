@@ -74,8 +74,7 @@ class Author:
         elif isinstance(body, o.Visibility):
             sites = {site for seq in body.seqs for site in self._turned.get((operation.site, seq, body.visible), ())}
         elif isinstance(body, o.CHANGES) and (not isinstance(body, Attach) or body.key in CHANGING_KEYS):
-            # Clients of version 1 know some of their own marks by those that stand in for them.
-            for mark in map(self._room.stand_in_writer.original_of, body.targets):
+            for mark in body.targets:
                 sites |= {mark.site, *protections.lockers(mark)}
                 if isinstance(body, Reshape):
                     # New points end all erased ranges.

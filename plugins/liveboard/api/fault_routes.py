@@ -39,9 +39,7 @@ class Faults:
     `require_admin` raises `HttpProblem` for a caller who may not kill it.
     """
 
-    def __init__(
-        self, settings: Settings, siblings: Siblings, require_admin: Callable[[Scope], None] = lambda scope: None
-    ) -> None:
+    def __init__(self, settings: Settings, siblings: Siblings, require_admin: Callable[[Scope], None]) -> None:
         self.settings = settings
         self._siblings = siblings
         self._require_admin = require_admin

@@ -77,7 +77,7 @@ class RevivalRoutes:
             revival = await revive(rooms, partial(open_room, rooms, request), marks, changes, visitor, own_sites)
         answer = RevivalAnswer(
             rev=revival.rev,
-            # A page that does not know `withheld` must not draw copies of those marks either.
+            # `purged` names all marks of which a client must draw no copies.
             purged=_keys(revival.purged | revival.withheld),
             dropped=_keys(revival.dropped),
             unshared=_keys(revival.unshared),

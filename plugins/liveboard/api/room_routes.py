@@ -22,6 +22,7 @@ from host.api import (
     ServiceUnavailable,
     Turns,
     json_response,
+    media_type,
     operations_of,
 )
 from plugins.liveboard.access import permissions
@@ -283,7 +284,7 @@ class RoomRoutes:
             settings, counts = self.rooms.settings, self.rooms.image_counts
             data = await request.body(settings.image_bytes_max)
             kind = image_type(data)
-            if kind is None or kind != request.headers.get("content-type", "").partition(";")[0].strip().lower():
+            if kind is None or kind != media_type(request.headers.get("content-type", "")):
                 counts["images_refused"] += 1
                 raise HttpProblem(415, f"it is none of {', '.join(IMAGE_TYPES)}, or not the one it says")
             return json_response(await self.keep_image(request, row, kind, data), status=201)

@@ -62,10 +62,9 @@ _PRESENCE: Final = bytes([f.NUMBERS[f.Presence]])
 class WebSocketHandler:
     """Accepts a WebSocket, admits its client to a room, and runs its session."""
 
-    def __init__(self, rooms: Rooms, passwords: BoardPasswords, logger: Any) -> None:
+    def __init__(self, rooms: Rooms, passwords: BoardPasswords) -> None:
         self.rooms = rooms
         self.passwords = passwords
-        self.logger = logger
         self.settings = rooms.settings
 
     @Operation(
@@ -114,8 +113,9 @@ class WebSocketHandler:
             hello = read(await next_message(socket, self.settings.frame_bytes_max))
             if not isinstance(hello, f.Hello):
                 raise Goodbye(f.ByeReason.PROTOCOL, "the first frame is not a hello")
-            if hello.version not in f.VERSIONS:
-                raise Goodbye(f.ByeReason.PROTOCOL, f"this server speaks version {f.PROTOCOL_VERSION}")
+            if hello.version != f.PROTOCOL_VERSION:
+                versions = f"version {hello.version} of the protocol, and this server only version {f.PROTOCOL_VERSION}"
+                raise Goodbye(f.ByeReason.PROTOCOL, f"this client speaks {versions}; reload or update it")
             return hello
         raise Goodbye(f.ByeReason.SILENT, "nothing was said")
 
@@ -148,10 +148,13 @@ class WebSocketHandler:
         return room, role
 
     async def claim_site(self, room: Room, scope: Scope, key: str, site: bytes, token: bytes) -> bool:
-        """`claim` a site for the client that has entered with this scope and key."""
+        """Claim a site for the client that has entered with this scope and key. Return whether its token owns it."""
+        if site in SERVER_SITES:
+            return False
+        digest = hashlib.sha256(token).digest()
         is_shared = _SHARED in (scope.get("subprotocols") or ())
         of_owner = permissions.is_sole_owner(room.row, key)
-        return await claim(self.rooms, room, site, token, is_shared=is_shared, of_owner=of_owner)
+        return await self.rooms.store.claim_site(room.id, site, digest, is_shared=is_shared, of_owner=of_owner)
 
     async def _open(self, request: Request, hello: f.Hello) -> Room:
         name = request.params["room"]
@@ -190,9 +193,7 @@ class Session:
         self.hello = hello
         self.role = role
         self._scope = trio.CancelScope()
-        self.subscriber = Subscriber(
-            room.fanout, socket, rooms.start_soon, self._end, hello.version, visitor=self._visitor
-        )
+        self.subscriber = Subscriber(room.fanout, socket, rooms.start_soon, self._end, visitor=self._visitor)
         self.sites = {hello.site}
         self.is_lean = LEAN in (socket.scope.get("subprotocols") or ())
         self._spent_told = 0
@@ -268,7 +269,7 @@ class Session:
         if rules != told and _RULES in (self._socket.scope.get("subprotocols") or ()):
             self.subscriber.control(f.encode_frame(rules))
         elif told and told.others != row.others and self.role == f.EDIT and not self._is_owner:
-            # An older client learns this only from a welcome.
+            # A client without that subprotocol learns this only from a welcome.
             self.bye(Goodbye(f.ByeReason.RESYNC, "the owner has changed who may edit what", 100))
 
     def watch(self, now: float) -> None:
@@ -299,11 +300,11 @@ class Session:
         is_resync = not is_prefix or lacks_revived or (has_blanks and not skips_spent)
         versions = sorted_versions(log.board.versions)[: f.VERSIONS_SITES_MAX] if is_resync else ()
         welcome = f.Welcome(
-            hello.version,
+            f.PROTOCOL_VERSION,
             self.role,
             self._present.person.number,
             log.rev,
-            room.row.floor,
+            0,
             is_resync,
             permissions.may_change_others(room.row, hello.key),
             room.row.title.encode()[: f.NAME_BYTES_MAX].decode(errors="ignore"),
@@ -321,12 +322,12 @@ class Session:
             self._stream_redacted(range(hello.rev + 1, last + 1), redaction, is_resync=False)
 
     def _stream_live(self, spent: Spent, last: int) -> None:
-        log, version, bytes_max = self.room.log, self.hello.version, self.settings.chunk_bytes
+        log, bytes_max = self.room.log, self.settings.chunk_bytes
         revs = chain(spent.live_revs, range(spent.rev + 1, last + 1))
         if self._redaction is None:
-            frames = log.frames_without_revision(revs, bytes_max, version)
+            frames = log.frames_without_revision(revs, bytes_max)
         else:
-            frames = viewer_frames(log, revs, self._redaction, version, bytes_max, is_resync=True)
+            frames = viewer_frames(log, revs, self._redaction, bytes_max, is_resync=True)
         balance = f.committed_bytes(0, [(bytes(f.RECEIPT_BYTES), spent.balance)])
         self._spent_told = spent.operations
         self.subscriber.stream_after(chain(frames, [balance]), last, self._synced)
@@ -347,8 +348,8 @@ class Session:
             self._stream_redacted(missing, self._redaction, is_resync=True)
 
     def _stream_redacted(self, revs: Iterable[int], redaction: Redaction, *, is_resync: bool) -> None:
-        log, version, bytes_max = self.room.log, self.hello.version, self.settings.chunk_bytes
-        frames = viewer_frames(log, revs, redaction, version, bytes_max, is_resync=is_resync)
+        log, bytes_max = self.room.log, self.settings.chunk_bytes
+        frames = viewer_frames(log, revs, redaction, bytes_max, is_resync=is_resync)
         self.subscriber.stream_after(frames, redaction.rev, self._synced)
 
     def _synced(self, rev: int) -> bytes:
@@ -510,27 +511,6 @@ def _check_space(room: Room) -> None:
 
 def _wait_ms(problem: HttpProblem) -> int:
     return int(problem.headers["Retry-After"]) * 1000
-
-
-async def claim(
-    rooms: Rooms,
-    room: Room,
-    site: bytes,
-    token: bytes,
-    *,
-    may_be_retired: bool = False,
-    is_shared: bool = False,
-    of_owner: bool | None = None,
-) -> bool:
-    """Return whether the token's holder owns the site, claiming the site if it has no owner.
-
-    A retired site becomes active again, whatever `may_be_retired` says.
-    """
-    if site in SERVER_SITES:
-        return False
-    digest = hashlib.sha256(token).digest()
-    standing = await rooms.store.site_standing(room.id, site, digest, is_shared=is_shared, of_owner=of_owner)
-    return standing == "active"
 
 
 async def next_message(socket: WebSocket, bytes_max: int) -> bytes:

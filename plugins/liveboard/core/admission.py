@@ -4,7 +4,7 @@ The server and the simulation both use these rules. They never rewrite an operat
 would make replicas differ.
 """
 
-from collections.abc import Callable, Set
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Final, Protocol
 
@@ -21,7 +21,7 @@ use up the numbers; this leaves room for a million strokes drawn offline, and 2^
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """`detail` is a number that helps: the expected seq for GAP, the largest clock for CLOCK, the floor for FLOOR.
+    """`detail` is a number that helps: the expected seq for GAP, the largest clock for CLOCK.
 
     For EQUIVOCATION it is 1 if the board's operation is a `visibility`, which the server may have added to the site.
     """
@@ -38,8 +38,6 @@ class Rules:
     bytes_max: int = 64 * 2**20
     sites_max: int = 10_000
     lamport_jump_max: int = LAMPORT_JUMP_MAX
-    floor: int = 0
-    retired: Set[bytes] = frozenset()
     spent: Spent = field(default_factory=Spent, compare=False)
 
 
@@ -107,12 +105,8 @@ def admit(
             return None
         return Refused(Refusal.EQUIVOCATION, int(known.data[0] == KINDS[o.Visibility]))
     last = board.versions.get(operation.site, 0)
-    if operation.site in rules.retired:
-        return Refused(Refusal.RETIRED)
     if operation.seq != last + 1:
         return Refused(Refusal.GAP, last + 1)
-    if operation.lamport <= rules.floor:
-        return Refused(Refusal.FLOOR, rules.floor)
     clock_max = min(board.lamport_max + rules.lamport_jump_max, o.INTEGER_MAX)
     if operation.lamport > clock_max:
         return Refused(Refusal.CLOCK, clock_max)

@@ -90,6 +90,12 @@ def decode_stamp(data: bytes) -> o.Operation:
     return o.Operation(site, seq, lamport, body)
 
 
+def as_pruned(data: bytes, leaf: bytes) -> bytes:
+    """An operation's name, clock and hash, without its body."""
+    operation = decode_stamp(data)
+    return encode_operation(o.Operation(operation.site, operation.seq, operation.lamport, o.Pruned(leaf)))
+
+
 def _name_of(table: Mapping[str, int], value: int, what: str) -> str:
     for name, number in table.items():
         if number == value:
@@ -328,6 +334,3 @@ _CODECS: Final[tuple[property_codec.Codec, ...]] = (
 KINDS: Final = {body: kind for kind, body, _, _ in _CODECS}
 _WRITE: Final = {body: write for _, body, write, _ in _CODECS}
 _READ: Final = {kind: read for kind, _, _, read in _CODECS}
-FIRST_OF_VERSION_2: Final = min(property_codec.KINDS.values())
-"""Kinds from here on are not known to clients of version 1."""
-FIRST_OF_VERSION_3: Final = KINDS[o.Place]

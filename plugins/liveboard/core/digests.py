@@ -25,11 +25,6 @@ def add_hash(digest: int, leaf: bytes) -> int:
     return (digest + int.from_bytes(leaf, "big")) % DIGEST_MODULUS
 
 
-def digest_of(leaves: Iterable[bytes]) -> bytes:
-    """The digest of operations by their leaf hashes."""
-    return digest_bytes(sum(int.from_bytes(leaf, "big") for leaf in leaves) % DIGEST_MODULUS)
-
-
 def digest_bytes(digest: int) -> bytes:
     """A digest as 32 bytes, the most significant first."""
     return digest.to_bytes(HASH_BYTES, "big")
@@ -103,44 +98,3 @@ class MerkleTree:
                 row.extend(below[even:])
             below, size = row, len(row)
         self._clean = count
-
-
-class DifferenceWalk:
-    """Finds the first place at which two boards' orders differ, asking one pair of hashes a round.
-
-    `probe` is the (level, index) of the node whose two children are wanted next, None at the end; `place` is then the
-    rank of the first difference, or None when there is none. About log2 of the operations' number of rounds.
-    """
-
-    __slots__ = ("_index", "_level", "_mine", "place", "rounds")
-
-    def __init__(self, mine: MerkleTree, theirs_height: int, theirs_root: bytes) -> None:
-        self._mine = mine
-        self._level = max(mine.height, theirs_height)
-        self._index = 0
-        self.rounds = 0
-        self.place: int | None = None
-        if mine.root() == theirs_root:
-            self._level = -1
-        self._settle()
-
-    @property
-    def probe(self) -> tuple[int, int] | None:
-        return (self._level, self._index) if self._level > 0 else None
-
-    def answer(self, left: bytes | None, right: bytes | None) -> None:
-        """The other's children of `probe`: nodes (level-1, 2·index) and (level-1, 2·index+1), None where it has none.
-
-        `right` is not needed when the left ones differ, and is not looked at otherwise: the parents differ.
-        """
-        assert self._level > 0, "the walk is over"
-        self.rounds += 1
-        self._level -= 1
-        self._index *= 2
-        if self._mine.node(self._level, self._index) == left:
-            self._index += 1
-        self._settle()
-
-    def _settle(self) -> None:
-        if self._level == 0:
-            self.place = self._index

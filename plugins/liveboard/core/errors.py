@@ -10,7 +10,7 @@ class CodecError(ValueError):
 class Refusal(IntEnum):
     """Why an operation is not taken. The numbers are on the wire.
 
-    After GAP the sender sends from the number it is told. After CLOCK, FLOOR, RETIRED and EQUIVOCATION it stamps what
+    After GAP the sender sends from the number it is told. After CLOCK and EQUIVOCATION it stamps what
     it has not got acknowledged anew, under a new site id. The others are final for the operation.
     """
 
@@ -19,8 +19,6 @@ class Refusal(IntEnum):
     GAP = 3
     EQUIVOCATION = 4
     CLOCK = 5
-    FLOOR = 6
-    RETIRED = 7
     FORBIDDEN = 8
     LIMIT = 9
     BOARD_FULL = 10

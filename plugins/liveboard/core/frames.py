@@ -14,8 +14,6 @@ from plugins.liveboard.core.octets import Reader, Writer, varint_bytes
 from plugins.liveboard.core.operations import COLOR_MAX, COORDINATE_MAX, HASH_BYTES, OPERATION_BYTES_MAX, SITE_BYTES
 
 PROTOCOL_VERSION: Final = 3
-VERSIONS: Final = (1, 2, 3)
-"""Those that the server speaks. Version 1 knows no `properties`."""
 TOKEN_BYTES: Final = 16
 RECEIPT_BYTES: Final = 16
 KEY_BYTES_MAX: Final = 128
@@ -114,6 +112,7 @@ class Welcome:
 
     With `resync`, what the client has is not a beginning of the board: it sends `Known`, gets what it lacks (under
     revision 0, since the revisions are not consecutive), and sends what the server's `versions` lack.
+    `floor` is always 0. It only keeps its place on the wire.
     """
 
     version: int
@@ -227,7 +226,7 @@ class Bye:
 
 @dataclass(frozen=True, slots=True)
 class PrunedFrame:
-    """Operations whose bodies compaction has dropped, each as its pruned bytes, and the new floor."""
+    """Operations whose bodies compaction has dropped, each as its pruned bytes. `floor` is always 0."""
 
     floor: int
     operations: tuple[bytes, ...]

@@ -7,9 +7,9 @@ INTEGER_MAX: Final = 2**53 - 1
 """The largest integer that JavaScript's numbers hold exactly."""
 
 STAND_IN_SITE: Final = b"stand-in"
-"""The site of the server's own marks, on every board: `picture` says what they are for."""
+"""The site of stand-ins, which stored boards may hold; see `picture`."""
 MOVER_SITE: Final = b"old-move"
-"""The site of the server's moves, which repeat each `Place` for older clients; see `old_moves`."""
+"""The site of moves that count for nothing, which stored boards may hold. It also names a lean client's balance."""
 SERVER_SITES: Final = frozenset({STAND_IN_SITE, MOVER_SITE})
 
 

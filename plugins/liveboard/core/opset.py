@@ -1,23 +1,18 @@
 """The set of a board's operations. Versions, digests and the picture derive from it.
 
 Merging is set union, so operations may arrive in any order and any number of times. The set refuses different bytes
-under a known id (equivocation) and keeps the pair as evidence. Clients take operations only from the server, so the
-server's version counts.
+under a known id (equivocation). Clients take operations only from the server, so the server's version counts.
 """
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from enum import Enum
-from typing import Final
 
 from plugins.liveboard.core import digests
 from plugins.liveboard.core.codec import decode_operation, decode_stamp
 from plugins.liveboard.core.operations import Operation, OpId, Order, Pruned
 from plugins.liveboard.core.versions import Versions
-
-EVIDENCE_MAX: Final = 64
-"""Equivocations kept; later ones are counted only."""
 
 
 class Added(Enum):
@@ -35,14 +30,6 @@ class Entry:
     operation: Operation
     data: bytes
     leaf: bytes
-
-
-@dataclass(frozen=True, slots=True)
-class Evidence:
-    """Two operations with one id: proof that the site, or somebody in its name, lies."""
-
-    kept: bytes
-    refused: bytes
 
 
 def entry_of(data: bytes, *, with_points: bool = True) -> Entry:
@@ -64,9 +51,9 @@ def light_entry(data: bytes) -> Entry:
 
 
 class OperationSet:
-    """Grows by `add`, and by nothing else; `replace_pruned` drops a body and changes no digest."""
+    """Grows by `add`, and by nothing else."""
 
-    __slots__ = ("_digest", "_entries", "_orders", "_tree", "equivocations", "evidence", "lamport_max", "versions")
+    __slots__ = ("_digest", "_entries", "_orders", "_tree", "lamport_max", "versions")
 
     def __init__(self, entries: Iterable[Entry] = ()) -> None:
         self._entries: dict[OpId, Entry] = {}
@@ -75,8 +62,6 @@ class OperationSet:
         self._digest = 0
         self.versions: dict[bytes, int] = {}
         self.lamport_max = 0
-        self.equivocations = 0
-        self.evidence: list[Evidence] = []
         for entry in entries:
             self.add(entry)
 
@@ -98,12 +83,7 @@ class OperationSet:
         operation = entry.operation
         known = self._entries.get(operation.id)
         if known is not None:
-            if known.leaf == entry.leaf:
-                return Added.KNOWN
-            self.equivocations += 1
-            if len(self.evidence) < EVIDENCE_MAX:
-                self.evidence.append(Evidence(known.data, entry.data))
-            return Added.EQUIVOCATION
+            return Added.KNOWN if known.leaf == entry.leaf else Added.EQUIVOCATION
         self._entries[operation.id] = entry
         order = operation.order
         rank = len(self._orders)
@@ -115,15 +95,6 @@ class OperationSet:
         self.lamport_max = max(self.lamport_max, operation.lamport)
         self._advance(operation.site)
         return Added.NEW
-
-    def replace_pruned(self, entry: Entry) -> bool:
-        """Put a pruned entry in the place of the whole one it is the hash of; False when that is not here."""
-        known = self._entries.get(entry.operation.id)
-        if known is None or known.leaf != entry.leaf:
-            return False
-        assert isinstance(entry.operation.body, Pruned), "only a pruned operation may take another's place"
-        self._entries[entry.operation.id] = entry
-        return True
 
     @property
     def digest(self) -> bytes:
@@ -143,11 +114,6 @@ class OperationSet:
     def gaps(self) -> int:
         """Operations beyond the versions: here, but with one of their site's missing before them."""
         return len(self._entries) - sum(self.versions.values())
-
-    def at_rank(self, rank: int) -> Entry:
-        """The entry at a place in the board's order."""
-        _, site, seq = self._orders[rank]
-        return self._entries[OpId(site, seq)]
 
     def missing_in(self, versions: Versions) -> list[Entry]:
         """The entries that a replica with these versions lacks, in board order."""

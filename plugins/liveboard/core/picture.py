@@ -6,11 +6,9 @@ just the marks it names, and the result is that of the whole fold from the begin
 A mark is shown unless its own site hides it, an erasure removes all of it, or a clearing covers it; where removal and
 anything else meet, removal wins. An erasure, move, restyling or clearing that its own site hides does not count.
 
-The marks of the site `STAND_IN_SITE` stand in for others, on the screens of clients that know nothing of `properties`.
-They do not show, and what is done to one of them is done to the mark it stands in for. Those clients see all of it as
-marks like others: that is the picture `of_version_1`.
-
-Clients of versions 1 and 2 do not know `Place`. The moves of `MOVER_SITE` count for them alone.
+Hosts up to 0.4.0 wrote under two sites of their own for clients of protocols 1 and 2, and stored boards keep that.
+The marks of `STAND_IN_SITE` are *stand-ins*: copies of changed marks. They do not show, and a change of a stand-in
+applies to its original. The moves of `MOVER_SITE` repeat a `Place`, and count for nothing.
 """
 
 from bisect import bisect_left, insort
@@ -60,13 +58,11 @@ class Picture:
     """The fold. `add` each new operation once; the order does not matter."""
 
     __slots__ = (
-        "_changes", "_clears", "_is_ranked", "_knows_places", "_of_version_1", "_operations", "_orders", "_originals",
-        "_shown", "_stand_ins", "_visibility",
+        "_changes", "_clears", "_is_ranked", "_operations", "_orders", "_originals", "_shown", "_stand_ins",
+        "_visibility",
     )  # fmt: skip
 
-    def __init__(self, *, of_version_1: bool = False, of_version_2: bool = False) -> None:
-        self._knows_places = not (of_version_1 or of_version_2)
-        self._of_version_1 = of_version_1
+    def __init__(self) -> None:
         self._operations: dict[o.OpId, o.Operation] = {}
         self._orders: list[o.Order] = []
         # Computed on demand, so many changes of one mark cost one pass.
@@ -102,15 +98,11 @@ class Picture:
     def add(self, operation: o.Operation) -> set[o.OpId]:
         """Take one more operation into account; the ids of the marks whose appearance may have changed."""
         id, body = operation.id, operation.body
-        is_ignored = operation.site == MOVER_SITE if self._knows_places else isinstance(body, o.Place)
-        if is_ignored or id in self._operations:
+        if operation.site == MOVER_SITE or id in self._operations:
             return set()
         self._operations[id] = operation
         self._is_ranked |= isinstance(body, Arrange) and body.rank is not None
-        if self._of_version_1:
-            if isinstance(body, (*PROPERTIES, StandIn)):
-                return set()
-        elif operation.site == STAND_IN_SITE:
+        if operation.site == STAND_IN_SITE:
             return self._redraw(self._stand_in(body)) if isinstance(body, StandIn) else set()
         if isinstance(body, o.MARKS):
             order = operation.order
@@ -228,7 +220,7 @@ class Picture:
 
     def _is_mark(self, id: o.OpId) -> bool:
         operation = self._operations.get(id)
-        if operation is None or (id.site == STAND_IN_SITE and not self._of_version_1):
+        if operation is None or id.site == STAND_IN_SITE:
             return False
         return isinstance(operation.body, o.MARKS)
 

@@ -3,8 +3,7 @@
 For each property the latest operation that was not undone wins. Text is the exception: each letter has an id, so
 concurrent edits merge (see `words`).
 
-Boxes and points exclude moves, so a concurrent move and resize both apply. Version 1 clients do not know these
-operations; see `stand_ins`.
+Boxes and points exclude moves, so a concurrent move and resize both apply.
 """
 
 from dataclasses import dataclass
@@ -135,7 +134,7 @@ class Attach:
 
 @dataclass(frozen=True, slots=True)
 class StandIn:
-    """Declares server marks as stand-ins for other marks, as (server seq, original mark) pairs."""
+    """Declares server marks as stand-ins for other marks, as (server seq, original mark) pairs; see `picture`."""
 
     marks: tuple[tuple[int, OpId], ...]
 

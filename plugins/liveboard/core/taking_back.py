@@ -1,7 +1,7 @@
 """Plans the operations that bring deleted marks back for somebody who has not deleted them.
 
 Only a site's own `visibility` takes its operations back. So the server adds that `visibility` to the site, as if its
-page had pressed Undo. Clients and hosts of every release understand the result.
+page had pressed Undo. So clients need no rule of their own for the result.
 
 One removal may cover more marks than are wanted. The server's *keeper* site erases those again first.
 """

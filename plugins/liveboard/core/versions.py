@@ -10,21 +10,6 @@ from collections.abc import Iterable, Mapping
 Versions = Mapping[bytes, int]
 
 
-def covers(versions: Versions, other: Versions) -> bool:
-    """Whether everything in `other` is in `versions`."""
-    return all(versions.get(site, 0) >= seq for site, seq in other.items())
-
-
-def merged(one: Versions, other: Versions) -> dict[bytes, int]:
-    """The least vector that covers both."""
-    return {site: max(one.get(site, 0), other.get(site, 0)) for site in {*one, *other}}
-
-
-def behind_by(versions: Versions, other: Versions) -> int:
-    """How many operations of `other` are missing in `versions`."""
-    return sum(max(0, seq - versions.get(site, 0)) for site, seq in other.items())
-
-
 def sorted_versions(versions: Versions) -> tuple[tuple[bytes, int], ...]:
     """The vector as it is encoded."""
     return tuple(sorted(versions.items()))

@@ -72,7 +72,7 @@ class Writer:
         if room.is_closed:
             raise ServiceUnavailable(f"board {room.id!r} was closed; open it again")
         site, board = self._site, room.log.board
-        seq, lamport = board.versions.get(site, 0) + 1, max(board.lamport_max, room.row.floor) + 1
+        seq, lamport = board.versions.get(site, 0) + 1, board.lamport_max + 1
         return [
             entry_of(encode_operation(o.Operation(site, seq + at, lamport + at, body)))
             for at, body in enumerate(bodies(o.OpId(site, seq)))
@@ -84,7 +84,7 @@ class Writer:
             self._renew_site()
         for _ in range(2):
             # Each write takes the site's next seq from the board, so the server may add to the site at any time.
-            if await self._rooms.store.site_standing(room.id, self._site, self._key, is_shared=True) == "active":
+            if await self._rooms.store.claim_site(room.id, self._site, self._key, is_shared=True):
                 return
             self._renew_site()
         raise BoardError(f"board {room.id!r} does not exist any more", "no_board")

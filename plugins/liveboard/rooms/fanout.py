@@ -13,7 +13,7 @@ from typing import Any, Final, Protocol
 import trio
 
 from host.api import ClientDisconnected, WebSocketFrame
-from plugins.liveboard.core.frames import PROTOCOL_VERSION, Bye, encode_frame
+from plugins.liveboard.core.frames import Bye, encode_frame
 from plugins.liveboard.storage.board_log import BoardLog
 from plugins.liveboard.time_slices import TimeSlices
 
@@ -90,8 +90,6 @@ class Fanout:
         self.deliveries = Deliveries()
         # By first revision: the last one, and the frame. Consecutive, so the first key is the oldest.
         self._frames: dict[int, tuple[int, WebSocketFrame]] = {}
-        # By first revision and version: the same frames as older clients get them.
-        self._old_frames: dict[int, dict[int, WebSocketFrame]] = {}
         self._frames_kept = frames_kept
         # The last revision that a shared frame covers, or that was saved while nobody was here.
         self._framed_rev = log.rev
@@ -107,9 +105,7 @@ class Fanout:
         while self._framed_rev < self.log.rev:
             self._add_frame()
         while len(self._frames) > self._frames_kept:
-            first = next(iter(self._frames))
-            del self._frames[first]
-            self._old_frames.pop(first, None)
+            del self._frames[next(iter(self._frames))]
         self.wake_all()
 
     def numbers(self) -> dict[str, int]:
@@ -147,14 +143,12 @@ class Fanout:
                 frames.append(value.frame)
         return frames
 
-    def frame_after(self, rev: int, version: int) -> tuple[int, WebSocketFrame]:
+    def frame_after(self, rev: int) -> tuple[int, WebSocketFrame]:
         """The frame that follows revision `rev`, and its last revision."""
         if rev == self._framed_rev:
             # A commit enters the log in several turns, and something has woken the subscribers in between.
             self._add_frame()
         ready = self._frames.get(rev + 1)
-        if version < PROTOCOL_VERSION:
-            return self._old_frame_after(rev, ready, version)
         if ready is not None:
             return ready
         data, last = self.log.page(rev + 1, self.chunk_bytes)
@@ -166,20 +160,9 @@ class Fanout:
         data, self._framed_rev = self.log.page(first, self.chunk_bytes)
         self._frames[first] = (self._framed_rev, WebSocketFrame.binary(data))
 
-    def _old_frame_after(
-        self, rev: int, ready: tuple[int, WebSocketFrame] | None, version: int
-    ) -> tuple[int, WebSocketFrame]:
-        last, frame = ready or self.frame_after(rev, PROTOCOL_VERSION)
-        kept = {} if ready is None else self._old_frames.setdefault(rev + 1, {})
-        if version not in kept:
-            data = self.log.frame_for_version(rev + 1, last, version)
-            kept[version] = frame if data is None else WebSocketFrame.binary(data)
-        return last, kept[version]
-
     def forget_frames(self) -> None:
         """Drop cached frames after compaction, since they may contain pruned data."""
         self._frames.clear()
-        self._old_frames.clear()
 
 
 @dataclass(eq=False, slots=True)
@@ -194,7 +177,6 @@ class Subscriber:
     socket: Socket
     spawn: Spawn
     on_end: Callable[[], None]
-    version: int = PROTOCOL_VERSION
     rev: int | None = None
     controls: deque[WebSocketFrame] = field(default_factory=deque)
     sending_since: float | None = None
@@ -240,7 +222,7 @@ class Subscriber:
         """Send these revisions' operations under revision 0, then what `synced` makes of where the board stood, then
         the rest."""
         log = self.fanout.log
-        self.stream_after(log.frames_without_revision(revs, self.fanout.chunk_bytes, self.version), log.rev, synced)
+        self.stream_after(log.frames_without_revision(revs, self.fanout.chunk_bytes), log.rev, synced)
 
     def stream_after(self, frames: Iterator[bytes], rev: int, synced: Callable[[int], bytes]) -> None:
         """Send frames that bring the client to revision `rev`, then `synced` there, then the rest."""
@@ -263,7 +245,7 @@ class Subscriber:
 
     def advance(self, before: Position, news: WebSocketFrame, after: Position) -> bool:
         """Send the news if they are exactly what the client lacks. After False, `wake` must serve it."""
-        if self._writer or self._is_over or self.version < PROTOCOL_VERSION or (self.rev, self._seen) != before:
+        if self._writer or self._is_over or (self.rev, self._seen) != before:
             return False
         try:
             if is_sent := self.socket.send_nowait(news):
@@ -322,7 +304,7 @@ class Subscriber:
             self._synced = None
             return WebSocketFrame.binary(make(self.rev))
         if self.rev < self.fanout.log.rev:
-            last, frame = self.fanout.frame_after(self.rev, self.version)
+            last, frame = self.fanout.frame_after(self.rev)
             self.fanout.deliveries.operations += last - self.rev
             self.rev = last
             return frame

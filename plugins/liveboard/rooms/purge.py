@@ -1,7 +1,7 @@
 """Deletes a board's history at its owner's wish.
 
 Compaction waits until a deletion is old, and an undo can still revive its marks. So a site that is retired from the
-start erases every deleted mark once more. All clients and hosts, of any release, then agree that they are gone.
+start erases every deleted mark once more. All clients and hosts then agree that they are gone.
 """
 
 from typing import Final

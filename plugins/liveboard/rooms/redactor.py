@@ -2,7 +2,7 @@
 
 Blanked operations have other hashes. So each frame that holds some also holds a pruned operation whose hash makes up
 the difference, and the viewer's digest is the board's. That operation has no revision, so such a board goes out as a
-resync, which clients of all versions understand.
+resync.
 """
 
 import secrets
@@ -13,10 +13,9 @@ import trio
 
 from plugins.liveboard.core import digests
 from plugins.liveboard.core import operations as o
-from plugins.liveboard.core.codec import encode_operation
+from plugins.liveboard.core.codec import as_pruned, encode_operation
 from plugins.liveboard.core.frames import RECEIPT_BYTES, committed_bytes
 from plugins.liveboard.core.redaction import GrowingRedaction, Redaction
-from plugins.liveboard.core.stand_ins import as_pruned, for_version, version_of
 from plugins.liveboard.storage.board_log import BoardLog, pages_of
 
 
@@ -49,7 +48,7 @@ def without_deleted(log: BoardLog, rev: int, redaction: Redaction) -> bytes:
 
 
 def viewer_frames(
-    log: BoardLog, revs: Iterable[int], redaction: Redaction, version: int, bytes_max: int, *, is_resync: bool
+    log: BoardLog, revs: Iterable[int], redaction: Redaction, bytes_max: int, *, is_resync: bool
 ) -> Iterator[bytes]:
     """`Committed` frames of those operations that the redaction covers. Blanked ones need `is_resync`."""
     site = secrets.token_bytes(o.SITE_BYTES)
@@ -60,10 +59,10 @@ def viewer_frames(
         for rev in page:
             leaf = log.board.leaf(rev)
             data = redaction.blanked.get(rev)
-            if data is not None and version_of(data) <= version:
+            if data is not None:
                 difference += int.from_bytes(leaf) - int.from_bytes(digests.leaf_hash(data))
             else:
-                data = for_version(without_deleted(log, rev, redaction), leaf, version)
+                data = without_deleted(log, rev, redaction)
             operations.append((log.receipt_of(rev), data))
         if difference:
             assert is_resync, "only a resync has room for an operation without a revision"

@@ -67,11 +67,9 @@ class RoomEnded(NoRoom):
 class Rooms:
     """All open rooms. `run` holds their tasks."""
 
-    def __init__(
-        self, store: Store, redis: Redis, settings: Settings, logger: Any, visitors: Visitors | None = None
-    ) -> None:
+    def __init__(self, store: Store, redis: Redis, settings: Settings, logger: Any, visitors: Visitors) -> None:
         self.store = store
-        self.visitors = visitors or Visitors(lambda scope: True)
+        self.visitors = visitors
         self.settings = settings
         self.open: dict[str, Room] = {}
         self.host = secrets.token_bytes(HOST_BYTES)
@@ -196,17 +194,13 @@ class Rooms:
         """The disk space that this host's unsaved operations will take."""
         return sum(room.committer.uncommitted_bytes for room in self.open.values())
 
-    def admit_new(self, scope: Scope) -> None:
-        """Limit how fast a visitor makes rooms. Raises `HttpProblem` 429."""
-        self.visitors.new_rooms.take(scope)
-
     async def admit_maker(self, scope: Scope) -> str:
         """Let a client make a room, and return its name as a visitor. Hold its line "open" until the room is made.
 
         Raises:
             HttpProblem: 429, it has made too many lately, or has its share of `rooms_max`.
         """
-        self.admit_new(scope)
+        self.visitors.new_rooms.take(scope)
         visitor = self.visitors.name(scope)
         share = min(self.settings.visitor_rooms_max, max(1, self.settings.rooms_max // 2))
         if visitor and await self.store.usage.rooms_made_by(visitor) >= share:

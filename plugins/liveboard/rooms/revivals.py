@@ -152,11 +152,10 @@ async def _take_space(rooms: Rooms, room: Room, entries: Sequence[Entry], visito
 def _stamped(room: Room, plan: Sequence[Planned]) -> list[Entry]:
     board = room.log.board
     seqs = dict(board.versions)
-    lowest = room.committer.rules.floor + 1
     entries = []
     for planned in plan:
         seqs[planned.site] = seqs.get(planned.site, 0) + 1
-        lamport = max(planned.lamport or board.lamport_max + 1, lowest)
+        lamport = planned.lamport or board.lamport_max + 1
         operation = o.Operation(planned.site, seqs[planned.site], lamport, planned.body)
         entries.append(entry_of(encode_operation(operation)))
     return entries

@@ -20,14 +20,11 @@ from plugins.liveboard.core.frames import (
     decode_frame,
     encode_frame,
 )
-from plugins.liveboard.core.ids import MOVER_SITE
 from plugins.liveboard.core.move_frames import move_bytes, moves_bytes
-from plugins.liveboard.core.old_moves import OldMoves
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.core.protections import Protections
 from plugins.liveboard.core.revival import may_revive_pruned
 from plugins.liveboard.rooms.fanout import Fanout, Goodbye, Subscriber
-from plugins.liveboard.rooms.old_client_writer import OldClientWriter, StandInWriter
 from plugins.liveboard.rooms.presence import PresenceBoard, Present, RemotePresence
 from plugins.liveboard.rooms.redactor import Redactor
 from plugins.liveboard.settings import Settings
@@ -101,13 +98,6 @@ class Room:
             row.id, self.log, store, settings, self._on_saved, self._rules(), logger, self._interval_factor, slices
         )
 
-        # Clients by their version of the protocol.
-        self._versions = versions = Counter[int]()
-        self.stand_in_writer = StandInWriter(self.committer, slices, lambda: versions[1] > 0)
-        self._mover = OldClientWriter(
-            self.committer, slices, lambda: versions[1] + versions[2] > 0, MOVER_SITE, OldMoves
-        )
-
     @property
     def id(self) -> str:
         return self.row.id
@@ -143,8 +133,6 @@ class Room:
                     nursery.start_soon(self._tell_people)
                     nursery.start_soon(self._watch_sessions)
                     nursery.start_soon(self._compact_regularly)
-                    nursery.start_soon(self.stand_in_writer.run)
-                    nursery.start_soon(self._mover.run)
         except* RevisionRegressed as group:
             self._logger.error("a board lost revisions in the database", room=self.id, error=str(group.exceptions[0]))
             self.close(ByeReason.RESYNC, "the board has fewer revisions than before", retry_ms=100)
@@ -207,21 +195,17 @@ class Room:
     def enter(
         self, subscriber: Subscriber, site: bytes, role: int, color: int, name: str, now: float, is_owner: bool = False
     ) -> Present:
-        """Let a client in. A number above `PERSON_NUMBERS` marks the owner, in frames that every version reads."""
+        """Let a client in. A number above `PERSON_NUMBERS` marks the owner."""
         number = 0
         while not number or number in self.presence.here:
             number = secrets.randbelow(PERSON_NUMBERS) + 1 + is_owner * PERSON_NUMBERS
         self.fanout.subscribers.add(subscriber)
-        self._versions[subscriber.version] += 1
-        self._write_for_old_clients()
         self.idle_since = None
         return self.presence.enter(Person(number, site, role, color, name), now)
 
     def leave(self, subscriber: Subscriber, present: Present, now: float) -> None:
         """Let a client out."""
         self.fanout.subscribers.discard(subscriber)
-        self._versions[subscriber.version] -= 1
-        self._write_for_old_clients()
         self.presence.leave(present.person.number)
         if not self.fanout.subscribers:
             self.idle_since = now
@@ -283,21 +267,15 @@ class Room:
         self.fanout.committed(first, is_ours)
         if self.copies:
             self.followers.unpark_all()
-        if self._versions[1] or self._versions[2]:
-            self._write_for_old_clients()
         if is_ours:
             self._publish(self.id, REV, self.log.rev.to_bytes(8, "big"))
 
-    def _on_pruned(self, floor: int, entries: Sequence[Entry]) -> None:
+    def _on_pruned(self, entries: Sequence[Entry]) -> None:
         self.fanout.forget_frames()
         if entries:
-            frame = encode_frame(PrunedFrame(self.row.floor, tuple(entry.data for entry in entries[:4096])))
+            frame = encode_frame(PrunedFrame(0, tuple(entry.data for entry in entries[:4096])))
             for subscriber in self.fanout.subscribers:
                 subscriber.control(frame)
-
-    def _write_for_old_clients(self) -> None:
-        self.stand_in_writer.look()
-        self._mover.look()
 
     async def _tell_moves(self) -> None:
         settings = self.settings

@@ -1,16 +1,14 @@
 """Authors that change marks as well: their words, box, points and the rest of `properties`."""
 
-from dataclasses import replace
 from random import Random
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core import properties as p
-from plugins.liveboard.core.ids import SERVER_SITES
 from plugins.liveboard.simulation.authors import TEXTS, Author
 
 
 class Editor(Author):
-    """An author that uses protocol version 2. Half of its operations set properties."""
+    """An author half of whose operations set properties."""
 
     def __init__(self, site: bytes, random: Random) -> None:
         super().__init__(site, random)
@@ -18,9 +16,6 @@ class Editor(Author):
         self._letters: dict[o.OpId, tuple[o.OpId, int]] = {}
 
     def saw(self, operation: o.Operation) -> None:
-        if operation.site in SERVER_SITES:
-            # These are for others.
-            operation = replace(operation, body=o.UNREAD)
         super().saw(operation)
         body = operation.body
         if isinstance(body, o.MARKS):
@@ -69,7 +64,7 @@ class Editor(Author):
 
 
 class Placer(Editor):
-    """An author that uses protocol version 3. A quarter of its operations place marks."""
+    """An editor a quarter of whose operations place marks."""
 
     def _body(self) -> o.Body:
         if not self.marks or self.random.random() < 0.75:

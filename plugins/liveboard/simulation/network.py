@@ -1,12 +1,10 @@
 """Clients, hosts and a database in simulated time, on a heap of (time, number): no tasks, no clock, one seed.
 
 Messages are single operations. On their way they are delayed, overtake one another, are doubled or lost; clients go
-offline and draw on; hosts are killed and forget what was not in the database; some clients lie; some know version 1
-of the protocol only, and hosts draw for them what the others change. What must hold at the end, when the network is
-healed and everybody has asked for what it lacks:
+offline and draw on; hosts are killed and forget what was not in the database; some clients lie. What must hold
+at the end, when the network is healed and everybody has asked for what it lacks:
 
 - all honest clients and all hosts have the database's operations, by digest, by root and by picture;
-- clients of version 1 see marks that look like those of the others, and those of version 2 see the same picture;
 - every operation that was acknowledged is in the database;
 - every operation of an honest client is in the database.
 """
@@ -16,25 +14,18 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from heapq import heappop, heappush
 from random import Random
-from typing import Final
 
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.admission import LAMPORT_JUMP_MAX, Draft, Refused, Rules, admit
 from plugins.liveboard.core.codec import encode_operation
 from plugins.liveboard.core.errors import CodecError, Refusal
-from plugins.liveboard.core.ids import MOVER_SITE, STAND_IN_SITE
-from plugins.liveboard.core.old_moves import OldMoves
 from plugins.liveboard.core.opset import Added, Entry, OperationSet, entry_of
 from plugins.liveboard.core.picture import Picture
-from plugins.liveboard.core.stand_ins import StandIns, for_version_1, is_of_version_2
-from plugins.liveboard.core.version_1 import looks_of, placed
 from plugins.liveboard.simulation.authors import Author, site_of
-from plugins.liveboard.simulation.editors import Editor, Placer
+from plugins.liveboard.simulation.editors import Placer
 
 ASK_MS = 40
 """Interval at which an online client requests missing operations and resends unacknowledged ones."""
-STAND_IN_ROUNDS_MAX: Final = 50
-"""A host still drawing stand-ins for version 1 clients after this many rounds is faulty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,21 +46,14 @@ class Host:
     def __init__(self, database: list[Entry]) -> None:
         self.database = database
         self.board = OperationSet()
-        self.stand_ins = StandIns(self._data_of)
-        self.old_moves = OldMoves(self._data_of)
         self.rev = 0
         self.catch_up()
-
-    def _data_of(self, id: o.OpId) -> bytes | None:
-        return entry.data if (entry := self.board.get(id)) else None
 
     def catch_up(self) -> list[Entry]:
         """Read what others have saved."""
         fresh = self.database[self.rev :]
         for entry in fresh:
             self.board.add(entry)
-            self.stand_ins.add(entry.data)
-            self.old_moves.add(entry.data)
         self.rev = len(self.database)
         return fresh
 
@@ -81,13 +65,6 @@ class Host:
             self.database.append(entry)
             self.catch_up()
         return refused
-
-    def stand_in(self) -> list[Entry]:
-        """The moves and stand-ins that older clients need to see the same. The database may accept only some."""
-        self.catch_up()
-        versions, clock = self.board.versions, self.board.lamport_max
-        moves = self.old_moves.due(versions.get(MOVER_SITE, 0), clock, 0)
-        return moves + self.stand_ins.due(versions.get(STAND_IN_SITE, 0), clock, 0)
 
 
 @dataclass
@@ -101,15 +78,8 @@ class Client:
     is_online: bool = True
     is_liar: bool = False
 
-    @property
-    def is_old(self) -> bool:
-        """Whether it knows version 1 only."""
-        return not isinstance(self.author, Editor)
-
     def take(self, entry: Entry) -> None:
         """Take up an operation that the server says is saved."""
-        if self.is_old and is_of_version_2(entry.data):
-            entry = entry_of(for_version_1(entry.data, entry.leaf))
         if self.board.add(entry) is Added.NEW and entry.operation.site != self.author.site:
             self.author.saw(entry.operation)
         if entry.operation.site == self.author.site:
@@ -125,9 +95,7 @@ class Network:
         self.database: list[Entry] = []
         self.hosts = [Host(self.database) for _ in range(hosts)]
         self.clients = [
-            Client(
-                (Author if number % 2 else Placer)(site_of(number), self.random), number % hosts, is_liar=number < liars
-            )
+            Client(Placer(site_of(number), self.random), number % hosts, is_liar=number < liars)
             for number in range(clients)
         ]
         self.acknowledged: set[o.OpId] = set()
@@ -163,10 +131,6 @@ class Network:
             if not any(client.unsaved for client in self.clients if not client.is_liar):
                 break
             self._sync_all()
-        self._sync_all()
-        for _ in range(STAND_IN_ROUNDS_MAX):
-            if not self._stand_in(0):
-                break
         self._sync_all()
         for host in self.hosts:
             host.catch_up()
@@ -230,26 +194,11 @@ class Network:
         if refused is not None:
             self.counts[f"refused {refused.reason.name}"] += 1
             return
-        if self.random.random() < 0.2:
-            self._at(self._now + self.random.randrange(200), self._stand_in, client.host)
         self._send(client, self._acknowledge, client, entry)
         for other in self.clients:
             if other is not client and other.host == client.host:
                 self.counts["relayed"] += 1
                 self._send(other, other.take, entry)
-
-    def _stand_in(self, number: int) -> int:
-        """A host draws for clients of version 1, unless another is faster; returns how much it would draw."""
-        host = self.hosts[number]
-        entries = host.stand_in()
-        for entry in entries:
-            if host.offer(entry) is not None:
-                break
-            self.counts["drawn for old clients"] += 1
-            for client in self.clients:
-                if client.host == number:
-                    self._send(client, client.take, entry)
-        return len(entries)
 
     def _acknowledge(self, client: Client, entry: Entry) -> None:
         self.acknowledged.add(entry.operation.id)
@@ -300,22 +249,12 @@ class Network:
     def _faults(self, truth: OperationSet) -> list[str]:
         faults = []
         picture = _picture(truth)
-        old_picture = _picture(truth, of_version_1=True)
-        wanted = [repr(look) for shown in picture for look in looks_of(shown, picture)]
-        if sorted(repr((placed(shown), shown.removed)) for shown in old_picture) != sorted(wanted):
-            faults.append("clients of version 1 see something else")
-        if _arrival_picture(truth, self.random, of_version_2=True).digest() != picture.digest():
-            faults.append("clients of version 2 see something else")
         boards = {f"host {at}": host.board for at, host in enumerate(self.hosts)}
         boards |= {f"client {at}": each.board for at, each in enumerate(self.clients) if not each.is_liar}
-        olds = {f"client {at}" for at, each in enumerate(self.clients) if each.is_old}
         for name, board in boards.items():
             if (board.digest, board.root) != (truth.digest, truth.root):
                 faults.append(f"{name} has {len(board)} operations, not the database's {len(truth)}")
-            elif (
-                _arrival_picture(board, self.random, of_version_1=name in olds).digest()
-                != (old_picture if name in olds else picture).digest()
-            ):
+            elif _arrival_picture(board, self.random).digest() != picture.digest():
                 faults.append(f"{name} shows another picture")
         lost = [id for id in self.acknowledged if id not in truth]
         if lost:
@@ -329,18 +268,18 @@ class Network:
         return faults
 
 
-def _picture(entries: Iterable[Entry], **version: bool) -> Picture:
-    picture = Picture(**version)
+def _picture(entries: Iterable[Entry]) -> Picture:
+    picture = Picture()
     for entry in entries:
         picture.add(entry.operation)
     return picture
 
 
-def _arrival_picture(board: OperationSet, random: Random, **version: bool) -> Picture:
+def _arrival_picture(board: OperationSet, random: Random) -> Picture:
     """The picture as it comes out when the operations arrive in another order."""
     entries = list(board)
     random.shuffle(entries)
-    return _picture(entries, **version)
+    return _picture(entries)
 
 
 def simulate(seed: int) -> Outcome:

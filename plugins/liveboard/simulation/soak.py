@@ -14,7 +14,6 @@ _HAPPENED: Final = {
     "lost": "messages lost",
     "killed": "hosts killed",
     "lies": "lies told by clients",
-    "drawn for old clients": "operations made for older clients",
     "refused GAP": "operations refused for a gap before them",
     "refused EQUIVOCATION": "operations refused because another had their name",
     "refused SITE": "operations refused because their site was somebody else's",

@@ -1,15 +1,14 @@
 """A board's operations in memory, by revision, with their digests and receipts."""
 
 import hmac
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from plugins.liveboard.core import digests
-from plugins.liveboard.core.frames import PROTOCOL_VERSION, RECEIPT_BYTES, committed_bytes
+from plugins.liveboard.core.frames import RECEIPT_BYTES, committed_bytes
 from plugins.liveboard.core.ledger import OPERATION_OVERHEAD_BYTES, Ledger
 from plugins.liveboard.core.operations import SITE_BYTES
 from plugins.liveboard.core.opset import Entry
-from plugins.liveboard.core.stand_ins import for_version, version_of
 
 CHECKPOINT_OPERATIONS: Final = 16
 """Operations between stored digests. Computing any other digest takes fewer additions than this."""
@@ -88,20 +87,10 @@ class BoardLog:
         receipts = [given[at : at + RECEIPT_BYTES] for at in range(0, len(given), RECEIPT_BYTES)]
         return committed_bytes(rev, zip(receipts, datas, strict=True)), last
 
-    def frame_for_version(self, rev: int, last: int, version: int) -> bytes | None:
-        """The frame for a revision range for older clients; None if they can read the shared frame."""
-        revs = range(rev, last + 1)
-        return self._frame(rev, revs, version) if any(version_of(self.data(each)) > version for each in revs) else None
-
-    def frames_without_revision(self, revs: Iterable[int], bytes_max: int, version: int) -> Iterator[bytes]:
+    def frames_without_revision(self, revs: Iterable[int], bytes_max: int) -> Iterator[bytes]:
         """`Committed` frames of these operations under revision 0, each about `bytes_max` long."""
-        return (self._frame(0, page, version) for page in pages_of(self, revs, bytes_max))
-
-    def _frame(self, rev: int, revs: Sequence[int], version: int = PROTOCOL_VERSION) -> bytes:
-        datas = list(map(self.board.data, revs))
-        if version < PROTOCOL_VERSION:
-            datas = [for_version(data, self.board.leaf(each), version) for data, each in zip(datas, revs, strict=True)]
-        return committed_bytes(rev, zip(map(self.receipt_of, revs), datas, strict=True))
+        for page in pages_of(self, revs, bytes_max):
+            yield committed_bytes(0, [(self.receipt_of(rev), self.data(rev)) for rev in page])
 
 
 def pages_of(log: BoardLog, revs: Iterable[int], bytes_max: int) -> Iterator[list[int]]:

@@ -7,8 +7,8 @@ operation only after the commit. If the database's answer is lost, the task look
 
 import math
 from collections import deque
-from collections.abc import Callable, Sequence, Set
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, Final
 
@@ -140,10 +140,6 @@ class Committer:
         async with self._lock:
             self.log.replace(entries)
             self.on_arriving(self.log.board.datas()[rev:])
-
-    def retire(self, sites: Set[bytes]) -> None:
-        """Refuse new operations of these sites."""
-        self.rules = replace(self.rules, retired=frozenset({*self.rules.retired, *sites}))
 
     async def run(self) -> None:
         """Save queued offers forever. Raises `RevisionRegressed`."""

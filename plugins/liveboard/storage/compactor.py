@@ -27,14 +27,14 @@ def site_life_s(settings: Settings) -> float:
 async def compact(
     committer: Committer,
     connected: Set[bytes],
-    on_pruned: Callable[[int, Sequence[Entry]], None],
+    on_pruned: Callable[[Sequence[Entry]], None],
     *,
     keep_history: bool = True,
 ) -> int:
     """Compact the committer's board, and return the number of pruned operations.
 
-    `connected` are the sites of this host's clients. `on_pruned` gets the floor and the pruned operations as soon
-    as the database and the log have them.
+    `connected` are the sites of this host's clients. `on_pruned` gets the pruned operations as soon as the
+    database and the log have them.
     """
     room, store, settings, log = committer.room, committer.store, committer.settings, committer.log
     life_s = site_life_s(settings)
@@ -46,13 +46,12 @@ async def compact(
     # Another host may have saved a site's last operation, such as an undo of its clearing.
     await committer.catch_up()
     datas, used_before = log.board.datas(), _images_in(log.board)
-    floor = committer.rules.floor
-    _, entries = await trio.to_thread.run_sync(pruning, datas, floor, retired, old_rev)
-    await store.prune(room, floor, entries)
+    entries = await trio.to_thread.run_sync(pruning, datas, retired, old_rev)
+    await store.prune(room, entries)
     if entries:
         await committer.replace_pruned(entries, len(datas))
         await count_spent(committer)
-    on_pruned(floor, entries)
+    on_pruned(entries)
     # Somebody may have restored an image meanwhile, or revived a mark that another host has pruned.
     await committer.catch_up()
     await revive_saved(committer)

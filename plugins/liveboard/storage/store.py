@@ -54,7 +54,6 @@ class RoomRow:
     password: bytes | None
     rev: int
     bytes: int
-    floor: int
     owned_by: str | None = None
     owner_renewals: int = 0
     edit_renewals: int = 0
@@ -77,7 +76,7 @@ class RoomRow:
         return (self.owner_renewals, self.edit_renewals, self.view_renewals)[LINKS.index(link)]
 
 
-_ROOM_COLUMNS: Final = f"""id, title, access, others, secret, password, rev, bytes, floor, owned_by, owner_renewals,
+_ROOM_COLUMNS: Final = f"""id, title, access, others, secret, password, rev, bytes, owned_by, owner_renewals,
     edit_renewals, view_renewals, kept, version, extract(epoch FROM used_at)::float8, chosen_owner_key, demo, crashes,
     purges, frozen, gatherings, gathered_view, extract(epoch FROM {IDLE_SINCE})::float8, listed"""
 
@@ -242,11 +241,6 @@ class Store:
             row = await cursor.fetchone()
         return None if row is None else RoomRow(*row)
 
-    async def title(self, room: str) -> str | None:
-        """The room's current title; None when the room does not exist."""
-        row = await self._postgres.fetch_one("SELECT title FROM liveboard.rooms WHERE id = %s", (room,))
-        return str(row[0]) if row else None
-
     async def rename(self, room: str, title: str, shown: str | None = None) -> str:
         """Give a room another name. Of the demo boards, only the lobby and landing boards remain so after that.
 
@@ -322,10 +316,10 @@ class Store:
         )
         return bool(saved)
 
-    async def site_standing(
+    async def claim_site(
         self, room: str, site: bytes, token: bytes, *, is_shared: bool = False, of_owner: bool | None = None
-    ) -> str:
-        """Claim a site that has no owner. Return "active" if the token owns it, else "taken".
+    ) -> bool:
+        """Claim a site that has no owner, and return whether the token owns the site. A retired one becomes active.
 
         The owner's latest claim says whether the server may add a `visibility` to the site. `of_owner` says whether the
         claim comes with the board's owner key. Once that was true, it stays true.
@@ -340,7 +334,7 @@ class Store:
                RETURNING token""",
             (site, token, is_shared, of_owner, room),
         )
-        return "active" if owner is not None and owner[0] == token else "taken"
+        return owner is not None and owner[0] == token
 
     async def sites_of_author(self, room: str, own: Sequence[bytes], asked: Sequence[bytes]) -> set[bytes]:
         """Those of the `asked` sites, retired or not, that have the same token as one of `own`."""
@@ -367,16 +361,15 @@ class Store:
         rows = await self._postgres.fetch_all("SELECT site FROM liveboard.sites WHERE room = %s AND retired", (room,))
         return {row[0] for row in rows}
 
-    async def prune(self, room: str, floor: int, entries: Sequence[Entry]) -> None:
-        """Raise the floor, move whole operations to the archive, and put the pruned ones in their place.
+    async def prune(self, room: str, entries: Sequence[Entry]) -> None:
+        """Move whole operations to the archive, and put the pruned ones in their place.
 
-        Another host may have pruned the same operations, or raised the floor further. Its work stays as it is.
+        Another host may have pruned the same operations. Its work stays as it is.
         It is one statement, so a host that freezes cannot keep the room's row locked against the others.
         """
         await self._postgres.execute(
             """WITH room AS (
-                   UPDATE liveboard.rooms SET floor = greatest(floor, %s), version = version + 1
-                   WHERE id = %s RETURNING id
+                   SELECT id FROM liveboard.rooms WHERE id = %s FOR NO KEY UPDATE
                ), whole AS (
                    SELECT o.room, o.rev, o.data, p.data AS pruned FROM liveboard.operations AS o
                    JOIN unnest(%s::bytea[], %s::bigint[], %s::bytea[]) AS p (site, seq, data) USING (site, seq)
@@ -388,7 +381,6 @@ class Store:
                )
                INSERT INTO liveboard.archive SELECT room, rev, data FROM replaced ON CONFLICT DO NOTHING""",
             (
-                floor,
                 room,
                 [entry.operation.site for entry in entries],
                 [entry.operation.seq for entry in entries],

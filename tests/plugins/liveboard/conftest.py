@@ -27,8 +27,7 @@ def stroke(x: int = 0) -> o.Stroke:
 class Client:
     """A page in Python: keeps the board, its own unsaved operations, and all frames that it has not looked for."""
 
-    def __init__(self, name: str = "tester", version: int = 3) -> None:
-        self.version = version
+    def __init__(self, name: str = "tester") -> None:
         self.name = name
         self.site = secrets.token_bytes(8)
         self.token = secrets.token_bytes(16)
@@ -97,7 +96,7 @@ class Client:
 
     def hello(self, key: str = "", password: str = "") -> f.Hello:
         digest = self.board.digest if self.rev else NOTHING
-        return f.Hello(self.version, self.site, self.token, key, password, self.name, 0x123456, self.rev, digest)
+        return f.Hello(f.PROTOCOL_VERSION, self.site, self.token, key, password, self.name, 0x123456, self.rev, digest)
 
     async def send(self, frame: Any) -> None:
         assert self.socket is not None

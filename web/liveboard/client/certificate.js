@@ -42,7 +42,7 @@ export function entriesOf(certificate) {
       const entry = entryOf(fromHex(each?.bytes ?? null));
       const hex = each.newer ?? each.whole;
       if (hex === undefined) return entry;
-      // What older verifiers cannot read stands beside its hash.
+      // The format keeps operations of kinds 10 to 17 beside their hashes.
       const whole = entryOf(fromHex(hex));
       if (toHex(whole.leaf) !== toHex(entry.leaf) || compare(whole.operation, entry.operation)) throw new CodecError("it does not have the hash beside it");
       return whole;

@@ -12,7 +12,7 @@ import { keyOf } from "../core/operations.js";
 
 /** More parts are written as one. */
 const PARTS_MAX = 100;
-/** Pages of earlier releases do not know this version, and load such a board again. */
+/** The `version` of the parts that a lean replica writes. */
 const LEAN = "lean";
 
 /** The copy of a board; where the browser keeps nothing, all of it does nothing. @param {string} board */

@@ -12,8 +12,6 @@ import { offersOf, parts } from "./offers.js";
 import { restamped } from "./restamp.js";
 import { needsDropped } from "./revival.js";
 
-export { offersOf };
-
 /** @typedef {import("../core/types.d.ts").Body} Body */
 /** @typedef {import("../core/types.d.ts").Entry} Entry */
 /** @typedef {import("../core/types.d.ts").OpId} OpId */
@@ -21,10 +19,10 @@ export { offersOf };
 
 /** Why an operation is refused, by the number on the wire. */
 export const REFUSALS = [
-  "", "malformed", "site", "gap", "equivocation", "clock", "floor", "retired", "forbidden", "limit", "board-full", "rate",
+  "", "malformed", "site", "gap", "equivocation", "clock", "", "", "forbidden", "limit", "board-full", "rate",
 ];
 /** After these, all that is not saved is stamped anew under another site. */
-const RESTAMPED = ["equivocation", "clock", "floor", "retired"];
+const RESTAMPED = ["equivocation", "clock"];
 /** The server ends a connection at the next claim. It saves what came before, and the next connection goes on. */
 const CLAIMS_MAX = 63;
 const NOTHING = "0".repeat(64);
@@ -56,7 +54,6 @@ export class Replica {
   rev = 0;
   /** What is saved by revision, from 1 on, for time travel; null after a resync and on a lean replica. @type {Entry[] | null} */
   history = [];
-  floor = 0;
   isSynced = false;
   /** @type {Identity} */
   identity;
@@ -110,7 +107,7 @@ export class Replica {
 
   /** The clock for the next operation: reserved at pointer-down, a stroke keeps its place in the order of marks. */
   get nextLamport() {
-    return Math.min(Math.max(this.saved.lamportMax, this.#ownLamport, this.floor) + 1, INTEGER_MAX);
+    return Math.min(Math.max(this.saved.lamportMax, this.#ownLamport) + 1, INTEGER_MAX);
   }
 
   /**
@@ -121,7 +118,7 @@ export class Replica {
    * @returns {{entry: Entry, changed: Set<string>}}
    */
   make(body, lamport = this.nextLamport) {
-    const stamp = { site: this.identity.site, seq: this.#seq + 1, lamport: Math.max(lamport, this.floor + 1) };
+    const stamp = { site: this.identity.site, seq: this.#seq + 1, lamport };
     const entry = entryOf(encodeOperation(/** @type {any} */ ({ ...body, ...stamp })));
     this.#seq += 1;
     this.#ownLamport = Math.max(this.#ownLamport, stamp.lamport);
@@ -215,7 +212,6 @@ export class Replica {
 
   /** @param {Frame} frame @param {Effects} effects */
   #welcome(frame, effects) {
-    this.floor = frame.floor;
     this.#isViewer = frame.role === 0;
     if (!frame.resync) return;
     this.#dropBalance();
@@ -303,7 +299,7 @@ export class Replica {
   /** @param {Frame} frame @param {Effects} effects */
   #refused({ site, seq, reason, detail }, effects) {
     const key = keyOf({ site, seq });
-    const name = REFUSALS[reason] ?? `reason ${reason}`;
+    const name = REFUSALS[reason] || `reason ${reason}`;
     const at = this.unsaved.findIndex(({ operation }) => keyOf(operation) === key);
     if (at < 0) return;
     if (name === "gap" && this.unsaved.some(({ operation }) => operation.site === site && operation.seq === detail)) {
@@ -410,8 +406,7 @@ export class Replica {
   }
 
   /** @param {Frame} frame */
-  #pruned({ floor, operations }) {
-    this.floor = floor;
+  #pruned({ operations }) {
     for (const bytes of operations) this.saved.replacePruned(entryOf(bytes.slice()));
   }
 }

@@ -27,9 +27,9 @@ export const IMAGES = ["", "image/png", "image/jpeg", "image/webp", "image/gif"]
 /** @param {import("./types.d.ts").OpId} id the key of an operation in a Map */
 export const keyOf = (id) => `${id.site}:${id.seq}`;
 
-/** The server's own site on every board: its marks stand in for others, where those cannot be shown. */
+/** Stored boards may hold stand-ins of this site: copies of changed marks, which do not show. */
 export const STAND_IN_SITE = "7374616e642d696e";
-/** The server's site whose moves repeat each `place` for older clients. */
+/** Stored boards may hold moves of this site, which count for nothing. */
 export const MOVER_SITE = "6f6c642d6d6f7665";
 /** @param {string} site */
 export const isServers = (site) => site === STAND_IN_SITE || site === MOVER_SITE;

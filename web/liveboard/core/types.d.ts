@@ -187,7 +187,7 @@ export interface Attach {
   value: string;
 }
 
-/** The server's own, for clients of version 1: `own` is the seq of a mark of its own. */
+/** Only stored boards hold it. It is the server's, and `own` is the seq of a mark of its own. */
 export interface StandIn {
   kind: "standin";
   marks: (OpId & { own: number })[];

@@ -6,8 +6,8 @@ import pytest
 import trio
 
 from host.testing import RunningHost, running_host
+from plugins.liveboard.access.visitor_limits import NEW_ROOMS
 from plugins.liveboard.core import frames as f
-from plugins.liveboard.rooms.registry import NEW_ROOMS
 from tests.plugins.liveboard.conftest import Client
 
 GUESSES = 10

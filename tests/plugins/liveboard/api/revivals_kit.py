@@ -5,9 +5,9 @@ from tests.plugins.liveboard.conftest import STYLE, Client
 from tests.plugins.liveboard.rooms.kit import words
 
 
-def page(version: int = 3) -> Client:
+def page() -> Client:
     """A client that shares its site, as the site's pages do."""
-    client = Client(version=version)
+    client = Client()
     client.subprotocols.append("shared")
     return client
 
@@ -40,6 +40,6 @@ async def revive(host, board: dict[str, str], asker: Client, *ids: o.OpId, link:
     return await host.http.post(f"/api/liveboard/revivals/{board['room']}", json=wish, headers=headers)
 
 
-async def shown(host, board: dict[str, str], version: int = 3) -> list[str]:
-    async with Client(version=version).connected(host.url, board["room"], key=board["edit_key"]) as newcomer:
+async def shown(host, board: dict[str, str]) -> list[str]:
+    async with Client().connected(host.url, board["room"], key=board["edit_key"]) as newcomer:
         return words(newcomer)

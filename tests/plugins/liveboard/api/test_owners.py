@@ -172,13 +172,13 @@ async def test_owner_who_chose_the_next_key_needs_no_answer(host, postgres_url, 
 
 async def test_link_that_is_renewed_while_its_holder_enters_lets_nobody_in(host, monkeypatch):
     made = await make(host, access="link")
-    claim = session.claim
+    claim = session.WebSocketHandler.claim_site
 
     async def renew_then_claim(*arguments, **options):
         (await ask(host, "POST", made["room"], made["owner_key"], "/links/edit")).raise_for_status()
         return await claim(*arguments, **options)
 
-    monkeypatch.setattr(session, "claim", renew_then_claim)
+    monkeypatch.setattr(session.WebSocketHandler, "claim_site", renew_then_claim)
     bye = await goodbye(host, made["room"], made["edit_key"])
     assert (bye.reason, "revoked" in bye.text) == (f.ByeReason.NO_ACCESS, True)
 

@@ -10,7 +10,7 @@ from pypdf.annotations import FreeText, Link, Text
 from pypdf.generic import FloatObject, NameObject, RectangleObject
 
 from host.api import HttpProblem, JobLimits
-from plugins.liveboard.pdf_pages import render_batch, render_pages
+from plugins.liveboard.pdf_pages import render_batch
 from tests.plugins.liveboard.api.kit import make
 from tests.plugins.liveboard.open_rooms import host, open_host
 
@@ -89,7 +89,7 @@ async def test_limits_of_the_host_apply(postgres_url, redis_url, tmp_path, setti
 
 
 async def test_pages_that_took_the_last_space_are_handed_over(postgres_url, redis_url, tmp_path):
-    _, [(file, _, _)] = render_pages(worksheet(1), 1, 2**20)
+    file = render_batch(worksheet(1), 1, 2**20).pages[0].file
     async with open_host(postgres_url, redis_url, tmp_path, images_bytes_max=len(file) * 3 // 2) as host:
         board = await make(host)
         assert len((await _post(host, board, worksheet())).json()["pages"]) == 1
@@ -115,24 +115,24 @@ async def test_file_that_needs_too_much_time_is_refused(postgres_url, redis_url,
 )
 def test_refusal_names_its_cause(file, cause):
     with pytest.raises(HttpProblem, match=cause):
-        render_pages(file(), 1, 2**20)
+        render_batch(file(), 1, 2**20)
 
 
 def test_file_with_only_an_owner_password_opens():
-    assert len(render_pages(_changed(lambda pdf: pdf.encrypt("", "secret")), 2, 2**20)[1]) == 1
+    assert len(render_batch(_changed(lambda pdf: pdf.encrypt("", "secret")), 2, 2**20).pages) == 1
 
 
 @pytest.mark.parametrize("size", [(2, 2), (5000, 5000), (10, 5000)])
 def test_page_of_any_size_fits_an_image(size):
-    _, [(_, width, height)] = render_pages(worksheet(1, size), 1, 2**20)
-    assert 2000 <= height <= 16_383
-    assert width * height < 4_100_000
+    [page] = render_batch(worksheet(1, size), 1, 2**20).pages
+    assert 2000 <= page.height <= 16_383
+    assert page.width * page.height < 4_100_000
 
 
 def test_batch_ends_with_its_time(monkeypatch):
     monkeypatch.setattr("plugins.liveboard.pdf_pages._BATCH_S", 0)
-    total, pages = render_pages(worksheet(3), 1, 2**20)
-    assert (total, len(pages)) == (3, 1)
+    batch = render_batch(worksheet(3), 1, 2**20)
+    assert (batch.total, len(batch.pages)) == (3, 1)
 
 
 @pytest.mark.parametrize(

@@ -32,7 +32,7 @@ class Lesson:
 
     async def withheld(self, asker: Client, *marks: o.OpId) -> int:
         answer = (await revive(self.host, self.board, asker, *marks)).json()
-        assert answer["purged"] == answer["withheld"], "a page of 0.3.0 would draw copies"
+        assert answer["purged"] == answer["withheld"], "a client must draw no copies of them"
         return len(answer["withheld"])
 
 

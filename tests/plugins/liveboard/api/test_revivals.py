@@ -18,7 +18,7 @@ LONG_AGO = "UPDATE liveboard.operations SET committed_at = to_timestamp(0)"
 
 
 @pytest.mark.parametrize("removal", ["erase", "clear", "undo"])
-async def test_only_the_wanted_mark_comes_back_for_every_version(host, removal) -> None:
+async def test_only_the_wanted_mark_comes_back(host, removal) -> None:
     board = await make(host)
     async with page().connected(host.url, board["room"], key=board["edit_key"]) as author:
         wanted, other = await notes(author, "wanted", "secret")
@@ -31,14 +31,13 @@ async def test_only_the_wanted_mark_comes_back_for_every_version(host, removal) 
     answer = (await revive(host, board, page(), wanted)).json()
     assert answer["purged"] == answer["dropped"] == answer["unshared"] == []
     assert (await revive(host, board, page(), wanted)).json() == answer, "asking again saves nothing"
-    for version in (1, 2, 3):
-        assert await shown(host, board, version) == ["wanted"]
+    assert await shown(host, board) == ["wanted"]
     async with page().connected(host.url, board["room"], key=board["view_key"]) as viewer:
         assert words(viewer) == ["wanted"]
         assert not any(b"secret" in entry.data for entry in viewer.board)
 
 
-async def test_site_of_an_older_client_gets_no_operation(host) -> None:
+async def test_site_that_is_not_shared_gets_no_operation(host) -> None:
     board = await make(host)
     async with Client().connected(host.url, board["room"], key=board["edit_key"]) as old:
         [mark] = await notes(old, "old")

@@ -37,10 +37,9 @@ async def refusal(client) -> tuple[int, int]:
     return refused.reason, refused.detail
 
 
-@pytest.mark.parametrize("version", f.VERSIONS)
-async def test_freeze_delays_all_work_but_the_owners(host, version) -> None:
+async def test_freeze_delays_all_work_but_the_owners(host) -> None:
     made = await make(host)
-    async with joined(page(), host, made, "owner") as teacher, joined(Client(version=version), host, made) as pupil:
+    async with joined(page(), host, made, "owner") as teacher, joined(Client(), host, made) as pupil:
         assert pupil.welcome.person <= 2**28 < teacher.welcome.person
         assert await rule(host, made, frozen=True) == 204
         await pupil.send(f.Presence(b"here", b"ink"))

@@ -29,7 +29,7 @@ def test_next_operation_is_taken(board) -> None:
 
 
 def test_known_operation_is_taken_again_whatever_the_rules_are_now(board) -> None:
-    strict = Rules(operations_max=0, bytes_max=0, floor=99, retired=frozenset({A}))
+    strict = Rules(operations_max=0, bytes_max=0)
     assert admit(Draft(board, 0), entry(A, 2, 5), strict) is None
 
 
@@ -46,8 +46,6 @@ def test_known_operation_is_taken_again_whatever_the_rules_are_now(board) -> Non
             id="a clock that runs away",
         ),
         pytest.param(entry(B, 1, o.INTEGER_MAX), RULES, Refused(Refusal.CLOCK, 5 + LAMPORT_JUMP_MAX), id="the last"),
-        pytest.param(entry(B, 1, 4), Rules(floor=4), Refused(Refusal.FLOOR, 4), id="below the floor"),
-        pytest.param(entry(A, 3, 9), Rules(retired=frozenset({A})), Refused(Refusal.RETIRED), id="a retired site"),
         pytest.param(entry(B, 1, 6), Rules(sites_max=1), Refused(Refusal.LIMIT, 1), id="a site too many"),
         pytest.param(entry(A, 3, 6), Rules(operations_max=2), Refused(Refusal.BOARD_FULL, 2), id="one too many"),
         pytest.param(entry(A, 3, 6), Rules(bytes_max=1001), Refused(Refusal.BOARD_FULL, 1001), id="too much"),
@@ -73,7 +71,7 @@ def test_change_of_others_marks_is_refused_where_the_room_says_so(board) -> None
     assert admit(Draft(board, 0), move, RULES, lambda operation: True) is None
 
 
-def test_equivocation_leaves_the_set_as_it_was_and_is_kept_as_evidence() -> None:
+def test_equivocation_leaves_the_set_as_it_was() -> None:
     entries = random_board(7, 30)
     board = OperationSet(entries)
     root = board.root
@@ -81,15 +79,6 @@ def test_equivocation_leaves_the_set_as_it_was_and_is_kept_as_evidence() -> None
     liar = entry(first.operation.site, first.operation.seq, first.operation.lamport, o.Clear(()))
     assert board.add(liar) is Added.EQUIVOCATION
     assert board.root == root
-    assert [(each.kept, each.refused) for each in board.evidence] == [(first.data, liar.data)]
-
-
-def test_evidence_is_bounded() -> None:
-    board = OperationSet([entry()])
-    for color in range(100):
-        board.add(entry(body=o.Stroke("pen", o.Style(color + 2, 1, 1), (1, 2))))
-    assert board.equivocations == 100
-    assert len(board.evidence) == 64
 
 
 def test_operations_offered_together_are_judged_one_after_another(board) -> None:

@@ -9,7 +9,7 @@ from hypothesis.stateful import Bundle, RuleBasedStateMachine, consumes, initial
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.opset import Added, Entry, OperationSet
 from plugins.liveboard.core.picture import Picture, Shown
-from plugins.liveboard.core.versions import behind_by, covers, merged, missing_ranges
+from plugins.liveboard.core.versions import missing_ranges
 from plugins.liveboard.simulation.authors import Author, random_board, site_of
 from tests.examples import examples
 from tests.plugins.liveboard.core.oracle import picture_of, root_of
@@ -80,11 +80,8 @@ def test_versions_say_what_is_missing(seed: int, known: int) -> None:
     entries = random_board(seed, 40)
     whole, part = OperationSet(entries), OperationSet(entries[:known])
     missing = whole.missing_in(part.versions)
-    assert behind_by(part.versions, whole.versions) == len(missing) == 40 - known
+    assert len(missing) == 40 - known
     assert sum(last - first + 1 for _, first, last in missing_ranges(part.versions, whole.versions)) == len(missing)
-    assert covers(whole.versions, part.versions)
-    assert covers(part.versions, whole.versions) == (not missing)
-    assert merged(part.versions, whole.versions) == whole.versions
     for entry in missing:
         assert part.add(entry) is Added.NEW
     assert part.root == whole.root
@@ -138,7 +135,7 @@ class ManySites(RuleBasedStateMachine):
             self.take(other, entry)
         for entry in for_a:
             self.take(one, entry)
-        assert covers(b.versions, a.versions)
+        assert b.versions == a.versions
         assert a.root == b.root
 
     @invariant()

@@ -11,7 +11,7 @@ def test_operations_are_found_by_kind_after_pruning_and_revival():
     board, whole = Ledger(), random_board(1, 400)
     for entry in whole:
         board.append(entry)
-    _, pruned = pruning(board.datas(), 0, set(board.versions), len(board))
+    pruned = pruning(board.datas(), set(board.versions), len(board))
     assert pruned
     for replacements in ([], pruned, whole):
         for entry in replacements:

@@ -1,4 +1,4 @@
-"""Of two moves the later one wins, and older clients, which add moves up, see the same."""
+"""Of two moves the later one wins."""
 
 from dataclasses import replace
 from random import Random
@@ -6,19 +6,13 @@ from random import Random
 import pytest
 
 from plugins.liveboard.core import operations as o
-from plugins.liveboard.core.codec import encode_operation
-from plugins.liveboard.core.ids import MOVER_SITE
-from plugins.liveboard.core.old_moves import OldMoves
-from plugins.liveboard.core.opset import entry_of
 from plugins.liveboard.core.picture import Picture
-from plugins.liveboard.core.stand_ins import for_version
 from plugins.liveboard.simulation.authors import random_board, site_of
 from plugins.liveboard.simulation.editors import Placer
 from tests.examples import seeds
 from tests.plugins.liveboard.core.oracle import picture_of
 
 NOTE = o.Operation(site_of(1), 1, 1, o.Text("note", o.Style(0, 160, 100), 0, 0, 0, 1600, "task"))
-ROUNDS_MAX = 8
 
 
 def offsets(operations):
@@ -40,43 +34,10 @@ def test_two_concurrent_places_leave_the_mark_at_the_later_one():
     assert offsets([NOTE, early, late, undo]) == {NOTE.id: (1600, 0)}
 
 
-def test_place_that_names_a_later_place_does_not_hide_it_from_older_clients():
-    odd = o.Operation(site_of(2), 1, 2, o.Place((o.OpId(site_of(2), 2),), ((8, 8),)))
-    real = o.Operation(site_of(2), 2, 3, o.Place((NOTE.id,), ((0, 800),)))
-    datas = {operation.id: encode_operation(operation) for operation in (NOTE, odd, real)}
-    moves = OldMoves(datas.get)
-    for data in datas.values():
-        moves.add(data)
-    assert [entry.operation.body for entry in moves.due(0, 3, 0)] == [o.Move((NOTE.id,), 0, 800)]
-
-
 @pytest.mark.parametrize("seed", seeds(30))
-def test_older_clients_see_each_mark_where_newer_ones_do(seed):
-    datas = {}
-    moves, new, old = OldMoves(datas.get), [], []
-
-    def save(entry):
-        datas[entry.operation.id] = entry.data
-        moves.add(entry.data)
-        new.append(entry.operation)
-        old.append(entry_of(for_version(entry.data, entry.leaf, 2)).operation)
-
-    def catch_up():
-        seq = sum(operation.site == MOVER_SITE for operation in new)
-        due = moves.due(seq, max(operation.lamport for operation in new), 0)
-        for entry in due:
-            save(entry)
-        return due
-
-    random = Random(seed)
-    entries = random_board(seed, 60, author_of=Placer)
-    for entry in random.sample(entries, len(entries)):
-        save(entry)
-        if random.random() < 0.2:
-            catch_up()
-    assert any(not catch_up() for _ in range(ROUNDS_MAX))
-    wanted = offsets(new)
-    for seen in (offsets_by_oracle(old), offsets_by_oracle(entry.operation for entry in entries)):
-        # The oracle does not know that a reshape brings erased points back.
-        assert all(wanted[id] == offset for id, offset in seen.items() if id in wanted)
-    assert wanted == offsets(entry.operation for entry in entries)
+def test_marks_lie_where_the_oracle_puts_them_in_any_order_of_arrival(seed):
+    operations = [entry.operation for entry in random_board(seed, 60, author_of=Placer)]
+    found = offsets(Random(seed).sample(operations, len(operations)))
+    assert found == offsets(operations)
+    # The oracle does not know that a reshape brings erased points back.
+    assert all(found[id] == offset for id, offset in offsets_by_oracle(operations).items() if id in found)

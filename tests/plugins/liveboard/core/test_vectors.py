@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from plugins.liveboard.core.codec import decode_operation, encode_operation
-from plugins.liveboard.core.documents import document_of, operation_of
 from plugins.liveboard.core.errors import CodecError
 from plugins.liveboard.core.frames import decode_client_frame, decode_frame, encode_frame
 from plugins.liveboard.core.opset import OperationSet, entry_of
 from plugins.liveboard.core.picture import Picture
+from tests.plugins.liveboard.vectors.documents import document_of, operation_of
 from tests.plugins.liveboard.vectors.make import FOLDER, board_values, documents, entries_of, frame_of, text_of
 
 
@@ -42,7 +42,7 @@ def test_malformed_bytes_are_refused(vector: Any) -> None:
 
 @pytest.mark.parametrize(
     "vector",
-    [*vectors("boards"), *vectors("edited"), *vectors("placed")],
+    [*vectors("boards"), *vectors("edited"), *vectors("placed"), *vectors("stand_ins")],
     ids=lambda vector: str(len(vector["operations"])),
 )
 @pytest.mark.parametrize("seed", range(5))

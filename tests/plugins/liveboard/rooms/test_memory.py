@@ -11,6 +11,7 @@ import trio
 from trio.testing import MockClock
 
 from host.api import HttpProblem
+from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.codec import encode_operation
 from plugins.liveboard.core.frames import ByeReason
@@ -47,7 +48,7 @@ class Store:
 
     async def room(self, name: str) -> RoomRow:
         board = self.boards[name]
-        return RoomRow(name, name, "open", True, bytes(32), None, len(board), sum(map(len, board)), 0)
+        return RoomRow(name, name, "open", True, bytes(32), None, len(board), sum(map(len, board)))
 
     async def rows(self, names: list[str]) -> dict[str, RoomRow]:
         return {name: await self.room(name) for name in names}
@@ -76,7 +77,7 @@ async def running(store: Store, **settings: object) -> AsyncIterator[Rooms]:
 
     pipeline = SimpleNamespace(publish=lambda channel, data: None, execute=trio.lowlevel.checkpoint)
     redis = SimpleNamespace(pubsub=pubsub, pipeline=lambda transaction: pipeline)
-    rooms = Rooms(store, redis, Settings(**settings), structlog.get_logger())
+    rooms = Rooms(store, redis, Settings(**settings), structlog.get_logger(), Visitors(lambda scope: True))
     async with trio.open_nursery() as nursery:
         await nursery.start(rooms.run)
         yield rooms

@@ -12,6 +12,7 @@ from plugins.liveboard.core import frames as f
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core.admission import LAMPORT_JUMP_MAX
 from plugins.liveboard.core.codec import encode_operation
+from plugins.liveboard.core.digests import MerkleTree
 from plugins.liveboard.core.errors import Refusal
 from plugins.liveboard.core.opset import entry_of
 from tests.plugins.liveboard.conftest import Client, stroke
@@ -22,7 +23,7 @@ __all__ = ["host"]
 
 async def test_strokes_of_several_come_out_equal_everywhere(host, monkeypatch) -> None:
     monkeypatch.setattr("plugins.liveboard.rooms.room.BUSY_MOVERS", 1)
-    people = [Client(f"person {number}", version) for number, version in enumerate((1, 2, 3, 3))]
+    people = [Client(f"person {number}") for number in range(4)]
     async with contextlib.AsyncExitStack() as stack:
         for person in people:
             await stack.enter_async_context(person.connected(host.url, "studio"))
@@ -203,8 +204,6 @@ async def test_reports_are_compared_and_told_to_everybody(host) -> None:
 
 
 async def test_first_difference_is_found_over_the_wire(host) -> None:
-    from plugins.liveboard.core.digests import DifferenceWalk, MerkleTree
-
     client = Client()
     async with client.connected(host.url, "room"):
         await client.draw(*[stroke(x) for x in range(200)])
@@ -213,12 +212,13 @@ async def test_first_difference_is_found_over_the_wire(host) -> None:
         leaves[137] = bytes(32)
         await client.send(f.Probe(0, 0))
         top = await client.expect(f.Nodes)
-        walk = DifferenceWalk(MerkleTree(leaves), top.height, top.root)
-        while walk.probe is not None:
-            await client.send(f.Probe(*walk.probe))
+        assert (top.height, top.root) == (8, client.board.root)
+        mine, index = MerkleTree(leaves), 0
+        for level in range(top.height, 0, -1):
+            await client.send(f.Probe(level, index))
             nodes = await client.expect(f.Nodes)
-            walk.answer(nodes.left or None, nodes.right or None)
-        assert (walk.place, walk.rounds) == (137, 8)
+            index = 2 * index + (nodes.left == mine.node(level - 1, 2 * index))
+        assert index == 137
 
 
 async def test_rooms_board_leaves_memory_when_nobody_is_there_and_comes_back(postgres_url, redis_url, tmp_path) -> None:

@@ -9,6 +9,7 @@ import trio
 import trio.testing
 
 from host.api import ServiceUnavailable
+from plugins.liveboard.access.visitor_limits import Visitors
 from plugins.liveboard.core.frames import ByeReason
 from plugins.liveboard.rooms.registry import Rooms
 from plugins.liveboard.settings import Settings
@@ -51,7 +52,7 @@ async def test_room_that_is_asked_for_while_the_rooms_end_is_unavailable() -> No
         await trio.sleep_forever()
         yield
 
-    rooms = Rooms(Store(), SimpleNamespace(pubsub=pubsub), Settings(), None)
+    rooms = Rooms(Store(), SimpleNamespace(pubsub=pubsub), Settings(), None, Visitors(lambda scope: True))
 
     async def come_in() -> None:
         with pytest.raises(ServiceUnavailable):
@@ -79,7 +80,7 @@ async def test_room_that_opens_while_the_database_is_asked_is_not_taken_for_dele
             await trio.lowlevel.checkpoint()
             return {}
 
-    rooms = Rooms(Store(), None, Settings(), None)
+    rooms = Rooms(Store(), None, Settings(), None, Visitors(lambda scope: True))
     rooms.open["deleted"] = deleted
     await rooms._ask()
     assert (deleted.closed, opened.closed) == ([ByeReason.NO_ROOM], [])
@@ -95,7 +96,9 @@ async def test_hints_that_wait_are_published_in_one_round_trip_and_in_order(nurs
         async def execute(self) -> None:
             trips.append(self)
 
-    rooms = Rooms(None, SimpleNamespace(pipeline=lambda transaction: Pipeline()), Settings(), None)
+    rooms = Rooms(
+        None, SimpleNamespace(pipeline=lambda transaction: Pipeline()), Settings(), None, Visitors(lambda scope: True)
+    )
     for name in "abc":
         rooms.publish(name, b"c", b"")
     nursery.start_soon(rooms._publish_hints)

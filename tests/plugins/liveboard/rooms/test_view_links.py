@@ -12,19 +12,20 @@ from plugins.liveboard.core import frames as f
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core import properties as p
 from plugins.liveboard.core import redaction as redacting
+from plugins.liveboard.core.codec import encode_operation
 from plugins.liveboard.core.compaction import pruning
 from plugins.liveboard.core.ids import STAND_IN_SITE
 from plugins.liveboard.core.ledger import Ledger
 from plugins.liveboard.core.opset import entry_of
 from plugins.liveboard.core.picture import Picture
 from plugins.liveboard.core.redaction import GrowingRedaction, redaction_of
-from plugins.liveboard.core.stand_ins import StandIns
 from plugins.liveboard.simulation.authors import random_board
 from plugins.liveboard.simulation.editors import Placer
 from tests.examples import seeds
 from tests.plugins.liveboard.conftest import STYLE, Client
-from tests.plugins.liveboard.open_rooms import open_host
+from tests.plugins.liveboard.open_rooms import open_host, service_of
 from tests.plugins.liveboard.rooms.kit import words
+from tests.plugins.liveboard.vectors.make import boards_with_stand_ins, entries_of
 
 SHOWN = ["pay is  euros", "kept, typed"]
 
@@ -83,9 +84,8 @@ def received(client):
     return b"".join(entry.data for entry in client.board)
 
 
-@pytest.mark.parametrize("version", [1, 2, 3])
-async def test_viewer_gets_no_deleted_text_and_the_same_words_and_digest(host, room, version):
-    editor, viewer = Client(), Client(version=version)
+async def test_viewer_gets_no_deleted_text_and_the_same_words_and_digest(host, room):
+    editor, viewer = Client(), Client()
     async with editor.connected(host.url, room["room"], key=room["edit_key"]):
         await write_and_delete(editor)
         async with viewer.connected(host.url, room["room"], key=room["view_key"]):
@@ -94,7 +94,7 @@ async def test_viewer_gets_no_deleted_text_and_the_same_words_and_digest(host, r
             await viewer.has(editor.rev)
             assert viewer.board.digest == editor.board.digest
     assert b"SECRET" not in received(viewer)
-    assert version == 1 or b"open comment" in received(viewer)
+    assert b"open comment" in received(viewer)
 
 
 async def test_viewer_that_returns_gets_nothing_of_what_came_and_went_meanwhile(host, room):
@@ -121,17 +121,22 @@ async def test_viewer_whose_board_is_unknown_gets_no_deleted_text_by_a_resync(ho
     assert b"SECRET" not in received(viewer)
 
 
-async def test_stand_ins_of_an_earlier_text_do_not_reach_a_viewer(host, room):
-    editor, old, viewer = Client(), Client(version=1), Client()
-    async with editor.connected(host.url, room["room"], key=room["edit_key"]):
-        async with old.connected(host.url, room["room"], key=room["edit_key"]):
-            id = await make(editor, note("a "))
-            typed = await make(editor, p.Write((id,), (), (p.Insert(*id, 2, "SECRET"),)))
-            await old.until(lambda: words(old) == ["a SECRET"])
-        await editor.draw(p.Write((id,), (p.Letters(*typed, 0, 6),), ()))
-        await editor.saved()
-        async with viewer.connected(host.url, room["room"], key=room["view_key"]):
-            assert b"SECRET" not in received(viewer)
+async def test_stored_stand_ins_of_an_earlier_text_do_not_reach_a_viewer(host, room):
+    id = o.OpId(b"author 1", 1)
+    typed = o.OpId(id.site, 2)
+    stored = [
+        o.Operation(*id, 1, note("a ")),
+        o.Operation(*typed, 2, p.Write((id,), (), (p.Insert(*id, 2, "SECRET"),))),
+        o.Operation(STAND_IN_SITE, 1, 1, note("a SECRET")),
+        o.Operation(STAND_IN_SITE, 2, 3, p.StandIn(((1, id),))),
+        o.Operation(STAND_IN_SITE, 3, 3, o.Erase((id,), ((),))),
+        o.Operation(id.site, 3, 4, p.Write((id,), (p.Letters(*typed, 0, 6),), ())),
+    ]
+    entries = [entry_of(encode_operation(operation)) for operation in stored]
+    assert await service_of(host).store.append(room["room"], 0, entries)
+    async with Client().connected(host.url, room["room"], key=room["view_key"]) as viewer:
+        assert words(viewer) == ["a "]
+        assert b"SECRET" not in received(viewer)
 
 
 async def test_viewers_certificate_verifies_and_holds_no_deleted_text(host, room):
@@ -175,26 +180,20 @@ def test_redaction_changes_nothing_that_shows(seed):
 def test_growing_redaction_is_that_of_the_whole_board(seed):
     random = Random(seed)
     entries = random_board(seed, 120, author_of=Placer)
+    if seed % 3 == 1:
+        entries = entries_of(random.choice(boards_with_stand_ins()))
     board, growing = Ledger(), GrowingRedaction()
-    stand_ins = StandIns(lambda id: entry.data if (entry := board.get(id)) else None)
-
-    def append(entries):
-        for entry in entries:
-            board.append(entry)
-            stand_ins.add(entry.data)
 
     def datas():
         return [board.data(rev) for rev in range(1, len(board) + 1)]
 
     for entry in entries:
-        append([entry])
-        if seed % 3 == 1:
-            append(stand_ins.due(board.versions.get(STAND_IN_SITE, 0), board.lamport_max, 0))
+        board.append(entry)
         if random.random() < 0.4:
             rev = random.randint(growing.last.rev, len(board))
             growing.extend(board, rev)
             assert growing.last == redaction_of(datas()[:rev])
-    for entry in pruning(datas(), 0, set(board.versions))[1]:
+    for entry in pruning(datas(), set(board.versions)):
         board.replace_pruned(entry)
     growing.extend(board, len(board))
     whole = redaction_of(datas())

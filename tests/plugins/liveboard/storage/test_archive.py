@@ -90,8 +90,6 @@ async def test_late_undo_takes_marks_and_their_votes_back_from_the_archive(
                 sql(postgres_url, f"{SAVED_LONG_AGO} WHERE rev < 3")
                 assert await compact(one, room) == 0, "the deletion is recent"
                 sql(postgres_url, SAVED_LONG_AGO)
-                # An older host has raised the floor.
-                await prune(service_of(one).store, room, 9, [])
                 if room == "race":
                     monkeypatch.setattr(store.Store, "prune", prune_after_the_undo)
                 assert await compact(one, room) == 2

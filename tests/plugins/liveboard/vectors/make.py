@@ -13,14 +13,14 @@ from plugins.liveboard.core import frames as core_frames
 from plugins.liveboard.core import operations as o
 from plugins.liveboard.core import properties as p
 from plugins.liveboard.core.codec import encode_operation
-from plugins.liveboard.core.compaction import compact
+from plugins.liveboard.core.compaction import prunable, pruned
 from plugins.liveboard.core.digests import leaf_hash
-from plugins.liveboard.core.documents import document_of
 from plugins.liveboard.core.frames import encode_frame
 from plugins.liveboard.core.opset import Entry, OperationSet, entry_of
 from plugins.liveboard.core.picture import Picture, Shown
 from plugins.liveboard.simulation.authors import Author, random_board, site_of
 from plugins.liveboard.simulation.editors import Editor, Placer
+from tests.plugins.liveboard.vectors.documents import document_of
 
 FOLDER = Path(__file__).parent
 C = o.COORDINATE_MAX
@@ -161,13 +161,10 @@ def board(seed: int, count: int, author_of: type[Author] = Author) -> dict[str, 
     for entry in entries:
         picture.add(entry.operation)
     retired = {site_of(0), site_of(2)}
-    before = board_values(replica, picture)
-    pruned = compact(replica, replica.lamport_max, retired)
-    assert (replica.digest.hex(), replica.root.hex()) == (before["digest"], before["root"])
     return {
         "operations": [entry.data.hex() for entry in entries],
-        **before,
-        "pruned": [entry.data.hex() for entry in pruned],
+        **board_values(replica, picture),
+        "pruned": [pruned(entry).data.hex() for entry in prunable(replica, retired)],
     }
 
 
@@ -219,7 +216,7 @@ def frames() -> list[dict[str, Any]]:
     person = {"number": 268435455, "site": site, "role": 1, "color": 0x1F6F6B, "name": "Zoë"}
     move = {"person": 7, "state": "0102", "inks": ["", "ff00"]}
     documents: list[dict[str, Any]] = [
-        {"type": "hello", "version": 1, "site": site, "token": token, "key": "k", "password": "", "name": "Zoë",
+        {"type": "hello", "version": 3, "site": site, "token": token, "key": "k", "password": "", "name": "Zoë",
          "color": 0xFFFFFF, "rev": 2**40, "digest": digest},
         {"type": "offer", "operations": [data, data]},
         {"type": "restore", "operations": signed},
@@ -229,7 +226,7 @@ def frames() -> list[dict[str, Any]]:
         {"type": "report", "rev": 128, "digest": digest},
         {"type": "claim", "site": site, "token": token},
         {"type": "known", "versions": [[B.hex(), 3], [A.hex(), 129]]},
-        {"type": "welcome", "version": 1, "role": 0, "person": 1, "rev": 300, "floor": 0, "resync": True,
+        {"type": "welcome", "version": 3, "role": 0, "person": 1, "rev": 300, "floor": 0, "resync": True,
          "others": False, "title": "Ours", "versions": []},
         {"type": "committed", "rev": 1, "operations": signed},
         {"type": "synced", "rev": 2, "digest": digest},
@@ -241,7 +238,7 @@ def frames() -> list[dict[str, Any]]:
         {"type": "nodes", "rev": 9, "height": 4, "root": digest, "level": 1, "index": 4, "left": digest, "right": ""},
         {"type": "reports", "reports": [{"person": 7, "rev": 9, "digest": digest}]},
         {"type": "bye", "reason": 5, "retryMs": 200, "text": "the server restarts"},
-        {"type": "pruned", "floor": 4, "operations": [data]},
+        {"type": "pruned", "floor": 0, "operations": [data]},
     ]  # fmt: skip
     return [{"frame": document, "bytes": encode_frame(frame_of(document)).hex()} for document in documents]
 
@@ -330,6 +327,11 @@ def documents() -> dict[str, Any]:
         "edited.json": [edited(seed, count) for seed, count in EDITED],
         "placed.json": [board(seed, count, Placer) for seed, count in EDITED[:2]],
     }
+
+
+def boards_with_stand_ins() -> list[dict[str, Any]]:
+    """Boards that release 0.4.0 wrote while clients of protocol 1 were connected. Today's code cannot write them."""
+    return json.loads((FOLDER / "stand_ins.json").read_text())
 
 
 def entries_of(board: dict[str, Any]) -> list[Entry]:
