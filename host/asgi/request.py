@@ -8,7 +8,6 @@ from pydantic import BaseModel, ValidationError
 
 from host.asgi.body import JSON_BYTES_MAX, LOOP_BYTES_MAX, invalid, parse_json_aside, read_body
 from host.asgi.forms import Form, read_form
-from host.asgi.parameters import QUERY_FIELDS_MAX as QUERY_FIELDS_MAX
 from host.asgi.parameters import is_cache_buster, is_incidental, query_pairs, query_values
 from host.base.asgi_types import Receive, Scope, Send
 from host.base.person import Person, person_of

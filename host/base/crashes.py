@@ -19,9 +19,6 @@ import trio
 from host.base.errors import HostError
 from host.base.redaction import redact_text
 
-PASSING: Final = (trio.Cancelled, KeyboardInterrupt, GeneratorExit)
-"""The types that may go on through the host. `crash_in` decides for each exception."""
-
 _LACKS_ASYNCIO: Final = re.compile(
     r"no (running|current) event loop|received unrecognized yield message|should be used inside a task"
 )

@@ -141,12 +141,14 @@ async def _run_command(
         if lent.postgres is not None and plugin.info.migrations is not None:
             watch_s = 0 if settings.postgres.url.is_embedded else WATCH_S
             await migrate(lent.postgres, plugin.name, plugin.info.migrations, plugin.info.breaking_migrations, watch_s)
+        folder = ensure_private_directory(data_dir / plugin.name)
         ctx = PluginContext(
             name=plugin.name,
             config=config,
             log=structlog.get_logger(f"plugin.{plugin.name}"),
             metrics=plugin_metrics(plugin.name, plugin.call("quartet_metrics"))[1],
-            data_dir=ensure_private_directory(data_dir / plugin.name),
+            data_dir=folder,
+            shared_dir=folder,
             threads=trio.CapacityLimiter(RunSettings().threads_max),
             draining=trio.Event(),
             lent=lent,

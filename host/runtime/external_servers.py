@@ -62,7 +62,7 @@ async def examine_redis(settings: Settings, users: Sequence[LoadedPlugin]) -> "R
     from host.services.redis.rights import needs_of
 
     needs = [need for plugin in users for need in needs_of(plugin.name, plugin.info)]
-    return await examine(settings.redis.url.reveal(), (), needs)
+    return await examine(settings.redis.url.reveal(), needs)
 
 
 async def refuse_unusable_servers(settings: Settings, inventory: Inventory) -> None:

@@ -31,7 +31,7 @@ def check_listener(settings: Settings) -> Iterator[Finding]:
         yield from enabled_plugins.check_host_elsewhere(settings)
     else:
         yield RUNNING
-        yield check_front_door(settings, answers)
+        yield check_front_door(answers)
         yield from enabled_plugins.check_health(settings)
 
 
@@ -39,7 +39,7 @@ def check_public_url(settings: Settings, url: str) -> Finding:
     """Whether the site answers at `url` and guards its administration there."""
     if not front_door.is_url(url):
         return Finding("front door", "failure", "--url is malformed", "write it like https://quartet.example")
-    return check_front_door(settings, front_door.ask(settings, url), url)
+    return check_front_door(front_door.ask(settings, url), url)
 
 
 def check_port(settings: Settings) -> Finding:
@@ -97,7 +97,7 @@ def check_admin(settings: Settings) -> Finding:
     return Finding("admin", "ok", f"the token is in {path}")
 
 
-def check_front_door(settings: Settings, answers: front_door.Answers | None, url: str = "") -> Finding:
+def check_front_door(answers: front_door.Answers | None, url: str = "") -> Finding:
     """Whether the running host makes only those administrators who show the token. `url`: where others reach it."""
     place = url or "this machine"
     if answers is None:

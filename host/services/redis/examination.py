@@ -1,7 +1,7 @@
 """Examines the Redis behind a URL for the start and for `quartet doctor`: what it is, and what stands in the way."""
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from typing import Final
@@ -58,11 +58,10 @@ class Examination:
         return (Obstacle(cause, "CONFIG SET maxmemory-policy noeviction", False),)
 
 
-async def examine(url: str, plugins: Collection[str] | None = None, declared: Iterable[Need] = ()) -> Examination:
+async def examine(url: str, declared: Iterable[Need] = ()) -> Examination:
     """Examine the servers at `url` without changing their data.
 
-    It tries the rights of the `declared` needs, and of the built-in plugins that `plugins` names. With None all
-    built-in plugins are tried, and no missing right is fatal.
+    It tries the rights of the `declared` needs.
 
     Raises:
         ServiceUnavailable: nobody answers, the password is wrong, or the server is loading or failing over.
@@ -79,15 +78,13 @@ async def examine(url: str, plugins: Collection[str] | None = None, declared: It
     reason = f"no answer within {ANSWER_TIMEOUT_S:g} s"
     with closing(connection), trio.move_on_after(ANSWER_TIMEOUT_S):
         try:
-            return await _examine(connection, address, plugins, declared)
+            return await _examine(connection, address, declared)
         except BROKEN as error:
             reason = describe(error)
     raise ServiceUnavailable(f"Redis at {address} was lost during the examination: {reason}")
 
 
-async def _examine(
-    connection: Connection, address: RedisAddress, plugins: Collection[str] | None, declared: Iterable[Need]
-) -> Examination:
+async def _examine(connection: Connection, address: RedisAddress, declared: Iterable[Need]) -> Examination:
     kind, obstacles = "a single server", list[Obstacle]()
     if connection.mode == "cluster":
         kind, obstacles = await _examine_cluster(connection, address)
@@ -99,7 +96,7 @@ async def _examine(
         remedy = _WRITE_REMEDIES["READONLY"]
         kind, obstacles = "a replica", [Obstacle("the server is a replica, which takes no writes", remedy, False)]
     policy, bytes_max = await _memory(connection)
-    obstacles += await rights_missing(connection, address.username, plugins, declared)
+    obstacles += await rights_missing(connection, address.username, declared)
     version = f"version {connection.server_version}" if connection.server_version else "an unknown version"
     if (numbers := re.match(r"(\d+)\.(\d+)", connection.server_version)) and (
         tuple(map(int, numbers.groups())) < _VERSION_MIN

@@ -8,7 +8,7 @@ then discarded.
 
 import re
 import secrets
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Final
 
@@ -115,48 +115,27 @@ def needs_of(plugin: str, info: PluginInfo) -> list[Need]:
     ]
 
 
-def built_in_needs(names: Collection[str] | None = None) -> list[tuple[str, Need]]:
-    """Import these built-in plugins, or all, and return each need with its plugin's name."""
-    from host.loader.discovery import find_candidates, load
-
-    found = [each for name, each in find_candidates(safe_mode=True)[0].items() if names is None or name in names]
-    return [(each.name, need) for each in found for need in needs_of(each.name, load(each).info)]
-
-
-def user_rules(*, is_cluster: bool = False) -> str:
-    """The rules of `ACL SETUSER` for the host and all built-in plugins. A database other than 0 also needs +select."""
-    needs = [HOST, *[CLUSTER] * is_cluster, *(need for _, need in built_in_needs())]
-    # INFO only lets the examination read the eviction policy. Redis 6.2 gives a new user all channels.
-    return "resetchannels " + _text({"+info", *(rule for need in needs for rule in need.rules)})
-
-
-async def rights_missing(
-    connection: Connection, username: str | None, plugins: Collection[str] | None, declared: Iterable[Need] = ()
-) -> list[Obstacle]:
-    """The obstacles of each part of Quartet that lacks a right or a command. Raises one of `BROKEN`.
-
-    It tries the `declared` needs and those of the built-in `plugins`. None means all of them, and nothing is fatal.
-    """
+async def rights_missing(connection: Connection, username: str | None, declared: Iterable[Need]) -> list[Obstacle]:
+    """The obstacles of the host's needs and the `declared` ones that lack a right. Raises one of `BROKEN`."""
     is_cluster = connection.mode == "cluster"
-    needs = [HOST, *[CLUSTER] * is_cluster, *(need for _, need in built_in_needs(plugins)), *declared]
+    needs = [HOST, *[CLUSTER] * is_cluster, *declared]
     obstacles = []
     for need in needs:
         replies = await _try(connection, need)
         if untried := [f"+{name}" for name in need.commands.split() if name not in replies]:
             remedy = "allow +multi +discard and name subcommands in full, or compare with ACL GETUSER yourself"
             obstacles.append(Obstacle(f"{_text(untried)} could not be tried on {need.pattern}", remedy, False))
-        vital = need.vital if plugins is not None else ()
         if unknown := [name for name, reply in replies.items() if _is_unknown(reply)]:
             cause = f"the server has no command {', '.join(unknown).upper().replace('|', ' ')}, so {need.loss}"
             remedy = "remove its rename-command from redis.conf, or allow it in the proxy before the server"
-            obstacles.append(Obstacle(cause, remedy, any(f"+{name}" in vital for name in unknown)))
+            obstacles.append(Obstacle(cause, remedy, any(f"+{name}" in need.vital for name in unknown)))
         if missing := {*_refused_rules(need, replies)}:
             # Only the missing rules, because Redis rejects a pattern for a user that has all keys or all channels.
             servers = "node" if is_cluster else "data server"
             remedy = f"run on every {servers}: ACL SETUSER {username or 'default'} {_text(missing)}"
             if all(f"+{name}" in missing for name in replies if "NAME" in _TRIALS.get(name, "NAME")):
                 remedy += f" (and {need.pattern}, unless the user has it)"
-            is_fatal = not missing.isdisjoint(vital)
+            is_fatal = not missing.isdisjoint(need.vital)
             obstacles.append(Obstacle(f"the user lacks {_text(missing)}, so {need.loss}", remedy, is_fatal))
     return obstacles
 

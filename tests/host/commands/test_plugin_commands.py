@@ -29,7 +29,7 @@ class Config(BaseModel):
 
 async def greet(ctx: PluginContext, arguments: Namespace) -> int:
     ctx.metrics["greetings"].inc()
-    (ctx.data_dir / "greeted").write_text(f"{ctx.config.greeting}, {arguments.who}")
+    (ctx.shared_dir / "greeted").write_text(f"{ctx.config.greeting}, {arguments.who}")
     return int(arguments.code)
 
 

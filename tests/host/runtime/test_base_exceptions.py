@@ -14,7 +14,7 @@ import pytest
 import trio
 import trio_websocket
 
-from host.base.crashes import PASSING, crash_in
+from host.base.crashes import crash_in
 from host.testing import ADMIN_HEADERS, HostProcess, host_process
 from tests.host.fake_plugins import install
 from tests.host.workers.kit import PATIENCE_S, logged
@@ -201,7 +201,7 @@ def test_ctrl_c_under_trio_is_no_crash() -> None:
     async def main() -> None:
         with pytest.raises(KeyboardInterrupt) as caught:
             signal.raise_signal(signal.SIGINT)
-        assert isinstance(caught.value, PASSING)
+        assert isinstance(caught.value, trio.Cancelled | KeyboardInterrupt | GeneratorExit)
         assert crash_in(caught.value) == (None, caught.value)
 
     trio.run(main)

@@ -59,7 +59,7 @@ async def test_doctor_finds_a_proxy_that_makes_administrators(tmp_path: Path) ->
             settings = load_settings(None, {}, (f"data.dir={tmp_path}",))
             answers = await trio.to_thread.run_sync(front_door.ask, settings, url)
     assert answers == (200, 200, 200)
-    assert check_front_door(settings, answers, url).state == "failure"
+    assert check_front_door(answers, url).state == "failure"
 
 
 async def test_doctor_is_content_where_the_token_decides(tmp_path: Path, with_token: tuple[str, ...]) -> None:
@@ -67,9 +67,9 @@ async def test_doctor_is_content_where_the_token_decides(tmp_path: Path, with_to
         settings = load_settings(None, {}, (f"server.port={host.url.rpartition(':')[2]}", *with_token))
         answers = await trio.to_thread.run_sync(front_door.ask, settings)
         assert answers == (401, 403, 200)
-        assert check_front_door(settings, answers, host.url).state == "ok"
+        assert check_front_door(answers, host.url).state == "ok"
     assert await trio.to_thread.run_sync(front_door.ask, settings, host.url) is None
-    assert check_front_door(settings, None, host.url).state == "failure"
+    assert check_front_door(None, host.url).state == "failure"
 
 
 @pytest.mark.parametrize("listener", ["tcp", "unix", "tls"])

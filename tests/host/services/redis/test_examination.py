@@ -13,9 +13,9 @@ from host.base.errors import ServiceUnavailable
 from host.base.secret import ServiceUrl
 from host.commands.doctor.servers import check_redis
 from host.services.redis.examination import examine
-from host.services.redis.rights import needs_of, user_rules
+from host.services.redis.rights import needs_of
 from tests.closed_port import CLOSED
-from tests.host.services.redis.kit import PLUGINS
+from tests.host.services.redis.kit import PLUGINS, needs, user_rules
 from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import redis_cluster
 from tests.servers.redis_sentinel import NAME, redis_sentinel, redis_server
@@ -33,8 +33,8 @@ def server():
         yield server
 
 
-async def only_obstacle(url, plugins=tuple(PLUGINS)):
-    (obstacle,) = (await examine(url, plugins)).obstacles
+async def only_obstacle(url, plugins=()):
+    (obstacle,) = (await examine(url, needs(*plugins))).obstacles
     return obstacle
 
 
@@ -48,7 +48,7 @@ async def assert_client_says_the_same(url, obstacle):
 
 async def test_good_set_ups_are_described(group):
     for url, kind in ((group.primary.url, "a single server"), (group.url, f"the primary '{NAME}' of 2 Sentinels")):
-        found = await examine(url, PLUGINS)
+        found = await examine(url, needs())
         assert re.fullmatch(rf"version [\d.]+, {kind}", found.description)
         assert (found.obstacles, found.eviction_policy) == ((), "noeviction")
 
@@ -122,19 +122,19 @@ async def test_server_that_is_not_redis_is_fatal(reply):
     [("", ("allkeys-lru", 100 * 2**20)), ("-info", ("allkeys-lru", 100 * 2**20)), ("-info -config", (None, 0))],
 )
 async def test_eviction_policy_is_read_where_the_user_may(server, denied, memory):
-    found = await examine(server.add_user("reader", f"~* &* +@all -client -command {denied}"), PLUGINS)
+    found = await examine(server.add_user("reader", f"~* &* +@all -client -command {denied}"), needs())
     assert (found.obstacles, (found.eviction_policy, found.memory_bytes_max)) == ((), memory)
 
 
 async def test_each_missing_rule_is_found_and_its_remedy_works(server):
-    rules = user_rules().split()
+    rules = user_rules()
     for rule in {*rules} - {"resetchannels", "+info"}:
         url = server.add_user("short", " ".join(other for other in rules if other != rule))
-        obstacles = (await examine(url, PLUGINS)).obstacles
+        obstacles = (await examine(url, needs())).obstacles
         assert obstacles, rule
         assert all(f"lacks {rule}," in obstacle.cause for obstacle in obstacles)
         server.call(*obstacles[0].remedy.partition(": ")[2].partition(" (")[0].split())
-        assert (await examine(url, PLUGINS)).obstacles == ()
+        assert (await examine(url, needs())).obstacles == ()
 
 
 @pytest.mark.parametrize(
@@ -143,13 +143,12 @@ async def test_each_missing_rule_is_found_and_its_remedy_works(server):
         ("~* +@all", PLUGINS, [False]),
         ("~* &* +@all -@scripting", ["frontrow", "liveboard"], [True]),
         ("~* &* +@all -@scripting", ["liveboard"], []),
-        ("~* &* +@all -@scripting", None, [False, False]),
         ("~quartet:* ~frontrow:ours:* &* +@all", PLUGINS, [False]),
         ("~other:* &* +@all", ["gateway"], [False, True]),
     ],
 )
 async def test_only_what_an_enabled_plugin_cannot_work_without_is_fatal(server, rules, plugins, fatal):
-    found = await examine(server.add_user("some", rules), plugins)
+    found = await examine(server.add_user("some", rules), needs(*plugins))
     assert [obstacle.is_fatal for obstacle in found.obstacles] == fatal
 
 
@@ -158,18 +157,18 @@ def declaring(*rights):
 
 
 async def test_any_declared_command_is_tried_and_none_takes_effect(server):
-    needs = declaring(
+    declared = declaring(
         RedisRights("&news:*", "subscribe publish psubscribe"),
         RedisRights("~weather:*", "get lpush incr lmove flushall watch multi exec xgroup|create"),
         RedisRights("~today", "del set"),
     )
     server.call("SET", "today", "rain")
-    rules = {rule for need in needs for rule in need.rules}
+    rules = {rule for need in declared for rule in need.rules}
 
     async def causes(*without):
         granted = " ".join({*rules, "+discard"} - {*without})
         url = server.add_user("theirs", f"resetchannels ~quartet:check +ping +setrange +unsubscribe {granted}")
-        return [obstacle.cause for obstacle in (await examine(url, (), needs)).obstacles]
+        return [obstacle.cause for obstacle in (await examine(url, declared)).obstacles]
 
     assert await causes() == []
     for rule in rules - {"+multi"}:
@@ -177,7 +176,7 @@ async def test_any_declared_command_is_tried_and_none_takes_effect(server):
     for rule in ("+multi", "+discard"):
         assert "+del +set could not be tried on ~today" in await causes(rule)
     assert (server.call("GETDEL", "today"), server.call("KEYS", "weather:*")) == (b"rain", [])
-    (misspelt,) = (await examine(server.url, (), declaring(RedisRights("~a:*", "lpusj quit reset")))).obstacles
+    (misspelt,) = (await examine(server.url, declaring(RedisRights("~a:*", "lpusj quit reset")))).obstacles
     assert "no command LPUSJ," in misspelt.cause
 
 
@@ -198,7 +197,7 @@ async def test_examination_changes_nothing():
 async def test_cluster_is_described_and_its_faults_are_found():
     with redis_cluster(2) as cluster:
         first, second = cluster.nodes
-        found = await examine(first.url, PLUGINS)
+        found = await examine(first.url, needs())
         assert (found.description.endswith("a cluster of 2 primaries"), found.obstacles) == (True, ())
         assert "the cluster has no database 1" in (await only_obstacle(f"{cluster.url}/1")).cause
         empty = cluster.start_node()

@@ -11,7 +11,7 @@ from host.base.errors import ServiceUnavailable
 from host.services.redis.cluster import router
 from host.services.redis.examination import examine
 from tests.host.services import redis_kit
-from tests.host.services.redis.kit import PLUGINS
+from tests.host.services.redis.kit import needs
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, wait_until
 from tests.servers.redis_sentinel import redis_server
 
@@ -46,7 +46,7 @@ async def test_proxy_that_takes_any_keys_together_is_used_as_a_single_server():
             assert sorted([key async for key in redis.scan_iter()]) == [b"a", b"b"]
             async with redis.dedicated() as own:
                 assert await own.rename("a", "b")
-            assert (await examine(url, PLUGINS)).description.endswith("a single server")
+            assert (await examine(url, needs())).description.endswith("a single server")
 
 
 @pytest.mark.slow
@@ -60,7 +60,7 @@ async def test_one_shard_behind_a_forwarded_port_is_accepted_and_reached_by_its_
             node.call("CONFIG", "SET", "cluster-announce-port", closed_port)
         wait_until(lambda: primary.call("CLUSTER", "SLOTS")[0][2][1] == closed_port, "the node announces the port")
         url = primary.url.replace("//", "//app:secret@")
-        assert not [obstacle for obstacle in (await examine(url, PLUGINS)).obstacles if obstacle.is_fatal]
+        assert not [obstacle for obstacle in (await examine(url, needs())).obstacles if obstacle.is_fatal]
         async with running(url) as redis:
             assert await redis.incr("a") == 1
             await redis.check_health()
@@ -77,7 +77,7 @@ async def test_nodes_that_lack_the_host_name_which_they_should_announce_are_acce
     if not cluster.nodes[0].call("CONFIG", "GET", "cluster-preferred-endpoint-type"):
         pytest.skip("announced names came with Redis 7")
     cluster.nodes[0].call("CONFIG", "SET", "cluster-preferred-endpoint-type", "hostname")
-    assert (await examine(cluster.nodes[0].url, PLUGINS)).obstacles == ()
+    assert (await examine(cluster.nodes[0].url, needs())).obstacles == ()
 
 
 @pytest.mark.slow
@@ -101,7 +101,7 @@ async def test_call_whose_time_ran_out_while_the_process_stood_still_is_not_sent
 
 async def test_remedy_for_a_renamed_command_is_no_acl_rule():
     with redis_server('rename-command EVAL ""') as server:
-        (obstacle,) = (await examine(server.url, ["frontrow"])).obstacles
+        (obstacle,) = (await examine(server.url, needs("frontrow"))).obstacles
     assert ("no command EVAL" in obstacle.cause, obstacle.is_fatal) == (True, True)
     assert "rename-command" in obstacle.remedy
     assert "ACL" not in obstacle.remedy

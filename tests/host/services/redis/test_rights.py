@@ -11,10 +11,9 @@ from redis.exceptions import NoPermissionError, ResponseError
 from host.base.errors import ServiceUnavailable
 from host.services.redis import Missed, PubSubMessage, pubsub
 from host.services.redis.connection import open_connection
-from host.services.redis.rights import user_rules
 from host.services.redis.url import parse_redis_url
 from host.testing import host_process
-from tests.host.services.redis.kit import PLUGINS
+from tests.host.services.redis.kit import PLUGINS, user_rules
 from tests.host.services.redis_kit import running
 from tests.servers.redis_cluster import PATIENCE_S, redis_cluster, wait_until
 from tests.servers.redis_sentinel import redis_server
@@ -130,7 +129,7 @@ def test_host_with_all_plugins_needs_no_other_right(is_cluster, postgres_url, tm
     with redis_cluster(2) if is_cluster else redis_server() as servers:
         nodes = servers.nodes if is_cluster else [servers]
         for node in nodes:
-            node.call("ACL", "SETUSER", "quartet", "on", ">hunter2", *user_rules(is_cluster=is_cluster).split())
+            node.call("ACL", "SETUSER", "quartet", "on", ">hunter2", *user_rules(is_cluster=is_cluster))
         url = servers.url.replace("//", "//quartet:hunter2@")
         sets = (f"admin.token={{file='{tmp_path / 'token'}'}}", "plugins.gateway.use_redis=true")
         (tmp_path / "token").write_text(TOKEN)
@@ -174,8 +173,8 @@ def use_all_plugins(http):
 
 def test_manual_and_cluster_file_have_these_rules():
     manual = (ROOT / "docs/operating/postgres-and-redis.md").read_text()
-    assert f">PASSWORD {user_rules()}\n" in manual
-    for rule in set(user_rules(is_cluster=True).split()) - set(user_rules().split()):
+    assert re.search(r">PASSWORD (.*)", manual)[1].split() == user_rules()
+    for rule in set(user_rules(is_cluster=True)) - set(user_rules()):
         assert rule.replace("|", r"\|") in manual
     (in_file,) = re.findall(r"^user quartet on >\w+ (.*)", (ROOT / "deploy/cluster/redis.conf").read_text(), re.M)
-    assert set(in_file.split()) == set(user_rules(is_cluster=True).split())
+    assert set(in_file.split()) == set(user_rules(is_cluster=True))
