@@ -1,6 +1,5 @@
 """JSON documents that people write and save: read as a model, or refused with the place and the cause."""
 
-import re
 from pathlib import Path
 from typing import TypeVar
 
@@ -9,7 +8,7 @@ from pydantic import BaseModel
 
 from host.asgi.body import parse_json
 from host.base.errors import HostError, HttpProblem
-from host.base.text_files import decode_text, editor_flaw, with_plain_line_ends
+from host.base.text_files import decode_text
 
 Model = TypeVar("Model", bound=BaseModel)
 
@@ -25,16 +24,9 @@ async def read_json_file(path: Path, model: type[Model]) -> Model:
         data = await trio.Path(path).read_bytes()
     except OSError as error:
         raise HostError(f"{path}: {error.strerror or error}") from None
-    # JSON allows every kind of line end, but its parser counts only LF for the place of a mistake.
-    text = with_plain_line_ends(decode_text(data, str(path)))
+    text = decode_text(data, str(path))
     try:
         return parse_json(text.encode(), model)
     except HttpProblem as problem:
-        reason = problem.detail
-        if place := re.search(r" at line (\d+) column (\d+)$", reason):
-            line = int(place[1])
-            # The parser counts bytes.
-            before = text.split("\n")[line - 1].encode()[: max(int(place[2]) - 1, 0)]
-            flaw = editor_flaw(text, line, len(before.decode(errors="ignore")) + 1)
-            reason = f"{flaw.cause} (line {flaw.line})" if flaw else reason.replace("the body", "the file")
+        reason = problem.detail.replace("the body", "the file")
         raise HostError(f"{path}: {reason}") from None

@@ -14,7 +14,7 @@ from pydantic_core import core_schema
 
 from host.base.errors import HostError
 from host.base.redaction import REDACTED, redact_url
-from host.base.text_files import code_fence, decode_text, invisible_character
+from host.base.text_files import decode_text, invisible_character
 from host.base.units import unusable
 
 # A secret file larger than this is a wrong path, not a secret.
@@ -174,8 +174,6 @@ def _read_secret_file(path: Path, files: dict[str, bytes]) -> str:
     text = whole.strip()
     if not text:
         raise unusable(f"a secret in the file {str(path)!r}", "it empty")
-    if fence := code_fence(whole):
-        raise unusable(f"only a secret in line {fence.line} of the file {str(path)!r}", fence.cause)
     if invisible := invisible_character(text[0] + text[-1]):
         raise unusable(f"only a secret in the file {str(path)!r}", f"{invisible} before or after it — delete it")
     return text

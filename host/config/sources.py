@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from host.base.errors import ConfigError, HostError
 from host.base.remarks import Source
-from host.base.text_files import Flaw, decode_text, editor_flaw, old_mac_line_end
+from host.base.text_files import decode_text
 from host.config.toml_text import dotted
 
 ENV_PREFIX: Final = "QUARTET__"
@@ -315,19 +315,6 @@ def _parse(text: str, path: Path) -> dict[str, Any]:
     try:
         return tomllib.loads(text)
     except tomllib.TOMLDecodeError as error:
-        line, column, cause = _flaw_behind(error, text)
-        raise ConfigError([f"{path}:{line}:{column}: expected TOML, found: {cause}"]) from None
+        raise ConfigError([f"{path}:{error.lineno}:{error.colno}: invalid TOML: {error.msg}"]) from None
     except RecursionError:
         raise ConfigError([f"{path}: expected TOML, found tables nested too deeply"]) from None
-
-
-def _flaw_behind(error: tomllib.TOMLDecodeError, text: str) -> Flaw:
-    """Why `text` is not TOML: a mistake of saving or pasting if there is one, else the parser's own reason."""
-    reason = str(error)
-    if place := re.search(r" \(at line (\d+), column (\d+)\)$", reason):
-        line, column, reason = int(place[1]), int(place[2]), reason[: place.start()]
-    else:
-        lines = text.rstrip().split("\n")
-        line, column = len(lines), len(lines[-1]) + 1
-    own = Flaw(line, column, f"{reason[:1].lower()}{reason[1:]}".removeprefix("found "))
-    return old_mac_line_end(text) or editor_flaw(text, line, column) or own

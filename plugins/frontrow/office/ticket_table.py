@@ -17,6 +17,7 @@ from plugins.frontrow.sale.table_file import (
     decode,
     find_header,
     guess_header,
+    refuse_control_characters,
     rows_from,
 )
 from plugins.frontrow.sale.workbook_file import COLUMNS_MAX, Sheet, read_sheets
@@ -118,13 +119,13 @@ def _unpacked(data: bytes) -> Sheet:
     unpacker = zlib.decompressobj()
     try:
         whole = unpacker.decompress(base64.urlsafe_b64decode(data[len(_PACKED) :]), _TEXT_BYTES_MAX + 1)
-        first_line, _, rest = whole.partition(b"\n")
+        first_line, _, text = whole.decode().partition("\n")
         hidden_rows = [int(number) for number in first_line.split(maxsplit=ROWS_MAX)]
     except ValueError, zlib.error:
         raise UnreadableTable(Remark(_DAMAGED)) from None
     if not unpacker.eof:
         raise UnreadableTable(Remark(_DAMAGED))
-    text, _ = decode(rest)
+    refuse_control_characters(text)
     return Sheet(text, hidden_rows)
 
 

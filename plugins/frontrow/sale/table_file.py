@@ -1,6 +1,5 @@
 """Reads the text files that spreadsheets save: finds their encoding, their delimiter and their header."""
 
-import codecs
 import csv
 import io
 import re
@@ -10,12 +9,15 @@ from dataclasses import dataclass, field
 from itertools import groupby, islice
 from typing import Final
 
+import chardet
+
 from host.api import HostError
 
 TITLE_ROWS_MAX: Final = 50
 """Rows above the header, such as a title and notes."""
 
 WORKBOOK: Final = "This is a workbook or an archive. Save the sheet as “CSV UTF-8”, and open that file."
+BINARY: Final = "The file is not text. Save the sheet as “CSV UTF-8”."
 NO_TEXT: Final = "Row {row} of the file has characters that are not text. Save the sheet as “CSV UTF-8”."
 OPEN_QUOTE: Final = "Row {row} of the file: a quotation mark is not closed, or text follows it."
 OLD_ENCODING: Final = (
@@ -26,16 +28,9 @@ _DELIMITERS: Final = ",;\t|"
 _RAREST_FIRST: Final = "\t;|,"
 """The delimiters by how often they are a part of a value."""
 _WORKBOOK_STARTS: Final = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
-_BYTE_ORDER_MARKS: Final = (
-    ((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE), "utf-32"),
-    ((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE), "utf-16"),
-    ((codecs.BOM_UTF8,), "utf-8-sig"),
-)
-# Excel's "CSV", "CSV (Macintosh)" and "CSV (MS-DOS)" in western Europe and the Americas. Statistical detectors need
-# more text than the few names of a seat plan.
-_OLD_ENCODINGS: Final = ("cp1252", "mac_roman", "cp850")
-_WESTERN: Final = frozenset("àáâãäåæçèéêëìíîïñòóôõöøœùúûüßÀÁÂÄÅÆÇÈÉÊÍÎÑÓÔÖØŒÚÜ’–€°ºª«»\xa0")
-_LATE_CAPITAL: Final = re.compile("[a-z][À-Þ]")
+# Random ticket codes can look like the escapes of these encodings, and no spreadsheet writes them.
+_ESCAPED: Final = ("utf-7", "hz")
+_UNICODE: Final = ("utf-8", "utf-16", "utf-32")
 _SEPARATOR_LINE: Final = re.compile(r'"?sep=(.)[^\r\n]*', re.IGNORECASE)
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0e-\x19\x1b]")
 _INVISIBLE: Final = re.compile("[\u200b\u2060\ufeff\x1a]")
@@ -94,15 +89,24 @@ def decode(data: bytes) -> tuple[str, list[Remark]]:
     """The text of a file, with a warning if its encoding was a guess. Raises `UnreadableTable`."""
     if data.startswith(_WORKBOOK_STARTS):
         raise UnreadableTable(Remark(WORKBOOK))
-    try:
-        text, warnings = data.decode(_unicode_encoding(data)), []
-    except UnicodeDecodeError:
-        readings = [data.removeprefix(codecs.BOM_UTF8).decode(each, "replace") for each in _OLD_ENCODINGS]
-        text = next(filter(_is_plausible, readings), readings[0])
-        warnings = list(islice(_guessed_cells(text), 1))
+    # A long list may have its first accent in its last row.
+    detected = chardet.detect(
+        data, max_bytes=len(data) + 1, prefer_superset=True, compat_names=False, exclude_encodings=_ESCAPED
+    )
+    encoding = detected["encoding"]
+    if encoding is None:
+        raise UnreadableTable(Remark(BINARY))
+    text = data.decode(encoding, "replace")
+    refuse_control_characters(text)
+    if encoding.startswith(_UNICODE):
+        return text, []
+    return text, list(islice(_guessed_cells(text), 1))
+
+
+def refuse_control_characters(text: str) -> None:
+    """Raise `UnreadableTable` for a character that no cell may have, such as NUL."""
     if control := _CONTROL.search(text):
         raise UnreadableTable(Remark(NO_TEXT, {"row": len(text[: control.end()].splitlines())}))
-    return text, warnings
 
 
 def rows_from_header(text: str, is_header: Callable[[Sequence[str]], bool]) -> Iterator[tuple[int, list[str]]]:
@@ -176,21 +180,6 @@ def _best_split(splits: Sequence[_Split]) -> _Split:
         return [divided, split.longest_run, split.widths.get(min(proposals), 0)]
 
     return max(splits, key=rank)
-
-
-def _unicode_encoding(data: bytes) -> str:
-    for marks, encoding in _BYTE_ORDER_MARKS:
-        if data.startswith(marks):
-            return encoding
-    # In UTF-16, one of the two bytes of each Latin letter is zero.
-    even, odd = data[0::2].count(0), data[1::2].count(0)
-    if max(even, odd) > len(data) // 4:
-        return "utf-16-le" if odd > even else "utf-16-be"
-    return "utf-8"
-
-
-def _is_plausible(text: str) -> bool:
-    return all(letter.isascii() or letter in _WESTERN for letter in set(text)) and not _LATE_CAPITAL.search(text)
 
 
 def _guessed_cells(text: str) -> Iterator[Remark]:

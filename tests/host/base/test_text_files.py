@@ -19,12 +19,10 @@ from host.cli import main
 from host.config.loading import load_settings
 
 TEXT = "# Zum Löwen\n[server]\nport = 8160 # “as printed”\n"
-OLD_MAC = "expected TOML, found: an old Mac line end (CR without LF) — save the file with Unix (LF)"
-FENCE = "expected TOML, found: a Markdown code fence (```) — delete the fence lines"
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-32"])
-def test_a_configuration_is_read_in_every_encoding_that_its_mark_names(tmp_path: Path, encoding: str) -> None:
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
+def test_a_configuration_is_read_in_every_encoding_of_unicode(tmp_path: Path, encoding: str) -> None:
     file = tmp_path / "site.toml"
     file.write_text(TEXT, encoding=encoding)
     assert load_settings(file, {}, ()).server.port == 8160
@@ -34,62 +32,26 @@ def test_big_endian_text_with_a_mark_is_read() -> None:
     assert decode_text(codecs.BOM_UTF16_BE + TEXT.encode("utf-16-be"), "x") == TEXT
 
 
-@pytest.mark.parametrize(
-    ("data", "message"),
-    [
-        (b"a\nL\xf6wen", 'plan:2: expected text in UTF-8, found byte 0xf6, which is "ö" in Windows-1252 — save'),
-        (TEXT.encode("utf-16-le"), "plan:1: expected text in UTF-8, found UTF-16 without a byte-order mark"),
-        ("port = 1".encode("utf-16-le"), "plan:1: expected text in UTF-8, found UTF-16 without a byte-order mark"),
-        (b"a\rb\rL\xf6wen", "plan:3: expected text in UTF-8, found byte 0xf6"),
-        (rb"{\rtf1\ansi port = 1}", "plan:1: expected plain text, found rich text (RTF) — save the file as plain text"),
-        (codecs.BOM_UTF8 + b"\xff", "plan:1: expected text in UTF-8, found byte 0xff — save"),
-    ],
-)
-def test_another_encoding_is_refused_with_the_line_and_the_cause(data: bytes, message: str) -> None:
-    with pytest.raises(HostError) as refused:
-        decode_text(data, "plan")
-    assert str(refused.value).startswith(message)
+def test_another_encoding_is_refused_with_the_line() -> None:
+    with pytest.raises(HostError, match=r"^plan:2: .* byte 0xf6 .* — save the file as UTF-8$"):
+        decode_text(b"a\nL\xf6wen", "plan")
 
 
 @pytest.mark.parametrize(
-    ("line", "cause"),
+    ("text", "place"),
     [
-        ("host = “localhost”", '1:8: expected TOML, found: the quotation mark “ at column 8 — write a straight "'),
-        ("port\u00a0= 8160", "1:5: expected TOML, found: an invisible character (no-break space) at column 5"),
-        ("\u200bport = 8160", "1:1: expected TOML, found: an invisible character (zero width space) at column 1"),
-        ('host = "localhost”', "1:19: expected TOML, found: the quotation mark ” at column 18"),
-        ("port \uff1d 8160", "1:6: expected TOML, found: the character \uff1d (fullwidth equals sign) at column 6"),
-        ("port = \u20131", "1:8: expected TOML, found: the character \u2013 (en dash) at column 8 — write - instead"),
-        ("host = localhost # “as printed”", "1:8: expected TOML, found: invalid value"),
+        ("\nhost = “localhost”", "2:8"),
+        ("port\u00a0= 8160", "1:5"),
+        ("[server]\rport = 8160\r", "1:9"),
+        ("```toml\n[server]\n```\n", "1:1"),
     ],
 )
-def test_a_character_from_a_word_processor_is_named(tmp_path: Path, line: str, cause: str) -> None:
-    file = tmp_path / "site.toml"
-    file.write_text(line)
-    with pytest.raises(ConfigError) as refused:
-        load_settings(file, {}, ())
-    assert refused.value.problems[0].startswith(f"{file}:{cause}")
-
-
-@pytest.mark.parametrize(
-    ("text", "cause"),
-    [
-        ("[server]\rport = 8160\r", f"1:9: {OLD_MAC}"),
-        ("[server]\r\n# the port\rport = 8160\r\n", f"2:11: {OLD_MAC}"),
-        ("```toml\n[server]\n```\n", f"1:1: {FENCE}"),
-        ("[server]\r\n  ```\r\n", f"2:3: {FENCE}"),
-        ("Use this file:\n\n```toml\n[server]\n```\n", f"3:1: {FENCE}"),
-        ("a = '''x'''\n```\n", f"2:1: {FENCE}"),
-        ("~~~\n[server]\n~~~\n", "1:1: expected TOML, found: a Markdown code fence (~~~)"),
-        ("a = '''\n```\n'''\nb = ?\n", "4:5: expected TOML, found: invalid value"),
-    ],
-)
-def test_old_mac_line_ends_and_code_fences_are_named_with_their_line(tmp_path: Path, text: str, cause: str) -> None:
+def test_a_mistake_of_pasting_is_refused_with_its_place(tmp_path: Path, text: str, place: str) -> None:
     file = tmp_path / "site.toml"
     file.write_bytes(text.encode())
     with pytest.raises(ConfigError) as refused:
         load_settings(file, {}, ())
-    assert refused.value.problems[0].startswith(f"{file}:{cause}")
+    assert refused.value.problems[0].startswith(f"{file}:{place}: invalid TOML: ")
 
 
 def test_invisible_character_in_a_refused_value_or_key_is_shown() -> None:
@@ -126,10 +88,8 @@ def test_ascii_locale_prints_any_text_and_refuses_a_path_that_it_cannot_hold(tmp
 @pytest.mark.parametrize(
     ("data", "cause"),
     [
-        (b"\n```\nhunter22\n```\n", "only a secret in line 2 of the file .*, found a Markdown code fence"),
         ("hunter22\u200b\n".encode(), r"found an invisible character \(zero width space\) before or after it"),
-        ("hunter22".encode("utf-16-le"), "save the file as plain text in UTF-8"),
-        (rb"{\rtf1\ansi hunter22}", "save the file as plain text in UTF-8"),
+        (b"hunter22\xf6", "save the file as plain text in UTF-8"),
     ],
 )
 def test_secret_file_with_more_than_the_secret_is_refused(tmp_path: Path, data: bytes, cause: str) -> None:
@@ -151,12 +111,10 @@ class Plan(BaseModel):
     ("data", "message"),
     [
         (b'{"seats": "many"}', "#/seats: expected a whole number"),
-        ("{\n“seats”: 1}".encode(), 'the quotation mark “ at column 1 — write a straight " instead (line 2)'),
-        ('{\r"Löwen": 1, “seats”: 1}'.encode(), 'mark “ at column 13 — write a straight " instead (line 2)'),
-        (b'```json\n{"seats": 1}\n```', "(```) — delete the fence lines and any text outside them (line 1)"),
+        ("{\n“seats”: 1}".encode(), "key must be a string at line 2 column 1"),
         (b"", "the file is not JSON: EOF"),
         (b'{"seats": 1', "the file is not JSON: EOF while parsing an object at line 1 column 11"),
-        (b"L\xf6wen", "1: expected text in UTF-8"),
+        (b"L\xf6wen", "save the file as UTF-8"),
         (None, "No such file or directory"),
     ],
 )

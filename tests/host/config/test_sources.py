@@ -134,10 +134,10 @@ def test_config_is_searched_from_the_option_to_the_shipped_one(tmp_path: Path, m
 @pytest.mark.parametrize(
     ("content", "problem"),
     [
-        (b"a = \n", r":1:5: expected TOML, found: invalid value$"),
-        (b"a = 1\na = 2\n", r":2:\d+: expected TOML, found: cannot overwrite a value$"),
-        (b"\xff", r":1: expected text in UTF-8, found byte 0xff,"),
-        (b"a = " + b"[" * 5000, r": expected TOML, found tables nested too deeply$|expected TOML, found"),
+        (b"a = \n", r":1:5: invalid TOML: Invalid value$"),
+        (b"a = 1\na = 2\n", r":2:\d+: invalid TOML: Cannot overwrite a value$"),
+        (b"\xff", r":1: 'utf-8' codec can't decode byte 0xff "),
+        (b"a = " + b"[" * 5000, r": expected TOML, found tables nested too deeply$|invalid TOML"),
     ],
 )
 def test_file_that_is_not_toml_is_one_problem_with_its_place(tmp_path: Path, content: bytes, problem: str) -> None:

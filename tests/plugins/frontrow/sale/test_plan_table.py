@@ -45,6 +45,27 @@ def test_older_encoding_is_read_and_the_guess_is_shown(encoding):
 
 
 @pytest.mark.parametrize(
+    ("encoding", "name"),
+    [("cp1250", "Přízemí, lóže Leoše Janáčka"), ("cp1251", "Бельэтаж"), ("cp1253", "Πλατεία"), ("cp1252", "Süd")],
+)
+def test_names_keep_their_letters_in_the_encodings_of_other_languages(encoding, name):
+    seats, (warning,) = read(TABLE.replace("Côté cour", name).encode(encoding))
+    assert [seat.section for seat in seats] == [name, name]
+    assert name.partition(",")[0] in warning
+
+
+def test_ticket_code_that_looks_like_an_escape_stays_as_it_is():
+    text = "code,seat\nx~{<:Ky2;S{~}1,1\n"
+    assert decode(text.encode()) == (text, [])
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
+def test_first_accent_may_be_in_the_last_row_of_a_long_file(encoding):
+    text = "code;name\r\n" + "AB12;Ann Lee\r\n" * 30_000 + "AB13;Jürgen Müller\r\n"
+    assert decode(text.encode(encoding))[0] == text
+
+
+@pytest.mark.parametrize(
     "text",
     [
         TABLE.replace(";", "\t"),
