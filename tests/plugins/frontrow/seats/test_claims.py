@@ -8,7 +8,6 @@ from host.api import ServiceUnavailable
 from host.services.migrations import migrate
 from host.services.postgres import Postgres, TrioConnection
 from plugins import frontrow
-from plugins.frontrow.seats import claims as released
 from plugins.frontrow.seats.claim_statement import CLAIM_MANY
 from plugins.frontrow.seats.claims import BatchedClaims, Claim, DoubleSalePrevented, in_lock_order, parameters_of
 from plugins.frontrow.stampede.run_store import RunStore
@@ -241,16 +240,6 @@ async def test_settle_of_a_claim_that_never_came_keeps_it_from_coming_late(postg
     assert await desk.claim(claim) == "void"
     assert await live_sales(postgres, seat) == 0
     assert await desk.claim(claim_of(event_id, seat)) == "won"
-
-
-async def test_released_seat_claims_need_no_task_and_take_a_statement_of_the_released_form(postgres):
-    event_id, (seat,) = await house(postgres, 1)
-    desk = released.SeatClaims(postgres)
-    assert await desk.claim(claim_of(event_id, seat, booking_id=uuid.uuid4().hex)) == "won"
-    assert await desk.claim(claim_of(event_id, seat)) == "lost"
-    blind = released.SeatClaims(postgres, sql=released.CLAIM.replace("AND booking_id IS NULL", ""))
-    with pytest.raises(DoubleSalePrevented):
-        await blind.claim(claim_of(event_id, seat))
 
 
 # Negative controls: each takes one guard out, and a named check must turn red.

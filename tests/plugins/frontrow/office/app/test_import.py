@@ -11,9 +11,11 @@ import trio
 import xlsxwriter
 
 from plugins.frontrow.core.ticket_code import digest_of
+from plugins.frontrow.office.import_columns import Reading
+from plugins.frontrow.office.import_headings import OWN_HEADINGS
 from plugins.frontrow.office.imports import plan_import, run_import
 from plugins.frontrow.office.money import journal
-from plugins.frontrow.office.ticket_table import read_tickets, text_of
+from plugins.frontrow.office.ticket_table import read_table
 from plugins.frontrow.sale.table_file import UnreadableTable
 from tests.plugins.frontrow.office.app.import_kit import answer, offers_import, preview, scan
 from tests.plugins.frontrow.office.app.kit import holds_all, make, sell
@@ -30,6 +32,14 @@ Main,B,6,Cy,cy@example.org,old-3,,
 Floor,,,Di,,old-4,,
 Main,A,3,Ed,,old-5,,canceled
 """
+
+
+def read_tickets(data):
+    """The rows and the warnings of a file that needs no answers."""
+    table = read_table(data)
+    reading = Reading(table, {})
+    rows = {number: {name: row[name] for name in OWN_HEADINGS} for number, row in reading.rows().items()}
+    return rows, [*table.warnings, *reading.missing("name", "email")]
 
 
 async def imported(organiser, event_id, text=SOLD, **fields):
@@ -288,7 +298,6 @@ def test_reads_the_export_of_pretix(language):
     wanted |= {"email": "guest0@example.org", "language": "de-informal", "date": "2031-03-14 20:00:00"}
     assert wanted.items() <= rows[2].items()
     assert (len(rows[2]["code"]), rows[5]["addon"], warnings) == (32, "3", [])
-    assert read_tickets(text_of(rows).encode())[0] == rows
 
 
 @pytest.mark.parametrize("language", ["en", "de", "fr", "es"])

@@ -3,8 +3,7 @@
 import pytest
 
 from plugins.frontrow.office.money import journal, summaries
-from plugins.frontrow.orders import exchange_links
-from plugins.frontrow.orders.refund_ledger import Books
+from plugins.frontrow.orders.refund_ledger import Books, purchase_of
 from plugins.frontrow.tickets.desk_news import owed_at_desk
 from tests.plugins.frontrow.office.app.kit import address, balances, exchange, holds_all, sell
 from tests.plugins.frontrow.office.app.reductions_kit import offer
@@ -43,7 +42,8 @@ async def test_each_method_gives_back_what_it_took(organiser, shop, monkeypatch,
     postgres = shop.front_row.ctx.postgres
     total = summaries([row async for rows in journal(postgres) for row in rows])["EUR"].total
     assert (total.paid, total.refunded) == (6000, 5000)
-    assert await exchange_links.links_of(postgres, first) == (None, [(second, first, first, 1000, 0)])
+    later = (await purchase_of(postgres, first)).orders[second]
+    assert (later.source_id, later.carried, later.at_provider) == (first, 1000, 0)
     assert await holds_all(shop)
 
 

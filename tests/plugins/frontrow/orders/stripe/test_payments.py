@@ -7,7 +7,7 @@ import pytest
 import trio
 
 from host.api import HttpProblem, ServiceUnavailable
-from plugins.frontrow.orders.disputes import open_disputes
+from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.provider import from_stripe, to_stripe
@@ -149,11 +149,11 @@ async def test_only_a_lost_dispute_cancels_the_tickets(shop, stripe, status, sta
     order, postgres = await bought(shop, stripe, 0), shop.front_row.ctx.postgres
     stripe.dispute(order["payment_id"])
     await report(shop, stripe, stripe.events[-1])
-    assert [(each.order_id, each.amount) for each in await open_disputes(postgres)] == [(order["id"], 5000)]
+    assert [(each.state, each.amount) for each in await disputes_of(postgres, order["id"])] == [("open", 5000)]
     stripe.close_dispute(status)
     await report(shop, stripe, *reversed(stripe.events))
     await shop.until(order, state)
-    assert await open_disputes(postgres) == []
+    assert [each.state for each in await disputes_of(postgres, order["id"])] == [status]
     assert stripe.intents[order["payment_id"]]["refunded"] == 0, "the buyer must not get the money twice"
     await check_money(shop, stripe)
 
@@ -263,7 +263,7 @@ async def test_refused_key_is_reported_until_stripe_accepts_it_again(shop, strip
     plugin = Plugin(shop.front_row.ctx)
     plugin._front_row = shop.front_row
     with pytest.raises(ServiceUnavailable, match="401"):
-        await plugin.check_payments()
+        await plugin.check_attention("payments")
     stripe.key = key
     assert (await status.test(), await status.problem()) == ("", "")
 

@@ -5,7 +5,6 @@ import pytest
 from plugins.frontrow.office.money import journal, summaries
 from plugins.frontrow.office.open_refunds import Overpayment, overpayments
 from plugins.frontrow.office.payouts import Payouts
-from plugins.frontrow.orders.external_refunds import book_external_refund
 from plugins.frontrow.orders.refunds import AlreadyPaid, Disputed
 from tests.plugins.frontrow.orders.stripe.steps import bought, check_money, report
 from tests.plugins.frontrow.stripe_mock.errors import StripeError
@@ -171,15 +170,6 @@ async def test_partial_refund_is_rounded_up_to_an_amount_that_stripe_can_count(s
     await shop.front_row.office.order_changes.give_back(order["id"], [shop.seats[0]], 0, "ill", "ada")
     assert await standing(shop, order) == ("confirmed", 5010, [(5010, "done")])
     assert (await shop.see(order))["price"] == 5000
-    await check_money(shop, stripe)
-
-
-async def test_former_function_books_a_refund_that_stripe_also_reports_once(shop, stripe):
-    order, checkout = await bought(shop, stripe, 0, 1), shop.front_row.orders.checkout
-    stripe.refund(order["payment_id"], 1500)
-    await book_external_refund(shop.front_row.ctx.postgres, checkout, order["id"], 1500, "goodwill")
-    await report(shop, stripe, stripe.events[-1])
-    assert [(each.amount, each.reason) for each in await checkout.refunds.of_order(order["id"])] == [(1500, "goodwill")]
     await check_money(shop, stripe)
 
 
