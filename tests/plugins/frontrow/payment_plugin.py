@@ -179,7 +179,7 @@ class Provider(PaymentProvider):
 
     async def call(self, path, form=None, key=None):
         config = self.ctx.config
-        headers = {"authorization": f"Bearer {config.stripe_key.reveal()}", "stripe-version": "2025-09-30.clover"}
+        headers = {"authorization": f"Bearer {config.stripe_key.reveal()}", "stripe-version": "2026-12-16.endive"}
         if form is not None:
             headers["idempotency-key"] = key or str(uuid.uuid4())
         method = "GET" if form is None else "POST"

@@ -12,7 +12,7 @@ import httpx
 from host.api import OutcomeUnknown
 from plugins.frontrow.orders.payments import KeyRefused, ProviderError, Refused
 
-VERSION: Final = "2025-09-30.clover"
+VERSION: Final = "2026-12-16.endive"
 """The version of the API whose answers are read here, whatever the account's own is."""
 LIST_PAGES_MAX: Final = 20
 _KEY_REFUSED: Final = frozenset({401, 403})

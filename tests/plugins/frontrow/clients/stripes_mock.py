@@ -9,8 +9,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-MODULE = "github.com/stripe/stripe-mock@v0.197.0"
-"""The release whose document has the API version of `orders/stripe/api.py`."""
+MODULE = "github.com/stripe/stripe-mock@v0.208.0"
+API_VERSION = "2026-09-30.endive"
+"""The version of its document. Stripe's later versions of the same name only add to it."""
 PROGRAM = Path(__file__).parents[4] / ".cache" / "clients" / "stripe" / "stripe-mock"
 
 

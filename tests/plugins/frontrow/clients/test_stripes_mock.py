@@ -5,10 +5,10 @@ import subprocess
 import httpx
 import pytest
 
-from plugins.frontrow.orders.stripe.api import StripeApi
+from plugins.frontrow.orders.stripe.api import VERSION, StripeApi
 from plugins.frontrow.orders.stripe.objects import dispute_of, payment_of, payment_of_session, refund_of
 from tests.not_run import COULD_NOT_RUN
-from tests.plugins.frontrow.clients.stripes_mock import PROGRAM
+from tests.plugins.frontrow.clients.stripes_mock import API_VERSION, PROGRAM
 from tests.plugins.frontrow.orders.stripe.conftest import shop as shop
 from tests.plugins.frontrow.orders.stripe.conftest import stripe as stripe
 from tests.plugins.frontrow.orders.stripe.steps import bought, go_to_pay, report
@@ -89,15 +89,19 @@ async def test_stripe_accepts_every_request(judge, shop, stripe, monkeypatch):
     refusals = []
     for method, target, headers, body in list(sent):
         # stripe-mock takes only test keys.
-        verdict = await judge.request(
-            method, target, headers=headers | {"authorization": f"Bearer {TEST_KEY}"}, content=body
-        )
+        own = {"authorization": f"Bearer {TEST_KEY}", "stripe-version": API_VERSION}
+        verdict = await judge.request(method, target, headers=headers | own, content=body)
         if verdict.status_code != 200:
             refusals.append(f"{method} {target}: {verdict.text}")
     assert refusals == []
 
 
-async def test_stripes_own_objects_can_be_read(judge):
+def test_the_mock_knows_the_major_version_that_frontrow_asks_for():
+    assert API_VERSION.partition(".")[2] == VERSION.partition(".")[2]
+
+
+async def test_stripes_own_objects_can_be_read(judge, monkeypatch):
+    monkeypatch.setattr("plugins.frontrow.orders.stripe.api.VERSION", API_VERSION)
     api = StripeApi(judge, str(judge.base_url), TEST_KEY, 30)
     session = await api.get("/v1/checkout/sessions/cs_1", **{"expand[]": "payment_intent.latest_charge"})
     assert session["livemode"] is False

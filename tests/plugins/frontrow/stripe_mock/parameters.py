@@ -1,15 +1,16 @@
 """Reads a request's form, and checks it against the parameter types of the official `stripe` package."""
 
 import functools
+import operator
 import re
 import sys
 from collections.abc import Iterable
-from typing import Any, get_type_hints
+from typing import Any, Literal, NotRequired, Union, get_args, get_origin, get_type_hints
 
 import stripe
-from pydantic import TypeAdapter, ValidationError
+from pydantic import TypeAdapter, ValidationError, with_config
 from stripe import params
-from typing_extensions import TypedDict
+from typing_extensions import TypedDict, is_typeddict
 
 from tests.plugins.frontrow.stripe_mock.errors import InvalidRequest
 
@@ -51,7 +52,22 @@ def adapter(call: str) -> TypeAdapter[Any]:
     options, names = stripe.RequestOptions.__annotations__, vars(sys.modules[TYPES[call].__module__])
     fields = {name: hint for name, hint in TYPES[call].__annotations__.items() if name not in options}
     hints = get_type_hints(TypedDict(call, fields), names, names, include_extras=True)
-    return TypeAdapter(TypedDict(call, hints))
+    return TypeAdapter(with_config(arbitrary_types_allowed=True)(_closed(TypedDict(call, hints))))
+
+
+def _closed(hint: Any) -> Any:
+    """The package allows any text beside an enumeration's values, for later versions. Stripe refuses such a text."""
+    if is_typeddict(hint):
+        fields = get_type_hints(hint, include_extras=True)
+        return TypedDict(hint.__name__, {name: _closed(each) for name, each in fields.items()})
+    origin, members = get_origin(hint), get_args(hint)
+    if origin in (NotRequired, list):
+        return origin[_closed(members[0])]
+    if origin is not Union:
+        return hint
+    is_enumeration = any(get_origin(each) is Literal and any(get_args(each)) for each in members)
+    kept = [_closed(each) for each in members if each is not str or not is_enumeration]
+    return functools.reduce(operator.or_, kept)
 
 
 def _check_metadata(metadata: dict[str, str]) -> None:

@@ -49,6 +49,7 @@ def test_error_is_replayed_for_a_day_if_execution_began(status, then):
         session_form() | {"api_key": KEY},
         session_form() | {f"{PRICE}[amount]": 1},
         session_form() | {"locale": "xx"},
+        session_form() | {"payment_intent_data[capture_method]": "later"},
         session_form() | {"expires_at": 60},
         session_form(49),
         session_form(5001, "kwd"),

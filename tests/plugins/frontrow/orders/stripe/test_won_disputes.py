@@ -35,6 +35,17 @@ async def test_partial_win_keeps_the_tickets_and_that_part(shop, stripe):
     await check_kept(shop, stripe, 3000)
 
 
+@pytest.mark.parametrize("status", ["appeal_needs_response", "appeal_under_review"])
+async def test_loss_stays_booked_until_its_appeal_is_won(shop, stripe, status):
+    order = await bought(shop, stripe, 0)
+    await lost(shop, stripe, order, 3000)
+    stripe.disputes[-1]["status"] = status
+    await shop.front_row.orders.checkout.refunds.compare(order["id"])
+    assert await balances(shop) == {"card": 2000}
+    await win(shop, stripe, order, 3000)
+    await check_kept(shop, stripe, 5000)
+
+
 @pytest.mark.parametrize("disputed", [5000, 3000])
 async def test_late_win_is_kept_until_the_office_refunds_it(shop, stripe, disputed):
     order, checkout = await bought(shop, stripe, 0), shop.front_row.orders.checkout
