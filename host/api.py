@@ -137,6 +137,7 @@ if TYPE_CHECKING:
     from host.http.client.pool import PoolLimits as PoolLimits
     from host.http.client.proxies import directly as directly
     from host.http.client.proxies import open_outbound_client as open_outbound_client
+    from host.http.client.proxies import outbound_transport as outbound_transport
     from host.http.client.proxies import proxy_of as proxy_of
     from host.http.client.request import RequestTemplate as RequestTemplate
     from host.http.client.tls import https_context as https_context
@@ -201,6 +202,7 @@ _LATE = {
     "media_type": ".base.header_values",
     "open_client": ".http.client.transport",
     "open_outbound_client": ".http.client.proxies",
+    "outbound_transport": ".http.client.proxies",
     "proxy_of": ".http.client.proxies",
     "run_embedded_redis": ".services.embedded.redis",
     "TemplateCache": ".http.pages.template_cache",

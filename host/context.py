@@ -142,7 +142,10 @@ class PluginContext:
 
     @property
     def http(self) -> "httpx.AsyncClient":
-        """The plugin's HTTP client. It follows redirects only if the call says `follow_redirects=True`."""
+        """The plugin's HTTP client. It uses the operator's `HTTPS_PROXY` and `NO_PROXY`.
+
+        It follows redirects only if the call says `follow_redirects=True`.
+        """
         return self.lent.http or self._undeclared("http")
 
     def require_admin(self, scope: Scope) -> None:

@@ -14,7 +14,7 @@ import trio
 from host.base.errors import PluginError
 from host.context import Lent, PluginContext
 from host.descriptors import Card, Command, HealthCheck, Metric, Mount, Page, Task
-from host.http.client.transport import open_client
+from host.http.client.proxies import open_outbound_client
 from host.http.event_sockets import event_sockets
 from host.http.guards.administrator import AdminGuard
 from host.loader.discovery import LoadedPlugin, commands_of
@@ -61,7 +61,7 @@ async def collect_offer(plugin: LoadedPlugin, config: Any) -> Offer:
     lent = Lent(
         postgres=Postgres(_NO_POSTGRES, name=plugin.name) if "postgres" in services else None,
         redis=Redis(_NO_REDIS, name=plugin.name) if "redis" in services else None,  # type: ignore[abstract]
-        http=open_client() if "http" in services else None,
+        http=open_outbound_client() if "http" in services else None,
     )
     try:
         with tempfile.TemporaryDirectory(prefix="quartet-") as folder:

@@ -48,9 +48,10 @@ class Lender:
         # Imports stand where they are needed, so that a host whose plugins use none of it starts without their weight.
         async with trio.open_nursery() as nursery:
             if "http" in services:
-                from host.http.client.transport import DEFAULT_CLOCKS, TrioTransport, open_client
+                from host.http.client.proxies import outbound_transport
+                from host.http.client.transport import open_client
 
-                lent.http_transport = TrioTransport(clocks=DEFAULT_CLOCKS)
+                lent.http_transport = outbound_transport()
                 lent.http = open_client(transport=lent.http_transport)
                 nursery.start_soon(_close_expired, lent.http_transport)
             if "postgres" in services:

@@ -9,7 +9,7 @@ import trio
 from host.base.errors import HostError
 from host.commands.running_host import open_host_client
 from host.config.settings import Settings
-from host.http.client.transport import open_client
+from host.http.client.proxies import open_outbound_client
 from host.sign_in.admin.token import read_token
 
 PATH: Final = "/-/admin"
@@ -74,7 +74,7 @@ async def _ask(settings: Settings, url: str) -> Answers | None:
     headers = [{b"authorization": value.encode()} if value else {} for value in shown]
     try:
         # Without headers of its own, which would show the token each time.
-        async with open_client(base_url=url) if url else open_host_client(settings, headers={}) as client:
+        async with open_outbound_client(base_url=url) if url else open_host_client(settings, headers={}) as client:
             return Answers(*[await _status(client, own) for own in headers])
     except httpx.HTTPError, httpx.InvalidURL, OSError, trio.TooSlowError:
         return None

@@ -1,4 +1,4 @@
-"""The operator's outbound proxy, for model providers and the sign-in's provider: `HTTPS_PROXY` and `NO_PROXY`.
+"""The operator's outbound proxy, for all calls to outside services: `HTTPS_PROXY` and `NO_PROXY`.
 
 Requests to `https://` addresses go through a tunnel (CONNECT, RFC 9110 section 9.3.6): the proxy sees the name of the
 provider and nothing of what is said. Addresses without TLS are on the operator's own network, and asked directly.
@@ -16,6 +16,8 @@ import httpx
 import structlog
 import trio
 
+from host.http.client.clocks import Clocks
+from host.http.client.pool import PoolLimits
 from host.http.client.transport import DEFAULT_CLOCKS, TrioTransport, open_client
 
 VARIABLES: Final = ("https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY")
@@ -49,7 +51,7 @@ class Proxy:
         if scheme != "https" or self.is_direct(host, port):
             return await trio.open_tcp_stream(host, port)
         if self.fault:
-            log.warning("a provider cannot be asked", host=host, reason=self.fault)
+            log.warning("a server cannot be asked", host=host, reason=self.fault)
             raise OSError(self.fault)
         try:
             stream = await trio.open_tcp_stream(self.host, self.port)
@@ -77,7 +79,7 @@ class Proxy:
             head += data
         status = head.partition(b"\r\n")[0].decode("latin-1").partition(" ")[2]
         if not status.startswith("2"):
-            log.warning("the proxy refused a provider", proxy=f"{self.host}:{self.port}", host=target, answer=status)
+            log.warning("the proxy refused a server", proxy=f"{self.host}:{self.port}", host=target, answer=status)
             raise OSError(f"the proxy answered {status}")
 
 
@@ -86,9 +88,13 @@ def open_outbound_client(**options: Any) -> httpx.AsyncClient:
 
     `options` are those of `httpx.AsyncClient`.
     """
+    return open_client(transport=outbound_transport(), **options)
+
+
+def outbound_transport(limits: PoolLimits | None = None, clocks: Clocks = DEFAULT_CLOCKS) -> TrioTransport:
+    """The transport of `open_outbound_client`."""
     proxy = proxy_of(os.environ)
-    transport = TrioTransport(clocks=DEFAULT_CLOCKS, connect=None if proxy is None else proxy.connect)
-    return open_client(transport=transport, **options)
+    return TrioTransport(limits=limits, clocks=clocks, connect=None if proxy is None else proxy.connect)
 
 
 def proxy_of(environment: Mapping[str, str]) -> Proxy | None:

@@ -9,7 +9,17 @@ from typing import Any, Final
 
 import trio
 
-from host.api import PluginContext, PoolLimits, Postgres, Router, SideJob, TrioTransport, run_polling
+from host.api import (
+    Clocks,
+    PluginContext,
+    PoolLimits,
+    Postgres,
+    Router,
+    SideJob,
+    TrioTransport,
+    outbound_transport,
+    run_polling,
+)
 from plugins.frontrow.orders import demo_reset
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.demo_reset import DemoReset
@@ -63,7 +73,7 @@ async def open_orders(nursery: trio.Nursery, ctx: PluginContext, router: Router,
     # It also runs with `demo = false`, because demo sales from before may still be paid or refunded.
     simulated = SimulatedProvider(Ledger(ctx.postgres), ctx.http, secret)
     simulated_url = await nursery.start(simulated.run)
-    transport = TrioTransport(limits=PoolLimits(idle_s=IDLE_S))
+    transport = outbound_transport(PoolLimits(idle_s=IDLE_S), Clocks())
     nursery.start_soon(_run_transport, transport)
     online: PaymentProvider
     find_test_payments: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint

@@ -17,7 +17,15 @@ class Topic:
     hooks_from: str = ""
 
 
-FOR_BUILT_IN_PLUGINS = {"Durations", "backoff_s", "knows_tag", "media_type", "read_cookie", "refuse_truth_value"}
+FOR_BUILT_IN_PLUGINS = {
+    "Durations",
+    "backoff_s",
+    "knows_tag",
+    "media_type",
+    "outbound_transport",
+    "read_cookie",
+    "refuse_truth_value",
+}
 """The names of `host.api` that no page shows. They may change in any release."""
 
 HIDDEN_MEMBERS = {
