@@ -1,9 +1,10 @@
 """Writing TOML: keys, values, and whole documents as dotted keys, a line each."""
 
-import json
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
+
+import tomlkit
+from tomlkit.items import Item
 
 from host.base.text_files import made_visible
 
@@ -15,7 +16,7 @@ def dotted(keys: Sequence[str | int]) -> str:
         if isinstance(key, int):
             text += f"[{key}]"
         else:
-            part = key if re.fullmatch(r"[A-Za-z0-9_-]+", key) else quoted(key)
+            part = made_visible(tomlkit.key(key).as_string())
             text += f".{part}" if text else part
     return text
 
@@ -32,18 +33,21 @@ def toml_lines(document: Mapping[str, Any], keys: tuple[str, ...] = ()) -> Itera
 
 def toml_value(value: Any) -> str:
     """A JSON-ready value as an inline TOML value; members that are None are left out."""
+    return made_visible(_inline(value).as_string())
+
+
+def _inline(value: Any) -> Item:
     if isinstance(value, Mapping):
-        members = (f"{dotted([key])} = {toml_value(inner)}" for key, inner in value.items() if inner is not None)
-        return "{ " + ", ".join(members) + " }" if value else "{}"
+        table = tomlkit.inline_table()
+        table.update({key: _inline(inner) for key, inner in value.items() if inner is not None})
+        return table
     if isinstance(value, list):
-        return "[" + ", ".join(toml_value(inner) for inner in value if inner is not None) + "]"
-    return quoted(value) if isinstance(value, str) else json.dumps(value)
+        array = tomlkit.array()
+        array.extend(_inline(inner) for inner in value if inner is not None)
+        return array
+    item: Item = tomlkit.item(value)
+    return item
 
 
 def _is_reference(value: Mapping[str, Any]) -> bool:
     return set(value) in ({"env"}, {"file"})
-
-
-def quoted(text: str) -> str:
-    """`text` as a TOML string: JSON's, with escapes for DEL, as TOML requires, and for invisible characters."""
-    return made_visible(json.dumps(text, ensure_ascii=False).replace("\x7f", "\\u007f"))

@@ -133,7 +133,7 @@ def test_effective_configuration_tells_where_each_value_is_from_and_no_secret(
     assert "server.port = 0  # config.toml:2" in lines
     assert 'log.level = "debug"  # --set' in lines
     assert 'log.format = "auto"  # default' in lines
-    assert 'admin.token = { env = "QUARTET__ADMIN__TOKEN" }  # environment QUARTET__ADMIN__TOKEN' in lines
+    assert 'admin.token = {env = "QUARTET__ADMIN__TOKEN"}  # environment QUARTET__ADMIN__TOKEN' in lines
     assert 'postgres.url = "postgresql://u:***@h/d"  # environment QUARTET__POSTGRES__URL' in lines
     assert "# server.certfile is not set" in lines
 
