@@ -32,6 +32,7 @@ SIGHUP reloads the configuration. SIGUSR1 opens new crash logs. With several wor
 --reload is for developing a plugin. It restarts the host whenever you save the configuration, the file of a plugin,
 or a .py, .sql, .html, .js or .css file of a plugin that is installed in editable mode. The embedded servers keep
 running, and requests wait. In this mode the host has one worker, and runs no proofs at its start.
+If it misses saves in a container's shared folder, set WATCHFILES_FORCE_POLLING=1.
 """
 
 

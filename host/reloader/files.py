@@ -1,21 +1,18 @@
-"""Finds the source files of plugins, and notices their changes.
+"""Finds the source files of plugins, and notices their changes with watchfiles."""
 
-It compares what `stat` says of each path. Unlike the kernel's events, that also works on the shared folders of
-containers and WSL, and however an editor replaces a file.
-"""
-
-import os
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterable, Iterator
+from contextlib import asynccontextmanager
+from functools import partial
 from importlib.util import find_spec
+from pathlib import Path
 from typing import Final
 
 import trio
+from watchfiles import Change, awatch
 
 from host.config.settings import Settings
 from host.loader.discovery import BUILT_IN_FOLDER, find_candidates
 
-LOOK_INTERVAL_S: Final = 0.2
 SUFFIXES: Final = (".py", ".sql", ".html", ".js", ".css")
 """Other files of a folder may be data that the plugin itself writes."""
 
@@ -36,45 +33,62 @@ def plugin_sources(settings: Settings) -> Iterator[str]:
 
 
 class WatchedFiles:
-    """Files and folders, which need not exist yet."""
+    """Files and folders under watch. `changed` has the files that were written, added or removed."""
 
-    def __init__(self) -> None:
-        self._paths: set[str] = set()
-        self._seen: dict[str, tuple[int, ...]] = {}
+    def __init__(self, nursery: trio.Nursery, stop: trio.Event) -> None:
+        self._nursery = nursery
+        self._stop = stop
+        self._paths: set[Path] = set()
+        self.changed: set[str] = set()
+        self.has_changed = trio.Event()
 
-    def add(self, paths: Iterable[str]) -> None:
-        """Count changes of these paths from now on."""
-        new = set(paths) - self._paths
-        self._paths |= new
-        self._seen = _look(new) | self._seen
+    async def add(self, paths: Iterable[str]) -> None:
+        """Count changes of these paths from now on. A file need not exist yet, but its folder must."""
+        for path in _resolved(paths) - self._paths:
+            self._paths.add(path)
+            await self._nursery.start(self._watch, path)
 
-    def take_changes(self) -> set[str]:
-        """The files that were written, added or removed since the last call."""
-        before, self._seen = self._seen, _look(self._paths)
-        return {file for file, _ in before.items() ^ self._seen.items()}
-
-    async def wait(self) -> set[str]:
-        """Return the next changes once they pause, because one save can take several steps."""
-        changed: set[str] = set()
-        while (more := self.take_changes()) or not changed:
-            changed |= more
-            await trio.sleep(LOOK_INTERVAL_S)
-        return changed
-
-
-def _look(paths: Iterable[str]) -> dict[str, tuple[int, ...]]:
-    seen: dict[str, tuple[int, ...]] = {}
-    for file in (file for path in paths for file in _files_at(path)):
-        with suppress(OSError):
-            # Editors create a file empty. A migration that is applied then could not be filled in any more.
-            if (status := os.stat(file)).st_size:
-                seen[file] = status.st_mtime_ns, status.st_ctime_ns, status.st_size, status.st_ino
-    return seen
+    async def _watch(self, path: Path, *, task_status: trio.TaskStatus[None]) -> None:
+        is_folder = await trio.Path(path).is_dir()
+        # Editors replace a file, so its folder is watched. The watch begins before the next checkpoint.
+        task_status.started()
+        async for changes in awatch(
+            path if is_folder else path.parent,
+            recursive=is_folder,
+            watch_filter=partial(_is_source, path),
+            stop_event=self._stop,
+        ):
+            self.changed.update(file for _, file in changes)
+            self.has_changed.set()
 
 
-def _files_at(path: str) -> Iterator[str]:
-    if not os.path.isdir(path):
-        yield path
-    for folder, inner, names in os.walk(path):
-        inner[:] = [name for name in inner if not name.startswith((".", "__pycache__", "node_modules"))]
-        yield from (f"{folder}/{name}" for name in names if name.endswith(SUFFIXES) and not name.startswith("."))
+@asynccontextmanager
+async def watching() -> AsyncIterator[WatchedFiles]:
+    """Watch the files that the block adds, until it ends."""
+    # A cancellation does not reach the threads of watchfiles.
+    stop = trio.Event()
+    async with trio.open_nursery() as nursery:
+        try:
+            yield WatchedFiles(nursery, stop)
+        finally:
+            stop.set()
+
+
+def _resolved(paths: Iterable[str]) -> set[Path]:
+    targets = (Path(path).resolve() for path in paths)
+    return {target for target in targets if target.parent.is_dir()}
+
+
+def _is_source(watched: Path, change: Change, name: str) -> bool:
+    file = Path(name)
+    if file == watched:
+        return not file.is_dir()
+    if not file.is_relative_to(watched) or file.suffix not in SUFFIXES:
+        return False
+    if any(part.startswith((".", "node_modules")) for part in file.relative_to(watched).parts):
+        return False
+    # Editors create a file empty. A migration that is applied then could not be filled in any more.
+    try:
+        return file.stat().st_size > 0
+    except OSError:
+        return change == Change.deleted

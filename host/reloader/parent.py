@@ -18,7 +18,7 @@ from host.base.errors import HostError
 from host.config.settings import Settings
 from host.http.server.engine import socket_files
 from host.reloader.child import VARIABLE
-from host.reloader.files import WatchedFiles
+from host.reloader.files import WatchedFiles, watching
 from host.runtime.embedded_servers import EmbeddedServers
 from host.system.listeners import bind_configured
 from host.system.process import EXIT_FORCED, EXIT_OK, freeze_imports, handle_signals
@@ -34,8 +34,7 @@ class Reloader:
     def __init__(self, config: Path, read: Callable[[], Settings], announce: Callable[[str], None]) -> None:
         self._read = read
         self._announce = announce
-        self._files = WatchedFiles()
-        self._files.add([str(config)])
+        self._config = config
         self._servers: dict[str, EmbeddedServers] = {}
         self._address: object = None
         self._sockets: list[socket.socket] = []
@@ -54,8 +53,11 @@ class Reloader:
                 async with trio.open_nursery() as services:
                     while not self._is_stopping:
                         self._waiting = trio.CancelScope()
-                        self._listen()
-                        await self._run_host(services)
+                        async with watching() as files:
+                            await files.add([str(self._config)])
+                            self._listen()
+                            await self._run_host(services, files)
+                        _forget_compiled(files.changed)
                     services.cancel_scope.cancel("the host has stopped")
             signals.cancel_scope.cancel("the host has stopped")
         return EXIT_FORCED if abort.cancel_called else EXIT_OK
@@ -81,11 +83,10 @@ class Reloader:
                 for file in socket_files(self._sockets):
                     self._listening.callback(file.remove)
 
-    async def _run_host(self, services: trio.Nursery) -> None:
+    async def _run_host(self, services: trio.Nursery, files: WatchedFiles) -> None:
         """Start a host, and end it at the next change or signal."""
         lifeline, their_lifeline = socket.socketpair()
         channel, their_channel = trio.socket.socketpair()
-        changed: set[str] = set()
         with lifeline, channel:
             with their_lifeline, their_channel:
                 passed = [their_lifeline.fileno(), their_channel.fileno(), *(sock.fileno() for sock in self._sockets)]
@@ -99,13 +100,14 @@ class Reloader:
             self._group = host.pid
             try:
                 async with trio.open_nursery() as answering:
-                    answering.start_soon(self._answer, Frames(trio.SocketStream(channel)), services)
+                    answering.start_soon(self._answer, Frames(trio.SocketStream(channel)), services, files)
                     with self._waiting:
-                        async with trio.open_nursery() as watching:
-                            watching.start_soon(self._report_end, host)
-                            changed = await self._files.wait()
-                            self._announce(f"Restarting: {', '.join(sorted(map(os.path.relpath, changed)))} changed")
-                            watching.cancel_scope.cancel("a file has changed")
+                        async with trio.open_nursery() as running:
+                            running.start_soon(self._report_end, host)
+                            await files.has_changed.wait()
+                            names = sorted(map(os.path.relpath, files.changed))
+                            self._announce(f"Restarting: {', '.join(names)} changed")
+                            running.cancel_scope.cancel("a file has changed")
                     host.terminate()
                     with trio.move_on_after(STOP_S):
                         await host.wait()
@@ -116,10 +118,6 @@ class Reloader:
                 self._kill_group()
                 with trio.CancelScope(shield=True):
                     await host.wait()
-        for file in changed | self._files.take_changes():
-            # Python takes two saves of one size within a second for the same file.
-            with suppress(OSError):
-                os.unlink(cache_from_source(file))
 
     def _kill_group(self) -> None:
         """Kill what is left of the host and its subprocesses. Only once, because the system reuses the number."""
@@ -134,12 +132,12 @@ class Reloader:
         self._listening.close()
         self._announce(f"The host ended with code {code}. Save a file to start it again, or press Ctrl-C.")
 
-    async def _answer(self, frames: Frames, services: trio.Nursery) -> None:
+    async def _answer(self, frames: Frames, services: trio.Nursery, files: WatchedFiles) -> None:
         with suppress(ChannelClosed):
             while True:
                 verb, *arguments = await frames.receive()
                 if verb == "watch":
-                    self._files.add(arguments)
+                    await files.add(arguments)
                 await frames.send(await self._start_servers(services, *arguments) if verb == "start" else None)
 
     async def _start_servers(self, services: trio.Nursery, data_dir: str, names: set[str], connections: int) -> Any:
@@ -151,3 +149,10 @@ class Reloader:
         except HostError as error:
             return str(error)
         return [(name, servers.endpoints[name].url, servers.endpoints[name].version) for name in names]
+
+
+def _forget_compiled(files: set[str]) -> None:
+    """Python takes two saves of one size within a second for the same file."""
+    for file in files:
+        with suppress(OSError):
+            os.unlink(cache_from_source(file))

@@ -4,8 +4,9 @@ import os
 from pathlib import Path
 
 import pytest
+import trio
 
-from host.reloader.files import WatchedFiles
+from host.reloader.files import watching
 
 
 def in_place(file):
@@ -26,25 +27,27 @@ def with_backup(file):
 
 @pytest.mark.parametrize("save", [in_place, by_rename, with_backup, Path.unlink])
 @pytest.mark.parametrize("watched", ["plugin", "plugin/a.py", "link.py"])
-def test_each_way_of_saving_is_one_change(tmp_path, save, watched):
+async def test_each_way_of_saving_is_one_change(tmp_path, save, watched):
     file = tmp_path / "plugin/a.py"
     file.parent.mkdir()
     file.write_text("old")
     (tmp_path / "link.py").symlink_to(file)
-    files = WatchedFiles()
-    files.add([str(tmp_path / watched)])
-    assert not files.take_changes()
-    save(file)
-    files.add([str(tmp_path / watched)])
-    assert len(files.take_changes()) == 1
-    assert not files.take_changes()
+    async with watching() as files:
+        await files.add([str(tmp_path / watched)])
+        save(file)
+        with trio.fail_after(30):
+            await files.has_changed.wait()
+    assert files.changed == {str(file)}
 
 
-def test_only_new_sources_with_content_count(tmp_path):
-    files = WatchedFiles()
-    files.add([str(tmp_path)])
-    for name in (".a.py.swp", ".#a.py", "#a.py#", "4913", "notes.db", ".venv/a.py", "migrations/0001_a.sql"):
-        (tmp_path / name).parent.mkdir(exist_ok=True)
-        (tmp_path / name).write_text("x")
-    (tmp_path / "migrations/0002_b.sql").touch()
-    assert files.take_changes() == {f"{tmp_path}/migrations/0001_a.sql"}
+async def test_only_new_sources_with_content_count(tmp_path):
+    for folder in (".venv", "migrations"):
+        (tmp_path / folder).mkdir()
+    async with watching() as files:
+        await files.add([str(tmp_path), str(tmp_path / "missing/folder/a.py")])
+        (tmp_path / "migrations/0002_b.sql").touch()
+        for name in (".a.py.swp", ".#a.py", "#a.py#", "4913", "notes.db", ".venv/a.py", "migrations/0001_a.sql"):
+            (tmp_path / name).write_text("x")
+        with trio.fail_after(30):
+            await files.has_changed.wait()
+    assert files.changed == {f"{tmp_path}/migrations/0001_a.sql"}
