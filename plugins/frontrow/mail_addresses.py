@@ -1,30 +1,21 @@
-"""The one rule for the e-mail addresses that people enter. It accepts only addresses that FrontRow can write to."""
+"""The one rule for the e-mail addresses that people enter. It accepts only addresses that FrontRow can write to.
 
-import re
-from typing import Annotated, Final
+Stored addresses may have passed a laxer rule, so nothing checks them again.
+"""
 
-import httpx
+from typing import Annotated
+
+from email_validator import validate_email
 from pydantic import AfterValidator, StringConstraints
 
-_WORD: Final = r"[^\x00-\x1f\x7f\s@<>()\[\]\\,;:\".]+"
-_DOMAIN: Final = re.compile(r"[\w-]+(\.[\w-]+)*", re.ASCII)
+
+def _checked(address: str) -> str:
+    if address:
+        # Rehearsals may use the domain .test.
+        validate_email(address, check_deliverability=False, test_environment=True)
+    return address
 
 
-def split_address(address: str) -> tuple[str, str]:
-    """The user and the domain in its ASCII form. Raises `ValueError` if no e-mail can carry the address."""
-    user, _, domain = address.rpartition("@")
-    try:
-        domain = domain if domain.isascii() else httpx.URL(host=domain).raw_host.decode()
-    except httpx.InvalidURL:
-        domain = ""
-    if not user or not user.isprintable() or not _DOMAIN.fullmatch(domain):
-        raise ValueError(f"{address!r} is not an e-mail address")
-    return user, domain
-
-
-EmailAddress = Annotated[
-    str,
-    StringConstraints(max_length=254, pattern=rf"^({_WORD}(\.{_WORD})*@{_WORD}(\.{_WORD})+)?$", strip_whitespace=True),
-    AfterValidator(lambda address: address if address and split_address(address) else ""),
-]
-"""An address, or an empty text."""
+AddressText = Annotated[str, StringConstraints(max_length=254, strip_whitespace=True)]
+EmailAddress = Annotated[AddressText, AfterValidator(_checked)]
+"""An address as it was typed, or an empty text."""

@@ -5,7 +5,7 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, Field, StringConstraints
 
 from plugins.frontrow.core.tokens import GROUP_MAX
-from plugins.frontrow.mail_addresses import EmailAddress as EmailAddress
+from plugins.frontrow.mail_addresses import EmailAddress
 from plugins.frontrow.models import Buyer, StrictBody
 from plugins.frontrow.sale.reductions import NAME_CHARS_MAX
 from plugins.frontrow.texts import Language

@@ -9,8 +9,6 @@ from dataclasses import dataclass, field
 from itertools import groupby, islice
 from typing import Final
 
-import chardet
-
 from host.api import HostError
 
 TITLE_ROWS_MAX: Final = 50
@@ -89,6 +87,9 @@ def decode(data: bytes) -> tuple[str, list[Remark]]:
     """The text of a file, with a warning if its encoding was a guess. Raises `UnreadableTable`."""
     if data.startswith(_WORKBOOK_STARTS):
         raise UnreadableTable(Remark(WORKBOOK))
+    # It is slow to import, and most hosts never get a table.
+    import chardet
+
     # A long list may have its first accent in its last row.
     detected = chardet.detect(
         data, max_bytes=len(data) + 1, prefer_superset=True, compat_names=False, exclude_encodings=_ESCAPED

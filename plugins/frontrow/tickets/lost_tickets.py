@@ -12,8 +12,8 @@ from cachetools import LRUCache
 from pydantic import Field
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, TokenBucket, client_in, json_response
+from plugins.frontrow.mail_addresses import AddressText
 from plugins.frontrow.models import StrictBody
-from plugins.frontrow.orders.models import EmailAddress
 
 ORDERS_MAX: Final = 10
 """One address gets so many e-mails per day at most, for its next performances. The page names this number."""
@@ -53,7 +53,8 @@ SELECT id, 'tickets' FROM (
 class LostTicketsRequest(StrictBody):
     """The address that the buyer gave with the orders."""
 
-    email: EmailAddress = Field(min_length=1)
+    # It only finds stored addresses.
+    email: AddressText = Field(pattern=r"^[^\x00\s@]+@[^\x00\s@]+$")
 
 
 class LostTickets:

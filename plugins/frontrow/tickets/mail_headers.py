@@ -10,9 +10,11 @@ from email.header import Header
 from email.headerregistry import Address
 from email.policy import Policy
 from email.utils import quote
-from typing import Self
+from typing import Final, Self
 
-from plugins.frontrow.mail_addresses import split_address
+import httpx
+
+_DOMAIN: Final = re.compile(r"[\w-]+(\.[\w-]+)*", re.ASCII)
 
 
 class EncodedHeader(str):
@@ -46,11 +48,23 @@ def address_header(name: str, person: str, address: str) -> EncodedHeader:
 
     The domain is sent in its ASCII form. Other letters before the @ need a server with SMTPUTF8 (RFC 6531).
     """
-    mailbox, person = Address("", *split_address(address)).addr_spec, _one_line(person)
+    mailbox, person = Address("", *_split_address(address)).addr_spec, _one_line(person)
     if not person:
         return EncodedHeader(name, mailbox, mailbox)
     phrase = f'"{quote(person)}"' if _is_plain(person) else _words(name, person)
     return EncodedHeader(name, mailbox, f"{phrase}\n <{mailbox}>")
+
+
+def _split_address(address: str) -> tuple[str, str]:
+    """The user and the domain in its ASCII form. It also takes what no buyer may enter, such as tickets@localhost."""
+    user, _, domain = address.rpartition("@")
+    try:
+        domain = domain if domain.isascii() else httpx.URL(host=domain).raw_host.decode()
+    except httpx.InvalidURL:
+        domain = ""
+    if not user or not user.isprintable() or not _DOMAIN.fullmatch(domain):
+        raise ValueError(f"{address!r} is not an e-mail address")
+    return user, domain
 
 
 def _is_plain(text: str) -> bool:

@@ -57,8 +57,10 @@ class Form:
             self.refuse(name, say("This text has a character that cannot be kept."))
         return found
 
-    def email(self, name: str) -> str:
-        """An e-mail address, or an empty text."""
+    def email(self, name: str, stored: str = "") -> str:
+        """An e-mail address, or an empty text. The `stored` address passes unchecked."""
+        if self.values.get(name, "").strip() == stored:
+            return stored
         return self._of_buyer(name, "email", say("An e-mail address, such as ada@theatre.example."))
 
     def person(self, name: str) -> str:

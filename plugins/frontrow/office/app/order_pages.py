@@ -62,10 +62,11 @@ class OrderPages:
         await self._office().orders.invoices.issue_due(str(order_id))
         has_new_email = False
         async with locked(self._ctx.postgres, ORDER, order_id) as postgres:
-            merge(form, buyer_fields(await find_order(postgres, found.id) or abort(404)))
+            stored = buyer_fields(await find_order(postgres, found.id) or abort(404))
+            merge(form, stored)
             details = {
                 "name": form.person("name"),
-                "email": form.email("email"),
+                "email": form.email("email", stored["email"].text),
                 "address": form.text("address", chars_max=500),
                 "language": form.choice("language", list(LANGUAGE_NAMES)),
             }

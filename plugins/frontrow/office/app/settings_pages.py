@@ -37,9 +37,13 @@ class SettingsPages:
         await self._office().orders.invoices.issue_due()
         async with locked(self._office().programme.postgres, ORGANISER) as postgres:
             performances = Performances(postgres)
-            merge(form, _organiser_fields(await performances.organiser()))
+            stored = _organiser_fields(await performances.organiser())
+            merge(form, stored)
             organiser = Organiser(
-                form.text("name"), form.text("address", chars_max=500), form.email("email"), form.text("tax_number")
+                form.text("name"),
+                form.text("address", chars_max=500),
+                form.email("email", stored["email"].text),
+                form.text("tax_number"),
             )
             if not form.errors:
                 await performances.set_organiser(organiser)
