@@ -11,8 +11,7 @@ from pathlib import Path
 
 from host.base.errors import ConfigError, HostError, PluginError
 from host.commands import HELP, NAMES, Exit, command
-from host.commands.options import accept_config_options, add_config_options, settings_from
-from host.commands.repeated_options import NotingParser, parse_noting
+from host.commands.options import parse_command_line, settings_from, split_config_options
 from host.commands.terminal import Terminal
 
 _DESCRIPTION = "Quartet: a plugin host on Trio, and four systems that prove what they promise."
@@ -64,7 +63,7 @@ def carry_out(words: Sequence[str]) -> int:
 
 def build_parser(chosen: str | None) -> ArgumentParser:
     """The parser of the command line; of the commands only the `chosen` one is imported and knows its arguments."""
-    parser = NotingParser(
+    parser = ArgumentParser(
         prog="quartet",
         description=_DESCRIPTION,
         epilog=_EPILOG,
@@ -83,7 +82,6 @@ def build_parser(chosen: str | None) -> ArgumentParser:
             module = command(name)
             own.epilog = "example:\n" + "".join(f"  {line}\n" for line in module.EXAMPLE.splitlines())
             module.add_arguments(own)
-            accept_config_options(own)
             own.set_defaults(run=module.run)
     return parser
 
@@ -110,10 +108,7 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
         return _plugin_command(words, terminal)
     # No option of `quartet` itself takes a value, so the first word without a dash is the command.
     parser = build_parser(next((word for word in words if not word.startswith("-")), None))
-    parsed = parse_noting(parser, words)
-    arguments = parsed.arguments
-    if parsed.notes and not _is_child_of_run():
-        terminal.note("\n".join(parsed.notes))
+    arguments = parse_command_line(parser, words, terminal)
     if arguments.version:
         return command("version").run(Namespace(json=False), terminal)
     if arguments.command is None:
@@ -129,19 +124,9 @@ def _dispatch(words: list[str], terminal: Terminal) -> int:
     return code
 
 
-def _is_child_of_run() -> bool:
-    """Whether `quartet run` has started this process with its own command line, as a worker or for `--reload`."""
-    from host.reloader import child
-    from host.workers import link
-
-    return child.VARIABLE in os.environ or link.VARIABLE in os.environ
-
-
 def _plugin_files(words: list[str]) -> dict[str, Path]:
     """The plugins of one file in the configuration that these arguments select."""
-    parser = ArgumentParser(prog="quartet", add_help=False, allow_abbrev=False)
-    add_config_options(parser)
-    arguments, _ = parser.parse_known_args(words)
+    arguments, _ = split_config_options(words)
     return {} if arguments.safe_mode else settings_from(arguments)[0].plugin_files
 
 

@@ -15,10 +15,9 @@ import trio
 from host.base.crashes import unwrap_single_error
 from host.base.data_dir import ensure_directory, ensure_private_directory
 from host.commands import Exit
-from host.commands.options import accept_config_options, add_config_options, settings_from
+from host.commands.options import add_config_options, parse_command_line, settings_from
 from host.commands.plugin_help import plugin_parser
 from host.commands.postgres_choice import check_choice_of_postgres
-from host.commands.repeated_options import parse_noting
 from host.commands.running_host import open_host_client
 from host.commands.terminal import Terminal
 from host.config.settings import Settings
@@ -54,10 +53,7 @@ def run(
     if not commands:
         terminal.problems([f"plugin {plugin.name!r} has no commands"])
         return Exit.USAGE
-    parsed = parse_noting(parser_of(plugin, commands), words)
-    arguments = parsed.arguments
-    for note in parsed.notes:
-        terminal.note(note)
+    arguments = parse_command_line(parser_of(plugin, commands), words, terminal)
     settings, problems = settings_from(arguments)
     inventory = take_valid_inventory(settings, problems, only=[plugin.name])
     configure_logging(settings.log.format, settings.log.level, crash_file=settings.data.dir / "crashes.log")
@@ -105,11 +101,9 @@ def parser_of(plugin: LoadedPlugin, commands: Mapping[str, Command]) -> Argument
             if command.arguments is not None:
                 command.arguments(parsers[name])
             add_config_options(parsers[name])
-            accept_config_options(parsers[name], in_help=True)
             parsers[name].set_defaults(quartet_command=command)
         except Exception as error:
             raise plugin.error(f"the arguments of the command {name}", error) from error
-    accept_config_options(parser)
     return parser
 
 

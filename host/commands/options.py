@@ -1,57 +1,56 @@
 """The command-line options that select a configuration."""
 
 import os
-from argparse import SUPPRESS, ArgumentError, ArgumentParser, Namespace
-from collections.abc import Mapping
-from contextlib import suppress
+from argparse import ArgumentParser, Namespace
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING
 
-from host.commands.repeated_options import AppendSetting, NotingParser, StoreShared
+from host.commands.terminal import Terminal
 
 if TYPE_CHECKING:
     from host.config.settings import Settings
 
 
-_CONFIG_OPTIONS: Final[Mapping[str, Mapping[str, Any]]] = {
-    "--config": {
-        "action": StoreShared,
-        "type": Path,
-        "metavar": "FILE",
-        "help": "read this file; otherwise $QUARTET_CONFIG, ./config.toml, or the shipped defaults",
-    },
-    "--set": {
-        "action": AppendSetting,
-        "default": [],
-        "metavar": "KEY=VALUE",
-        "dest": "sets",
-        "help": "override one key, as in --set server.port=80 (repeatable)",
-    },
-    "--safe-mode": {
-        "action": StoreShared,
-        "nargs": 0,
-        "const": True,
-        "default": False,
-        "help": "load built-in plugins only",
-    },
-}
-
-
 def add_config_options(parser: ArgumentParser) -> None:
     """Declare `--config`, `--set` and `--safe-mode` for a command that reads the configuration."""
     group = parser.add_argument_group("configuration")
-    for option, declaration in _CONFIG_OPTIONS.items():
-        group.add_argument(option, **declaration)
+    group.add_argument(
+        "--config",
+        type=Path,
+        metavar="FILE",
+        help="read this file; otherwise $QUARTET_CONFIG, ./config.toml, or the shipped defaults",
+    )
+    group.add_argument(
+        "--set",
+        action="append",
+        default=[],
+        metavar="KEY=VALUE",
+        dest="sets",
+        help="override one key, as in --set server.port=80 (repeatable)",
+    )
+    group.add_argument("--safe-mode", action="store_true", help="load built-in plugins only")
 
 
-def accept_config_options(command: ArgumentParser, *, in_help: bool = False) -> None:
-    """Accept these options also after a command and each of its subcommands that does not declare them itself."""
-    parsers = command.with_subcommands() if isinstance(command, NotingParser) else [command]
-    for parser in parsers:
-        for option, declaration in _CONFIG_OPTIONS.items():
-            text = declaration["help"] if in_help else SUPPRESS
-            with suppress(ArgumentError):
-                parser.add_argument(option, **{**declaration, "default": SUPPRESS, "help": text})
+def split_config_options(words: Sequence[str]) -> tuple[Namespace, list[str]]:
+    """These three options, and the other words of a command line."""
+    parser = ArgumentParser(prog="quartet", add_help=False, allow_abbrev=False)
+    add_config_options(parser)
+    return parser.parse_known_args(words)
+
+
+def parse_command_line(parser: ArgumentParser, words: Sequence[str], terminal: Terminal) -> Namespace:
+    """Parse a command line, in which the three options may stand anywhere. A usage error raises SystemExit(2)."""
+    given, others = split_config_options(words)
+    arguments = parser.parse_args(others)
+    if "sets" in arguments:
+        # The command's own parser has read the abbreviated options.
+        arguments.config = given.config or arguments.config
+        arguments.sets = [*arguments.sets, *given.sets]
+        arguments.safe_mode |= given.safe_mode
+    elif len(others) < len(words):
+        terminal.note("note: this command reads no configuration, so it ignores --config, --set and --safe-mode.")
+    return arguments
 
 
 def add_json_option(parser: ArgumentParser) -> None:

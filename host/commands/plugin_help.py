@@ -9,14 +9,12 @@ from argparse import ArgumentParser, RawDescriptionHelpFormatter
 from collections.abc import Mapping
 from pathlib import Path
 
-from host.commands.repeated_options import NotingParser
-
 
 def plugin_parser(
     name: str, summary: str, helps: Mapping[str, str]
 ) -> tuple[ArgumentParser, dict[str, ArgumentParser]]:
     """The parser of `quartet NAME`, and that of each command, still without arguments."""
-    parser = NotingParser(prog=f"quartet {name}", description=summary, formatter_class=RawDescriptionHelpFormatter)
+    parser = ArgumentParser(prog=f"quartet {name}", description=summary, formatter_class=RawDescriptionHelpFormatter)
     commands = parser.add_subparsers(title="commands", metavar="COMMAND", dest="command", required=True)
     # Examples at the end of a help are to be copied, line by line.
     return parser, {

@@ -79,26 +79,3 @@ async def test_one_command_ends_keys_and_owner_links_in_all_workers(postgres_url
             assert "'ada'" in unknown.stderr
     assert any("a person was removed" in line and "ben" in line for line in host.output)
     assert "nothing answers" in people(host.config, sets, "list").stderr
-
-
-OWN_COMMANDS = """
-from host.api import Command, PluginInfo, hookimpl
-
-@hookimpl
-def quartet_info():
-    return PluginInfo(summary="Had this name first.")
-
-async def show(ctx, arguments):
-    print("the plugin's list")
-    return 0
-
-@hookimpl
-def quartet_commands():
-    return [Command("list", "list them", show)]
-"""
-
-
-def test_a_plugin_of_the_same_name_keeps_its_commands(tmp_path):
-    (tmp_path / "people.py").write_text(OWN_COMMANDS)
-    (tmp_path / "config.toml").write_text(f'data.dir = "{tmp_path}"\nplugins.people.file = "{tmp_path}/people.py"')
-    assert people(tmp_path / "config.toml", (), "list").stdout == "the plugin's list\n"

@@ -148,6 +148,5 @@ def test_a_built_in_plugins_help_needs_no_import_and_is_that_of_its_hooks(name, 
     assert quick.stdout == capsys.readouterr().out, f"bring plugins/{name}/help.toml up to date"
 
 
-def test_last_value_of_an_option_counts_and_code_256_is_no_success(quartet: Any, capsys: Capture) -> None:
+def test_last_value_of_an_option_counts_and_code_256_is_no_success(quartet: Any) -> None:
     assert quartet("tide", "greet", "moon", "--command", "fail", "--code", "7", "--code", "256") == 1
-    assert capsys.readouterr().err.startswith("note: --code is given more than once")
