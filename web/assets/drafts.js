@@ -33,7 +33,7 @@ const DRAFTS_MAX = 40;
 const KEY_PART_CHARS_MAX = 80;
 const ID_FIELD = "form_id";
 /** Hidden fields that differ between two renderings of one form. */
-const PASSING = ["form_token", ID_FIELD, "shown", "seen", "seen_price"];
+const PASSING = ["form_token", ID_FIELD, "shown", "seen"];
 
 export class Drafts {
   #options;

@@ -86,11 +86,6 @@ class CallQueue:
         self.queued_bytes = 0
         self.awaiting: deque[Call] = deque()
 
-    @property
-    def has_output(self) -> bool:
-        """Whether anything is to be written now: the rest of a call begun, or queued calls that the window admits."""
-        return self._rest is not None or bool(self.queued and len(self.awaiting) < self._in_flight_max)
-
     def add(self, call: Call) -> None:
         """Queue a call behind all others."""
         self.queued.append(call)

@@ -14,8 +14,8 @@ from typing import Final, Literal, cast
 
 from psycopg import errors as sql_error
 
-from host.api import GuessLimiter, HostError, Person, Postgres, Scope, person_of, read_cookie
-from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX, PasswordHasher
+from host.api import GuessLimiter, HostError, PasswordHasher, Person, Postgres, Scope, person_of, read_cookie
+from plugins.frontrow.accounts.passwords import HASHES_WAITING_MAX
 
 COOKIE: Final = "frontrow_session"
 API_COOKIE: Final = "frontrow_api_session"
@@ -175,7 +175,7 @@ class Accounts:
         session = _Session(*row)
         if session.left_s < SESSION_S - _RENEWED_AFTER_S:
             await self._postgres.execute(_RENEW, [SESSION_S, _digest(cookie)])
-        # A host of an earlier release begins sessions without their person.
+        # Sessions that release 0.2.0 has stored lack their person.
         if session.person_id is None:
             await self._note_person(cookie, person_of(scope))
         return Account(session.account_id, session.name, session.role)

@@ -2,8 +2,6 @@
 
 from typing import Final
 
-from host.api import PasswordHasher as PasswordHasher
-
 LENGTH_MIN: Final = 10
 LENGTH_MAX: Final = 200
 HASHES_WAITING_MAX: Final = 50

@@ -89,9 +89,6 @@ STATES: Final = frozenset(
 FINAL: Final = frozenset({"confirmed", "voided", "refunded", "expired", "declined", "cancelled"})
 """States with no pending work. Only a new event moves an order out of them."""
 
-OWNS_SEATS: Final = frozenset({"claimed", "unpaid", "captured", "confirmed"})
-"""The states in which an order has its seats."""
-
 MAY_GET_MONEY: Final = frozenset({"held", "unpaid", "expired", "cancelled", "declined"})
 """The states in which the provider may have money for an order that the order does not know of."""
 

@@ -99,7 +99,7 @@ def decode(token: str, secret: bytes) -> Hold:
 
 
 def _packed_order(hold: Hold) -> bytes:
-    """One hexadecimal digit per seat. That is less than a seat's eight bytes, so earlier releases skip it."""
+    """One hexadecimal digit per seat. That is less than a seat's eight bytes, so the length counts the seats."""
     if hold.seats_as_asked == hold.seats:
         return b""
     assert len(hold.seats) <= SEATS_MAX

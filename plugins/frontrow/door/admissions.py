@@ -16,7 +16,7 @@ import trio
 from host.api import Postgres
 from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.tickets import check_in
-from plugins.frontrow.tickets.check_in import Decision as Decision
+from plugins.frontrow.tickets.check_in import Decision
 from plugins.frontrow.tickets.used_places import lock_admissions
 
 CHANGES_WAIT_S: Final = 10.0
@@ -85,10 +85,8 @@ class Admissions:
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
-    async def admit(
-        self, event_id: int, place: TicketPlace, device: str, door: str, scan: uuid.UUID | None = None
-    ) -> Decision:
-        """Let somebody in with a ticket, once. Every `device` gets the same answer."""
+    async def admit(self, event_id: int, place: TicketPlace, door: str, scan: uuid.UUID | None = None) -> Decision:
+        """Let somebody in with a ticket, once."""
         async with self._postgres.transaction() as connection:
             await lock_admissions(connection, event_id)
             return await check_in.admit(connection, event_id, place, door, scan)

@@ -172,7 +172,6 @@ class DoorRoutes:
         document = {
             "event_id": event_id,
             "tickets": [_row(ticket) for ticket in valid],
-            # An open page of an earlier release admits all of "tickets" while it is offline.
             "unpaid": [_row(ticket) for ticket in unpaid],
             "details": details,
             "slot": next(asdict(each) for each in slots if each.id == event_id),
@@ -203,7 +202,7 @@ class DoorRoutes:
                 raise HttpProblem(422, "this is not the code of a ticket") from None
         # Read first: an error after the admission would leave the guest outside with a used ticket.
         ticket = await self._tickets.at_place(event_id, place, language_of(request))
-        decision = await self._admissions.admit(event_id, place, str(asked.device), asked.door, asked.scan)
+        decision = await self._admissions.admit(event_id, place, asked.door, asked.scan)
         if decision.reason == "other-performance" and ticket is not None:
             its_event = await self._postgres.fetch_value(_EVENT_OF, [ticket.booking_id])
             return _answer(decision, None, (await self._titles([its_event], language_of(request))).get(its_event, ""))

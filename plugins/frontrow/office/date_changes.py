@@ -52,7 +52,7 @@ INSERT INTO frontrow.exchanges
        (order_id, source_id, first_id, tickets, carried, at_provider, has_voucher, voucher_amount)
 VALUES (%s, %s, %s, %s, %s, %s, %s, %s)
 """
-# Release 0.1.4 frees the voucher of an order that has ended, although the new tickets still have the discount.
+# A search for the voucher's code then finds the order that has the tickets.
 _KEEP_VOUCHER: Final = "UPDATE frontrow.voucher_uses SET order_id = %s WHERE order_id = %s"
 
 

@@ -48,7 +48,7 @@ class DeskSale:
     """A desk sale: places, buyer and payment method. Has either `seats` (ascending ids) or an area.
 
     `reductions` has a name for each place, as in an online order. `seen_total` is the amount to take that the clerk
-    saw. `seen_price` is the sum of the places before the voucher, which older scripts send in its place.
+    saw.
     """
 
     event_id: int
@@ -61,7 +61,6 @@ class DeskSale:
     language: Language = "en"
     voucher: str = ""
     reductions: tuple[str, ...] = ()
-    seen_price: int | None = None
     is_rehearsal: bool = False
     seen_total: int | None = None
 
@@ -138,7 +137,6 @@ class Desk:
     async def _write(self, sale: DeskSale, hold: Hold) -> Order:
         event = await self._venues.require(sale.event_id)
         price, places = price_with(event, hold, sale.reductions)
-        _require_seen(sale.seen_price, price)
         price = _price_to_pay(sale, price)
         order_id, currency = str(uuid.uuid4()), event.currency or "EUR"
         details = BuyerDetails(name=sale.name, email=sale.email, language=sale.language)

@@ -14,7 +14,6 @@ from plugins.frontrow.core.money import plain_amount
 from plugins.frontrow.office.journal import Entry, Part, by_tax
 from plugins.frontrow.office.order_search import FoundOrder
 from plugins.frontrow.orders.invoices import Invoice, Invoices, newest_invoice
-from plugins.frontrow.sale.performances import Organiser
 from plugins.frontrow.texts import texts_in
 
 _MARGIN_MM: Final = 20.0
@@ -26,8 +25,8 @@ WORDS: Final = (
 )  # fmt: skip
 
 
-async def invoice_of(postgres: Postgres, order: FoundOrder, organiser: Organiser | None = None) -> Invoice | None:
-    """The newest invoice of an order, or None. It names the organiser of its day, whatever `organiser` is."""
+async def invoice_of(postgres: Postgres, order: FoundOrder) -> Invoice | None:
+    """The newest invoice of an order, or None. It names the organiser of its day."""
     return newest_invoice(await Invoices(postgres).of_order(order.id))
 
 

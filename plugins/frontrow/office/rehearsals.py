@@ -65,9 +65,6 @@ SELECT count(*) FILTER (WHERE {_IS_REMOVABLE}), count(*) FILTER (WHERE {_NEEDS_C
 _OF_PURCHASE: Final = f"""
 SELECT id::text FROM frontrow.orders WHERE id = {ORDERS_OF.format("%(first)s::uuid")} ORDER BY created_at DESC
 """
-_IS_BOOKED: Final = f"""
-SELECT FROM frontrow.journal_orders WHERE id = {ORDERS_OF.format("%(first)s::uuid")}
-"""
 # The live account knows nothing of a test card's dispute, so it would hold the refund up for ever.
 _CLOSE_DISPUTES: Final = "DELETE FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
 _ADMISSION_HOURS: Final = 2
@@ -152,9 +149,6 @@ class Rehearsals:
                 orders = await _lock_purchase(connection, first_id)
                 for order in orders:
                     await prepare_change(connection, order.id)
-                # A host of an earlier release may have given it a real number just now.
-                if (await connection.execute(_IS_BOOKED, {"first": first_id})).rowcount:
-                    return 0
                 for order in orders:
                     if places := await delete_sale(connection, order.id, order.event_id, order.hold_nonce):
                         freed.append(places)

@@ -23,7 +23,7 @@ QUIET_S: Final = 300.0
 
 # The event's lock keeps an organiser from changing its places during this transaction.
 # An order that is under way ends by itself, and is deleted then. Rows are locked as in a refund: the order first.
-# A host of an earlier release knows no demo sales, and may have sent one to the real provider. That order stays.
+# An earlier release may have sent a demo sale to the real provider. That order stays.
 _NEXT: Final = """
 SELECT sale.id::text, sale.event_id, sale.hold_nonce
   FROM frontrow.demo_sales AS sale JOIN frontrow.events AS event ON event.id = sale.event_id

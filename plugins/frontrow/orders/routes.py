@@ -57,7 +57,7 @@ _AWAY: Final = "The database is unavailable; a retry is safe"
 _WITHOUT_NUL: Final = r"^[^\x00]*$"
 _KEYED: Final = {400: "Malformed JSON or Idempotency-Key"}
 _DETAILS_DIGEST: Final = "details_sha256"
-"""A member of a kept answer. Hosts of 0.2.0 share the keys, and their fingerprint of an order has no details."""
+"""A member of an order's stored answer. The key's own fingerprint leaves the buyer's details out."""
 
 
 class ReportBody(BaseModel):

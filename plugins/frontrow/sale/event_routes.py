@@ -20,8 +20,7 @@ from host.api import (
 from plugins.frontrow import problems
 from plugins.frontrow.core.best_available import Found, best_available, why_none
 from plugins.frontrow.core.seating import HELD
-from plugins.frontrow.sale.booking_routes import EVENTS as EVENTS
-from plugins.frontrow.sale.booking_routes import HOLD_FORBIDDEN, held_response, id_of, key_of
+from plugins.frontrow.sale.booking_routes import EVENTS, HOLD_FORBIDDEN, held_response, id_of, key_of
 from plugins.frontrow.sale.drafts import Drafts
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
 from plugins.frontrow.sale.live_seats import LiveSeats, LiveSeatsCache

@@ -44,8 +44,6 @@ class LiveSeats:
     availability: Availability
     areas_sold: dict[int, int] = field(default_factory=dict)
     read_at: float = float("-inf")
-    reading: trio.Lock = field(default_factory=trio.Lock)
-    """Unused. Release 0.1.1 has this field."""
 
     def free_of(self, area: Area) -> int:
         """The places that an area has left."""

@@ -120,12 +120,6 @@ def rows_from_header(text: str, is_header: Callable[[Sequence[str]], bool]) -> I
         yield from rows_from(text, header)
 
 
-def rows_from_any_header(text: str) -> Iterator[tuple[int, list[str]]]:
-    """As `rows_from_header`, with the header of `guess_header`."""
-    if header := guess_header(text):
-        yield from rows_from(text, header)
-
-
 def rows_from(text: str, header: Header) -> Iterator[tuple[int, list[str]]]:
     """As `rows_from_header`, for a header that is known. Row 0 gives all rows but a line that names the delimiter."""
     first = max(header.row, 2) if _SEPARATOR_LINE.match(text) else header.row

@@ -20,9 +20,10 @@ from plugins.frontrow.last_answer import LastAnswer
 from plugins.frontrow.queue_watch import WaitForWork
 from plugins.frontrow.settings import Settings
 from plugins.frontrow.texts import Language, texts_in
+from plugins.frontrow.tickets.mail_news import Kind
 from plugins.frontrow.tickets.mail_refusals import Refusal, refusal_of
 from plugins.frontrow.tickets.mail_server import deliver
-from plugins.frontrow.tickets.messages import Kind, plain_message
+from plugins.frontrow.tickets.messages import plain_message
 
 AT_ONCE_MAX: Final = 4
 INTERVAL_S: Final = 1.0

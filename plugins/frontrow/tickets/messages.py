@@ -11,8 +11,6 @@ from plugins.frontrow.tickets.mail_news import Kind, News
 from plugins.frontrow.tickets.mail_refusals import BadSender
 from plugins.frontrow.tickets.tickets import Ticket, TicketSet
 
-__all__ = ["WITH_CALENDAR", "WITH_TICKETS", "Kind", "message", "plain_message"]
-
 WITH_TICKETS: Final = frozenset({"tickets", "changed", "moved"})
 WITH_CALENDAR: Final = frozenset({"tickets", "moved", "cancelled"})
 

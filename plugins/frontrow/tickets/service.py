@@ -20,9 +20,9 @@ from plugins.frontrow.texts import Language
 from plugins.frontrow.tickets.calendar import as_rehearsal, calendar_file
 from plugins.frontrow.tickets.desk_news import after_exchange, owed_at_desk, reservation_news
 from plugins.frontrow.tickets.lost_tickets import AT_ONCE_MAX, LostTickets
-from plugins.frontrow.tickets.mail_news import news_of, news_while_paying
+from plugins.frontrow.tickets.mail_news import Kind, news_of, news_while_paying
 from plugins.frontrow.tickets.mail_queue import INTERVAL_S, MailQueue
-from plugins.frontrow.tickets.messages import WITH_CALENDAR, WITH_TICKETS, Kind, message
+from plugins.frontrow.tickets.messages import WITH_CALENDAR, WITH_TICKETS, message
 from plugins.frontrow.tickets.routes import TicketRoutes
 from plugins.frontrow.tickets.tickets import Tickets, TicketSet, seat_names
 

@@ -120,7 +120,7 @@ async def test_scan_of_a_booking_that_is_being_deleted_admits_nobody(site, is_of
         if is_offline:
             await Admissions(postgres).sync(order.event_id, DEVICE, "A", 0, [(place, datetime.now(UTC))])
         else:
-            assert (await Admissions(postgres).admit(order.event_id, place, DEVICE, "A")).verdict == "invalid"
+            assert (await Admissions(postgres).admit(order.event_id, place, "A")).verdict == "invalid"
 
     await during(postgres, deletion._DELETE, {"id": order.id}, scan)
     assert await postgres.fetch_value("SELECT count(*) FROM frontrow.admissions") == 0

@@ -1,7 +1,7 @@
 """Keeps a second person's save from undoing the first one's, in every form of the office that edits stored values.
 
 The page puts the stored values into the hidden field `shown`. The view locks the record, and calls `merge` before it
-reads the form. A script that sends no `shown` overwrites, as in earlier releases.
+reads the form. A script that sends no `shown` overwrites.
 """
 
 from base64 import urlsafe_b64decode, urlsafe_b64encode
@@ -71,7 +71,7 @@ def picture(name: str, version: str) -> Stored:
 
 
 def is_from_page(form: Form) -> bool:
-    """Whether one of today's pages has sent the form, and not a script for an earlier release."""
+    """Whether a page has sent the form, and not a script that leaves `shown` out."""
     return SHOWN_FIELD in form.values
 
 

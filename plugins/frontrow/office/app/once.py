@@ -1,7 +1,7 @@
 """Lets each form of the office act once, however often it is sent.
 
 Each rendering of a page gives its forms a random id. Requests with the same session, id, address and content are the
-same action. A request without an id, as older scripts send it, always acts.
+same action. A request without an id, as a script may send it, always acts.
 
 A view must answer a refusal with a status from 400 to 499, and should answer success with a redirect.
 """

@@ -264,9 +264,8 @@ class PerformancePages:
 
     @Takes(texts("archived", SHOWN_FIELD))
     async def archive(self, event_id: int) -> ResponseReturnValue:
-        found = await self._performance(event_id)
-        # Scripts for earlier versions send no `archived`, and mean the opposite of the present state.
-        form = Form({"archived": "no" if found.archived_at else "yes"} | (await request.form).to_dict())
+        await self._performance(event_id)
+        form = Form(await request.form)
         is_archived = form.choice("archived", ("yes", "no")) == "yes"
         if form.errors:
             return await self._refuse(event_id, form.errors["archived"])

@@ -178,7 +178,7 @@ async def _save_reduction(edit: PerformanceEdit, form: Form) -> None:
     name, reduced = _read_reduction(form, edit.stored.currency or "EUR", tiers)
     most = 0 if form.is_checked("desk_only") else form.integer("per_order_max", 1, HOLDERS_MAX)
     if most is None and "per_order_max" not in form.values:
-        # A script for an earlier release changes the prices alone.
+        # A script that leaves the field out keeps the limit.
         most = limits.get(was or name)
     if was and any(each != was and each.casefold() == name.casefold() for each in known):
         form.refuse("reduction", say("Another reduction has this name."))

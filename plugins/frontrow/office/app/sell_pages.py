@@ -32,7 +32,6 @@ _BAND_COLOURS: Final = 6
 
 _SALE: Final = {
     "seat": NUMBERS,
-    "seen_price": NUMBER,
     "seen_total": NUMBER,
     "quote": FLAG,
     "rehearsal": FLAG,
@@ -243,7 +242,6 @@ def _read_sale(form: Form, event: SeatMap, seats: tuple[int, ...]) -> DeskSale:
         email=form.email("email"),
         language=form.choice("language", LANGUAGES),
         seen_total=id_of(form.values["seen_total"]) if form.values.get("seen_total") else None,
-        seen_price=id_of(form.values["seen_price"]) if form.values.get("seen_price") else None,
         is_rehearsal=read_flag(form.values, "rehearsal"),
     )
 

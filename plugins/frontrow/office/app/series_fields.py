@@ -1,6 +1,6 @@
 """Reads a performance's series from its form: `series_id` chooses a series, and `series` is that series' name.
 
-A script for an earlier release sends the name alone, and chooses the series by it.
+A script may send the name alone, and then chooses the series by it.
 """
 
 from typing import Final

@@ -18,12 +18,10 @@ from plugins.frontrow.orders.refund_states import is_about_dispute
 from plugins.frontrow.orders.return_urls import ways_back
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.api import StripeApi
-from plugins.frontrow.orders.stripe.currencies import from_stripe, minimum_of, to_stripe, unit_of
+from plugins.frontrow.orders.stripe.currencies import minimum_of, to_stripe, unit_of
 from plugins.frontrow.orders.stripe.objects import chargeback_of, dispute_of, payment_of, payment_of_session, refund_of
 from plugins.frontrow.sale.performances import zone_of
 from plugins.frontrow.texts import date_and_time
-
-__all__ = ["StripeProvider", "from_stripe", "payment_of", "to_stripe"]
 
 INTENTS: Final = "/v1/payment_intents"
 SESSIONS: Final = "/v1/checkout/sessions"

@@ -82,7 +82,7 @@ class StripeWebhooks:
         try:
             event = from_json(body)
             kind, about = event["type"], event["data"]["object"]
-            report = report_of(event["id"], kind, about)
+            report = report_of(event["id"], about)
             dispute = dispute_of(about) if kind.startswith("charge.dispute.") else None
             is_test = event.get("livemode") is False or about.get("livemode") is False
             is_refund = kind.startswith(("refund.", "charge.refund"))
@@ -147,7 +147,7 @@ class StripeWebhooks:
         return True
 
 
-def report_of(event_id: str, kind: str, about: dict[str, Any]) -> Report | None:
+def report_of(event_id: str, about: dict[str, Any]) -> Report | None:
     """An event as a report, None when it is not about the money of an order."""
     try:
         order_id = str(uuid.UUID((about.get("metadata") or {}).get("order_id", "")))

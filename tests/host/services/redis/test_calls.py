@@ -144,7 +144,7 @@ class CallQueueMachine(RuleBasedStateMachine):
         assert self.queue.queued_bytes == sum(len(call.packed) for call in self.queue.queued)
 
     def teardown(self):
-        while self.queue.has_output or self.queue.awaiting:
+        while self.queue.queued or self.queue.awaiting:
             self.write([])
             answers, self.server.answers = self.server.answers, b""
             self.queue.feed(answers)

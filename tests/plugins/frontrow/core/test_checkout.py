@@ -5,7 +5,6 @@ from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, 
 
 from plugins.frontrow.core.checkout import (
     FINAL,
-    OWNS_SEATS,
     STATES,
     STEPS,
     event_of_loss,
@@ -13,6 +12,8 @@ from plugins.frontrow.core.checkout import (
     next_action,
     owed,
 )
+
+OWNS_SEATS = {"claimed", "unpaid", "captured", "confirmed"}
 
 
 def test_every_state_has_something_to_do_or_is_final():

@@ -35,7 +35,7 @@ async def places(shop, *seats, **more):
 
 
 async def verdict(shop, door, place, **more):
-    return (await door.admit(shop.event_id, place, SIDE, "Side", **more)).verdict
+    return (await door.admit(shop.event_id, place, "Side", **more)).verdict
 
 
 async def incidents(shop):
@@ -53,15 +53,15 @@ async def exchange(shop, place, seat):
 
 async def test_ticket_lets_one_person_in(shop, door):
     first, second = await places(shop, 0, 1)
-    assert (await door.admit(shop.event_id, first, FRONT, "Front")).verdict == "admitted"
-    again = await door.admit(shop.event_id, first, FRONT, "Front")
+    assert (await door.admit(shop.event_id, first, "Front")).verdict == "admitted"
+    again = await door.admit(shop.event_id, first, "Front")
     assert (again.verdict, again.door, again.at is not None) == ("used", "Front", True)
-    assert (await door.admit(shop.event_id, second, FRONT, "Front")).verdict == "admitted"
+    assert (await door.admit(shop.event_id, second, "Front")).verdict == "admitted"
 
 
 async def test_every_place_of_an_area_lets_one_person_in(shop, door):
     verdicts = [
-        (await door.admit(shop.event_id, place, FRONT, "Front")).verdict
+        (await door.admit(shop.event_id, place, "Front")).verdict
         for place in 2 * await places(shop, area=shop.area, quantity=2)
     ]
     assert verdicts == ["admitted", "admitted", "used", "used"]
@@ -73,21 +73,21 @@ async def test_refunded_ticket_and_one_of_another_event_are_invalid(shop, door):
     (ticket,) = await tickets_of(shop, order)
     place = decode(ticket["code"], secret)
     other = await opened(shop.front_row, name="Another night")
-    assert (await door.admit(other.event_id, place, FRONT, "Front")).verdict == "invalid"
+    assert (await door.admit(other.event_id, place, "Front")).verdict == "invalid"
     await shop.front_row.orders.checkout.refund(order["id"], "ill")
-    assert (await door.admit(shop.event_id, place, FRONT, "Front")).verdict == "invalid"
+    assert (await door.admit(shop.event_id, place, "Front")).verdict == "invalid"
 
 
 async def test_many_doors_at_once_let_a_ticket_in_at_one_of_them(shop, door):
     (place,) = await places(shop, 0)
     verdicts = []
 
-    async def ask(device, name):
-        verdicts.append((await door.admit(shop.event_id, place, device, name)).verdict)
+    async def ask(name):
+        verdicts.append((await door.admit(shop.event_id, place, name)).verdict)
 
     async with trio.open_nursery() as doors:
-        for device, name in ((SIDE, "Side"), (BACK, "Back")) * 3:
-            doors.start_soon(ask, device, name)
+        for name in ("Side", "Back") * 3:
+            doors.start_soon(ask, name)
     assert sorted(verdicts) == ["admitted", *["used"] * 5]
 
 
@@ -97,7 +97,7 @@ async def test_no_door_waits_for_an_offline_keeper_and_its_second_admission_is_l
     assert await verdict(shop, door, both) == "admitted"
     for _ in range(2):
         await door.sync(shop.event_id, FRONT, "Front", 0, [(both, AT), (front_only, AT)])
-    used = await door.admit(shop.event_id, front_only, SIDE, "Side")
+    used = await door.admit(shop.event_id, front_only, "Side")
     assert (used.verdict, used.door, used.at) == ("used", "Front", AT)
     assert await incidents(shop) == ["used"]
 
@@ -163,7 +163,7 @@ async def test_cancelled_performance_admits_nobody_before_its_orders_are_refunde
            ON CONFLICT (event_id) DO UPDATE SET cancelled_at = now()""",
         [shop.event_id],
     )
-    decision = await door.admit(shop.event_id, place, SIDE, "Side")
+    decision = await door.admit(shop.event_id, place, "Side")
     assert (decision.verdict, decision.reason) == ("invalid", "cancelled")
 
 

@@ -14,7 +14,7 @@ from tests.plugins.frontrow.laws.steps import THEMES, WITH_THE_SALE, Sequence, S
 from tests.servers.redis_sentinel import redis_server
 
 # Nobody types these. They let the office notice a second editor, or confirm an amount or a date.
-MECHANICS = {"shown", "agreed", "seen", "seen_price", "seen_total", "amount", "ticket", "was", "into_past"}
+MECHANICS = {"shown", "agreed", "seen", "seen_total", "amount", "ticket", "was", "into_past"}
 # By endpoint, the fields that start something new, or edit nothing on which a performance depends.
 NO_EDITS = {
     "take_sign_in": "name password",

@@ -30,12 +30,12 @@ async def test_check_in_and_its_undo_reach_the_door_and_old_forms_change_nothing
     assert "1 of 2 guests are inside" in await organiser.send(check_in, ticket=ticket)
     undo, _ = first_button(organiser)
     assert "already used" in await organiser.send(check_in, ticket=ticket)
-    assert (await door.admit(shop.event_id, place, PHONE, "West")).door == "Box office"
+    assert (await door.admit(shop.event_id, place, "West")).door == "Box office"
 
     assert "0 of 2 guests are inside" in await organiser.send(undo, ticket=ticket)
     assert "changed meanwhile" in await organiser.send(check_in, ticket=ticket)
     assert [each.state for each in (await door.sync(shop.event_id, PHONE, "West", 0, [])).changes] == ["withdrawn"]
-    assert (await door.admit(shop.event_id, place, PHONE, "West")).verdict == "admitted"
+    assert (await door.admit(shop.event_id, place, "West")).verdict == "admitted"
     assert "changed meanwhile" in await organiser.send(undo, ticket=ticket)
     assert re.search(r"already used: 1 of 2.*Admitted [^✓]*West", await organiser.see(f"/orders/{order['id']}"))
 
@@ -91,9 +91,9 @@ async def test_organiser_undoes_the_check_ins_of_a_performance_that_was_moved(or
     await postgres.execute(start, [shop.event_id])
     ticket, door = (await tickets_of(shop, await buy(shop, 0)))[0], Admissions(postgres)
     place = decode(ticket["code"], shop.front_row.seats.installation.secret)
-    await door.admit(shop.event_id, place, PHONE, "West")
+    await door.admit(shop.event_id, place, "West")
     assert "earlier date" not in await organiser.see(page)
     await postgres.execute("UPDATE frontrow.performances SET starts_at = starts_at + interval '7 days'")
     assert "used on an earlier date: 1." in await organiser.see(page)
     assert "earlier date" not in await organiser.send(f"{page}/undo-earlier-check-ins")
-    assert (await door.admit(shop.event_id, place, PHONE, "West")).verdict == "admitted"
+    assert (await door.admit(shop.event_id, place, "West")).verdict == "admitted"

@@ -80,7 +80,6 @@ async def test_each_refusal_names_its_cause(organiser, shop):
         ((), {area: 26}, "Places left in this area: 5."),
         ((), {area: 201}, "A whole number from 0 to 200."),
         ((2,), {"area-0": 1}, "no such place"),
-        ((2,), {"seen_price": 4000}, "The price has changed"),
         ((2,), {"seen_total": 4000}, "The price has changed"),
         ((2,), {"method": "free", "seen_total": 5000}, "The price has changed"),
         ((2,), {"method": "free", "voucher": "THIRD"}, "Remove the voucher code."),

@@ -54,7 +54,7 @@ async def test_archived_or_cancelled_performance_books_nothing(organiser, shop):
         for _ in range(2):
             assert "nothing is sold online" in await organiser.send(f"{path}/archive", archived="yes")
         assert await refusal_of(client.post("/api/frontrow/bookings", json=booking)) == (409, "not-on-sale")
-        await organiser.send(f"{path}/archive")
+        await organiser.send(f"{path}/archive", archived="no")
         assert (await client.post("/api/frontrow/bookings", json=booking)).status_code == 201
         await organiser.send(f"{path}/cancel", sure="yes")
         reopened = await client.put(

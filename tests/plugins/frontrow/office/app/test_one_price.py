@@ -277,9 +277,3 @@ async def test_desk_takes_only_the_amount_that_it_has_shown(organiser, shop, met
     assert await price_of(shop, await sell(organiser, shop, 0, 1, seen_total=4690, **typed)) == 4690
     await sell(organiser, shop, 2, quote="1", voucher="third")
     assert organiser.page.json() == {"total": None, "text": "", "note": "This voucher has already been used."}
-
-
-async def test_script_may_still_name_the_sum_before_the_voucher(organiser, shop):
-    await offer(organiser, shop)
-    await sell(organiser, shop, 0, voucher="THIRD", seen_price=5000)
-    assert "Take 33.50 EUR" in organiser.text

@@ -29,10 +29,6 @@ from tests.plugins.frontrow.stripe_mock import KEY, TEST_KEY
 from tests.waiting import eventually
 
 YEAR = datetime.now(UTC).year
-REAL_COPY = """
-INSERT INTO frontrow.invoices (number, kind, year, nth, order_id, issued_at, total, content)
-SELECT -year || '-1', kind, -year, 1, order_id, issued_at, total, content FROM frontrow.invoices
-"""
 
 
 async def refuse(*_):
@@ -127,22 +123,6 @@ async def test_rehearsal_can_be_refunded_after_its_provider_is_gone(theatre, bef
         assert not theatre.stripe.refunds
         assert await balances(shop) == {}
         assert await holds_all(shop)
-
-
-async def test_rehearsal_that_gets_a_real_number_during_the_removal_stays(theatre, monkeypatch):
-    async with theatre.running() as shop:
-        order = await theatre.buy(0)
-        await theatre.numbers(order["id"])
-        rehearsals = shop.front_row.office.rehearsals
-        listed = await rehearsals.removable()
-
-        async def list_before_an_earlier_release_invoices():
-            await shop.front_row.ctx.postgres.execute(REAL_COPY)
-            return listed
-
-        monkeypatch.setattr(rehearsals, "removable", list_before_an_earlier_release_invoices)
-        assert await rehearsals.remove("Ada") == 0
-        assert f"{YEAR}-1" in await theatre.numbers(order["id"])
 
 
 async def test_plugin_does_not_hear_of_a_removed_rehearsal_as_a_lost_event(theatre):

@@ -10,7 +10,7 @@ from host.api import HttpProblem, ServiceUnavailable
 from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.orders.payments import Refused
 from plugins.frontrow.orders.store import NoOrder
-from plugins.frontrow.orders.stripe.provider import from_stripe, to_stripe
+from plugins.frontrow.orders.stripe.currencies import from_stripe, to_stripe
 from plugins.frontrow.service import Plugin
 from tests.plugins.frontrow.orders.stripe.steps import REPORTS, bought, check_money, go_to_pay, report
 from tests.plugins.frontrow.tickets.kit import DATE
