@@ -669,7 +669,7 @@ class Node:
         # A durable entry of the leader's term proves that the logs are equal up to it (paper §5.3, Log Matching).
         if term == self.term == log.term_at(log.durable):
             self._answered = (term, message.round)
-            self._sends.append(self._acknowledgement(message.sender, index=log.durable, round=message.round))
+            self._sends.append(self._acknowledgement(message.sender, index=log.durable, round_=message.round))
 
     def _append_and_answer(self, message: AppendEntries) -> None:
         leader, prev = message.sender, message.prev_index
@@ -682,7 +682,7 @@ class Node:
         if prev < self.commit_index:
             # What is committed is equal everywhere: say so rather than compare with what may be compacted here
             # (RedisLabs/raft #49, openraft 71a290cd).
-            response = self._acknowledgement(leader, index=self.commit_index, round=message.round)
+            response = self._acknowledgement(leader, index=self.commit_index, round_=message.round)
         elif prev <= log.last_index and log.term_at(prev) == message.prev_term:
             last = prev
             if entries := message.entries:
@@ -692,19 +692,19 @@ class Node:
             commit = message.commit if message.commit < last else last
             if commit > self.commit_index:
                 self.commit_index = commit
-            response = self._acknowledgement(leader, index=last, round=message.round)
+            response = self._acknowledgement(leader, index=last, round_=message.round)
         else:
             hint, hint_term = log.find_conflict(prev, message.prev_term)
-            response = self._rejection(leader, index=prev, hint_index=hint, hint_term=hint_term, round=message.round)
+            response = self._rejection(leader, index=prev, hint_index=hint, hint_term=hint_term, round_=message.round)
         self._held.append(response)
 
-    def _acknowledgement(self, leader: int, *, index: int, round: int = 0) -> AppendResponse:
+    def _acknowledgement(self, leader: int, *, index: int, round_: int = 0) -> AppendResponse:
         """The answer that this log equals the leader's up to `index`."""
         success, hint_index, hint_term = True, 0, 0
-        return _new(AppendResponse, (self.term, self.id, leader, success, index, hint_index, hint_term, round))
+        return _new(AppendResponse, (self.term, self.id, leader, success, index, hint_index, hint_term, round_))
 
     def _rejection(
-        self, leader: int, *, index: int, hint_index: int = 0, hint_term: int = 0, round: int = 0
+        self, leader: int, *, index: int, hint_index: int = 0, hint_term: int = 0, round_: int = 0
     ) -> AppendResponse:
         """The answer that the leader's term is over, or that this log lacks the leader's entry at `index`."""
         return AppendResponse(
@@ -715,7 +715,7 @@ class Node:
             index=index,
             hint_index=hint_index,
             hint_term=hint_term,
-            round=round,
+            round=round_,
         )
 
     def _revise_answer(self, message: AppendEntries, commit_before: int) -> None:
@@ -934,8 +934,8 @@ class Node:
     def _send_entries(
         self, peer: Progress, entries: tuple[Entry, ...], *, prev_index: int, prev_term: int, commit: int
     ) -> None:
-        term, sender, to, round = self.term, self.id, peer.id, self.reads.number
-        self._sends.append(_new(AppendEntries, (term, sender, to, prev_index, prev_term, commit, round, entries)))
+        term, sender, to, round_ = self.term, self.id, peer.id, self.reads.number
+        self._sends.append(_new(AppendEntries, (term, sender, to, prev_index, prev_term, commit, round_, entries)))
 
     def _has_room(self, peer: Progress) -> bool:
         """Whether more entries may be on their way to `peer`."""
