@@ -1,7 +1,7 @@
 """Declares the parameters and fields of the office's views, and refuses a form that has others.
 
 The host's `DeclaredInputs` makes the checks. `Form` still checks what a person types, so that the page can mark the
-field. Each form's view needs a `Takes`. One without it stays unchecked, for the views that other programs have added.
+field. A view without a `Takes` takes no input of its own.
 """
 
 from collections.abc import Callable, Mapping
@@ -66,8 +66,6 @@ def _operations_of(app: QuartTrio) -> dict[str, Operation]:
         query = {**takes.query, **page_queries.get(rule.rule, {}), "lang": one_of(*LANGUAGES)}
         parameters = tuple({"name": name, "in": "query", "schema": schema} for name, schema in query.items())
         method = "POST" if "POST" in (rule.methods or ()) else "GET"
-        if method == "POST" and not hasattr(app.view_functions[rule.endpoint], "takes"):
-            continue
         form = {**takes.form, **texts(TOKEN_FIELD, ID_FIELD)}
         operations[rule.endpoint] = Operation(
             method, rule.rule, "", parameters=parameters, form=form, raw_body=takes.raw_body
