@@ -152,8 +152,9 @@ function ownedRow(board, about, link) {
     const links = await askToRevoke(about, link);
     if (!links.length) return;
     await act(board, async () => {
-      await renew(board, about, links);
-      byId("sharing-note").textContent = afterRevoking(about, links);
+      const renewed = await renew(board, about, link);
+      const revoked = links.filter((each) => renewed[`${each}_url`] !== about[`${each}_url`]);
+      byId("sharing-note").textContent = afterRevoking(about, revoked);
     });
     document.getElementById(id)?.focus();
   };
@@ -166,10 +167,10 @@ function ownedRow(board, about, link) {
 }
 
 /**
- * Renews the links in one step.
- * @param {Board} board @param {any} about @param {Link[]} links the most powerful first
+ * Renews a link and the weaker ones, and returns the host's answer with the new links.
+ * @param {Board} board @param {any} about @param {Link} link
  */
-async function renew(board, about, [link, ...weaker]) {
+async function renew(board, about, link) {
   const isOwnKey = link === "owner" || link === about.owned_by;
   /** @type {Record<string, string>} */
   const headers = {};
@@ -191,9 +192,7 @@ async function renew(board, about, [link, ...weaker]) {
   } finally {
     if (isOwnKey) board.link.connect();
   }
-  // During an upgrade, a host of 0.4.0 may answer. It renews only the link in the path.
-  const left = weaker.filter((each) => renewed[`${each}_url`] === about[`${each}_url`]);
-  if (left.length) await renew(board, renewed, left);
+  return renewed;
 }
 
 /** @param {Board} board */
