@@ -3,11 +3,12 @@
 import time
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
+from itertools import count
 from typing import Final
 
 import trio
 
-from host.api import OutcomeUnknown
+from host.api import OutcomeUnknown, backoff_s
 from quartet_raft.applier import Applier
 from quartet_raft.comparison import COMPARE, PAUSE_S
 from quartet_raft.digests import Digest
@@ -73,13 +74,12 @@ class Comparer:
 
     async def _judge(self) -> None:
         """Ask the peers until each has hashed this position, or the next comparison begins."""
-        comparison, pause_s = self._comparison, POLL_S
-        while True:
-            await trio.sleep(pause_s)
+        comparison = self._comparison
+        for attempt in count(1):
+            await trio.sleep(backoff_s(attempt, first_s=POLL_S, max_s=ASK_PAUSE_S_MAX))
             answers = await self._peering.ask_members()
             reports = {member: one.digests for member, one in answers.items() if one.digests is not None}
             is_complete = comparison.judge(reports, self._node.configuration)
             await self._peering.save_outvoted(comparison.outvoted_at)
             if is_complete or comparison.steps is not None:
                 return
-            pause_s = min(2 * pause_s, ASK_PAUSE_S_MAX)

@@ -5,7 +5,7 @@ from typing import Final
 
 import trio
 
-from quartet_raft.durations import Durations
+from host.api import Durations
 from quartet_raft.network.handshake import Greeting, call, new_nonce
 from quartet_raft.network.options import NodeOptions
 from quartet_raft.network.transport import BROKEN, TcpTransport, connect

@@ -16,6 +16,7 @@ from typing import Final
 
 import trio
 
+from host.api import backoff_s
 from quartet_raft.core.codec import encode
 from quartet_raft.core.configuration import number_of
 from quartet_raft.core.messages import AppendEntries, InstallSnapshot, Message
@@ -227,14 +228,14 @@ class TcpTransport:
                 self.send_notices()
 
     async def _keep(self, number: int, peer: _Peer) -> None:
-        pause_s = PAUSE_S[0]
+        attempt = 1
         with peer.scope:
             while True:
                 if await self._connect_once(number, peer):
-                    pause_s = PAUSE_S[0]
+                    attempt = 1
                     self._unreachable(peer.member)
-                await trio.sleep(pause_s * random.uniform(0.5, 1))
-                pause_s = min(PAUSE_S[1], pause_s * 2)
+                await trio.sleep(backoff_s(attempt, random.random(), first_s=PAUSE_S[0], max_s=PAUSE_S[1]))
+                attempt += 1
 
     async def _connect_once(self, number: int, peer: _Peer) -> bool:
         """Connect, and send until the connection ends. Says whether there was one."""

@@ -9,10 +9,10 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from host.api import Durations
 from quartet_raft.core.effects import Persist
 from quartet_raft.core.messages import Snapshot
 from quartet_raft.core.node import Durable
-from quartet_raft.durations import FSYNC_BOUNDS_S, Durations
 from quartet_raft.storage.errors import StorageDamaged, StorageFailed, StorageInUse
 from quartet_raft.storage.files import Files, create_folder, sync_parent
 from quartet_raft.storage.frames import (
@@ -32,6 +32,8 @@ from quartet_raft.storage.snapshot_files import (
     write_snapshot,
 )
 
+FSYNC_BOUNDS_S: Final = tuple(0.001 * 2**power for power in range(14))
+"""From 1 ms to 8 s, as in etcd."""
 SEGMENT_BYTES: Final = 16 * 1024 * 1024
 """When a segment has as much, the next begins. Space for it is reserved at once."""
 

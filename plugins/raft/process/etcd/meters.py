@@ -6,10 +6,9 @@ from functools import partial
 from time import monotonic
 from typing import Any, Final
 
-from host.api import ASGIApp, ClientDisconnected, Receive, Scope, Send, UnaryCall
+from host.api import ASGIApp, ClientDisconnected, Durations, Receive, Scope, Send, UnaryCall
 from plugins.raft.process.etcd.errors import CANCELED, UNKNOWN
 from plugins.raft.process.etcd.schema import METHODS
-from quartet_raft.durations import Durations
 
 _BOUNDS_S: Final = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0)
 """As in etcd."""

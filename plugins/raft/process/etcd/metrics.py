@@ -8,10 +8,10 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Histo
 from prometheus_client.registry import Collector
 from prometheus_client.utils import floatToGoString
 
+from host.api import Durations
 from plugins.raft.process.etcd.errors import CODE_NAMES
 from plugins.raft.process.etcd.schema import METHODS
 from plugins.raft.process.etcd.service import Service
-from quartet_raft.durations import Durations
 from quartet_raft.network.round_trips import RoundTrips
 from quartet_raft.replica import Replica
 

@@ -7,7 +7,7 @@ import pytest
 import trio
 from prometheus_client.parser import text_string_to_metric_families
 
-from quartet_raft.durations import Durations
+from host.api import Durations
 from quartet_raft.network import round_trips
 from tests.plugins.raft.etcd.grpc_kit import connected
 from tests.plugins.raft.etcd.served import Served, served
