@@ -46,6 +46,7 @@ from plugins.gateway.batch.service import Batches
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
+from plugins.gateway.config.aws import has_botocore, load_botocore
 from plugins.gateway.config.settings import LimitedSettings, Settings
 from plugins.gateway.core.usage import Price, Usage
 from plugins.gateway.demo.keyless import Keyless
@@ -261,6 +262,8 @@ class Gateway:
                 nursery.start_soon(self.limits.run)
             if self.current.targets.has_real_providers:
                 await trio.to_thread.run_sync(load_prices, limiter=self.ctx.threads)
+            if has_botocore() and any(each.signer for each in self.current.targets.providers.values()):
+                await trio.to_thread.run_sync(load_botocore, limiter=self.ctx.threads)
             self._renew_prices(INSTALLED)
             await nursery.start(self.keys.run, self.starts_without_postgres)
             nursery.start_soon(self._summary.run)

@@ -24,7 +24,8 @@ from plugins.frontrow.settings import Settings
 from plugins.frontrow.tickets.mail_server import deliver
 from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.mcp.connections import client_of
-from plugins.gateway.providers.google_tokens import NoToken, fetch_token
+from plugins.gateway.providers.fetched_lease import NoToken
+from plugins.gateway.providers.google_tokens import fetch_token
 from tests.closed_port import CLOSED
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.kit import open_house

@@ -17,13 +17,14 @@ class Access:
     key: Secret | None
     signer: Signer | None = None
     region: str = ""
-    """The region for which a plugin's credentials sign."""
+    """The region for which a plugin's or the chain's credentials sign."""
+    uses_aws_chain: bool = False
     details: object = None
     """What only the cloud's own code reads."""
 
     @property
     def is_complete(self) -> bool:
-        return bool(self.base_url) and (self.key is not None or self.signer is not None)
+        return bool(self.base_url) and (self.key is not None or self.signer is not None or self.uses_aws_chain)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

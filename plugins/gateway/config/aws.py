@@ -1,11 +1,11 @@
-"""Finds AWS credentials and signs requests with them.
+"""A provider's table `aws`, and botocore's signatures. botocore is an extra, so nothing here imports it early."""
 
-Roles and profiles are not looked up. To renew temporary credentials, refer to files and reload the configuration.
-"""
-
-import time
+import logging
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import cache
+from importlib import import_module
+from importlib.util import find_spec
 from typing import Final
 
 import httpx
@@ -13,11 +13,22 @@ from pydantic import Field
 
 from host.api import Secret
 from plugins.gateway.config.part import Part
-from plugins.gateway.core.sigv4 import Field as HeaderField
-from plugins.gateway.core.sigv4 import authorization
 
-SERVICE: Final = "bedrock"
+NEEDS_BOTOCORE: Final = "Bedrock needs AWS's library: pip install 'quartet-host[bedrock]'"
 _REGION_VARIABLES: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
+
+
+def has_botocore() -> bool:
+    """Whether the extra `bedrock` is installed."""
+    return find_spec("botocore") is not None
+
+
+@cache
+def load_botocore() -> None:
+    """Call this before you sign. The first call is slow, so a start makes it in a thread."""
+    import_module("botocore.auth")
+    # Its DEBUG lines show session tokens, and whole answers with secret keys.
+    logging.getLogger("botocore").setLevel(max(logging.WARNING, logging.getLogger().level))
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,22 +46,20 @@ class Signer:
         held = (self.access_key_id, self.secret_access_key, self.session_token)
         return [secret for secret in held if secret is not None]
 
-    def headers(self, url: httpx.URL, content: bytes, now_unix_s: float) -> tuple[HeaderField, ...]:
+    def headers(self, url: httpx.URL, content: bytes) -> tuple[tuple[bytes, bytes], ...]:
         """The headers by which a POST of `content` to `url` is known to come from the account, for some minutes."""
-        stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now_unix_s)).encode()
-        made: list[HeaderField] = [(b"x-amz-date", stamp)]
-        if self.session_token is not None:
-            made.append((b"x-amz-security-token", self.session_token.reveal().encode("latin-1", "replace")))
-        value = authorization(
-            url.raw_path,
-            [(b"host", url.netloc), *made],
-            content,
-            access_key_id=self.access_key_id.reveal(),
-            secret_access_key=self.secret_access_key.reveal(),
-            region=self.region,
-            service=SERVICE,
+        load_botocore()
+        from botocore.auth import SigV4Auth
+        from botocore.awsrequest import AWSRequest
+        from botocore.credentials import Credentials
+
+        token = self.session_token.reveal() if self.session_token is not None else None
+        credentials = Credentials(self.access_key_id.reveal(), self.secret_access_key.reveal(), token)
+        request = AWSRequest("POST", str(url), data=content)
+        SigV4Auth(credentials, "bedrock", self.region).add_auth(request)
+        return tuple(
+            (name.lower().encode(), value.encode("latin-1", "replace")) for name, value in request.headers.items()
         )
-        return (*made, (b"authorization", value))
 
 
 class AwsSettings(Part):
@@ -60,6 +69,11 @@ class AwsSettings(Part):
     access_key_id: Secret | None = Field(default=None, description="Defaults to the environment, like the next two.")
     secret_access_key: Secret | None = Field(default=None, description="What signs.")
     session_token: Secret | None = Field(default=None, description="Of temporary credentials.")
+    use_credential_chain: bool = Field(
+        default=False,
+        description="Whether to get the credentials from AWS's own chain: variables, profiles in ~/.aws, and the role "
+        "of the container or the machine.",
+    )
 
     def completed(self, environment: Mapping[str, str]) -> "AwsSettings":
         """These, and of the environment what they do not say: credentials come from one place, all of them."""

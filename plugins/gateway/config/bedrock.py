@@ -16,9 +16,11 @@ _REGION: Final = re.compile(r"[a-z0-9-]{1,32}")
 def access_to_bedrock(given: ProviderSettings, environment: Mapping[str, str]) -> Access:
     """A Bedrock provider's access settings, with missing values taken from the environment."""
     aws = given.aws.completed(environment)
+    base_url = given.base_url.reveal() or (DESCRIPTION.base_url.format(region=aws.region) if aws.region else "")
+    if given.aws.use_credential_chain:
+        return Access(base_url, None, region=aws.region, uses_aws_chain=bool(aws.region))
     has_own_credentials = given.aws.access_key_id is not None
     key = given.first_key or (None if has_own_credentials else secret_of(environment, DESCRIPTION.key_variable))
-    base_url = given.base_url.reveal() or (DESCRIPTION.base_url.format(region=aws.region) if aws.region else "")
     return Access(base_url, key, None if key else aws.signer(), aws.region)
 
 
@@ -34,7 +36,8 @@ class BedrockConnector(Connector):
             raise ValueError(
                 f"providers.{name} needs aws.region and, as api_key or as aws.access_key_id and "
                 "aws.secret_access_key, its credentials; missing values are read from AWS_REGION, "
-                "AWS_BEARER_TOKEN_BEDROCK, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY"
+                "AWS_BEARER_TOKEN_BEDROCK, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role or a profile, "
+                "set aws.use_credential_chain = true"
             )
 
     def is_in_environment(self, key: Secret | None, environment: Mapping[str, str]) -> bool:

@@ -86,6 +86,9 @@ class ProviderSettings(Part):
     def _has_one_source_of_credentials(self) -> Self:
         if self.credentials and (self.first_key or self.aws.access_key_id):
             raise ValueError("a provider has either credentials from a plugin, or keys of its own")
+        has_aws_key = self.aws.access_key_id or self.aws.secret_access_key
+        if self.aws.use_credential_chain and (self.credentials or self.first_key or has_aws_key):
+            raise ValueError("a provider with aws.use_credential_chain has no other credentials; remove one of them")
         return self
 
     @property

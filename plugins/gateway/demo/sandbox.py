@@ -18,6 +18,7 @@ from plugins.gateway.api.response_routes import Responses
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
+from plugins.gateway.config.aws import has_botocore
 from plugins.gateway.config.settings import RequestLogSettings, Settings, SimulatedSettings
 from plugins.gateway.core.dialects.table import Dialect
 from plugins.gateway.core.usage import Usage
@@ -34,7 +35,8 @@ SIMULATED: Final[tuple[tuple[str, Dialect], ...]] = (
     ("simulated", "openai"),
     ("simulated-b", "anthropic"),
     ("simulated-c", "gemini"),
-    ("simulated-d", "bedrock"),
+    # Only the extra `bedrock` can read Bedrock's streams.
+    ("simulated-d", "bedrock" if has_botocore() else "openai"),
     # The proof breaks these, so that no fault button changes its result.
     ("proof-primary", "openai"),
     ("proof-backup", "anthropic"),

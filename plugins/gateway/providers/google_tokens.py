@@ -10,16 +10,13 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 
 from host.api import Secret, proxy_of
+from plugins.gateway.providers.fetched_lease import NoToken
 
 NEEDS_EXTRA: Final = "it needs an API key, or Google's library: pip install 'quartet-host[vertex]'"
 _SCOPES: Final = ("https://www.googleapis.com/auth/cloud-platform",)
 _SILENCE_S_MAX: Final = 10.0
 _USUAL_LIFETIME_S: Final = 3600.0
 _OAUTH_ERRORS: Final = ("invalid_grant", "invalid_client", "invalid_scope", "unauthorized_client", "access_denied")
-
-
-class NoToken(Exception):
-    """Says why, in our words. The library's own errors can quote a key file or a token."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,8 @@ import httpx
 from cachetools import TTLCache
 
 from host.api import Secret
-from plugins.gateway.config.aws import Signer
+from plugins.gateway.config.access import Access
+from plugins.gateway.config.aws import Signer, has_botocore
 from plugins.gateway.config.connectors import connector_of
 from plugins.gateway.config.settings import ProviderSettings
 from plugins.gateway.config.vertex import VertexAccess
@@ -22,6 +23,7 @@ from plugins.gateway.core.dialects.table import Kind
 from plugins.gateway.core.errors import Failure, failure_of_status
 from plugins.gateway.core.providers import described
 from plugins.gateway.core.redaction import redacted, secrets_in_url, without_parts_of
+from plugins.gateway.providers.aws_lease import ChainLease, WithoutBotocore
 from plugins.gateway.providers.credentials import BaseLease
 from plugins.gateway.providers.google_lease import GoogleLease
 from plugins.gateway.simulated.server import SimulatedProvider
@@ -63,6 +65,8 @@ class Provider:
     deployments: Mapping[str, str] = field(default_factory=dict)
     cache_markers: Literal["", "5m", "1h"] = ""
     vertex: VertexAccess | None = None
+    chain_region: str = ""
+    """The region that it signs for, if its credentials come from AWS's chain."""
     refused_betas: TTLCache[str, bool] = field(
         default_factory=lambda: TTLCache(_REFUSED_BETAS_MAX, _REFUSED_BETA_S), compare=False, repr=False
     )
@@ -88,7 +92,7 @@ class Provider:
         The credentials are no part of it, so the cache outlives a new API key.
         """
         headers = sorted((name, value.reveal()) for name, value in self.headers)
-        region = self.signer.region if self.signer is not None else ""
+        region = self.signer.region if self.signer is not None else self.chain_region
         place = self.vertex.place if self.vertex is not None else None
         server = (self.dialect, self.base_url, self.api_version, headers, region, place, self.supplier)
         return repr((*server, self.known_as, self.responses, self.cache_markers))
@@ -118,6 +122,8 @@ class Provider:
     @property
     def token_owner(self) -> tuple[object, ...]:
         """Where and as whom it asks with tokens that it fetches itself. This has secrets, so only hash it."""
+        if self.chain_region:
+            return "AWS's chain", self.chain_region
         if self.vertex is None:
             return ()
         account = self.vertex.service_account
@@ -235,8 +241,19 @@ def provider_of(name: str, given: ProviderSettings, key: Secret | None, environm
         deployments=given.deployments,
         cache_markers=given.cache_markers,
         vertex=vertex,
-        lease=GoogleLease(name, vertex) if vertex and vertex.needs_token else None,
+        chain_region=access.region if access.uses_aws_chain else "",
+        lease=_lease_of(name, dialect, access),
     )
+
+
+def _lease_of(name: str, dialect: Kind, access: Access) -> BaseLease | None:
+    if dialect == "bedrock" and not has_botocore():
+        return WithoutBotocore(name)
+    if access.uses_aws_chain:
+        return ChainLease(name, access.region)
+    if isinstance(access.details, VertexAccess) and access.details.needs_token:
+        return GoogleLease(name, access.details)
+    return None
 
 
 def _entrance_of(provider: Provider) -> Description:

@@ -148,7 +148,7 @@ class Target:
     def signature(self, path: str, content: bytes) -> tuple[tuple[bytes, bytes], ...]:
         """The signature headers for a request to `path`. Empty unless the target signs each request."""
         signer = (self.provider.lease or self.provider).signer
-        return () if signer is None else signer.headers(httpx.URL(self._address_of(path)), content, time.time())
+        return () if signer is None else signer.headers(httpx.URL(self._address_of(path)), content)
 
     def _address_of(self, path: str) -> str:
         base = self.provider.address()

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from host.api import Remark, Surroundings
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.review.accounts import review_accounts, review_bare_keys
+from plugins.gateway.review.bedrock import review_bedrock
 from plugins.gateway.review.features import review_features
 from plugins.gateway.review.known_models import KnownModels
 from plugins.gateway.review.price_lists import ReviewedLists
@@ -34,4 +35,5 @@ def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark
     yield from review_accounts(settings, models, stored)
     yield from review_routing(settings, models, around)
     yield from review_vertex(settings, models)
+    yield from review_bedrock(settings, models)
     yield from review_prices(settings, models)

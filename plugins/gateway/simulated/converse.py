@@ -10,7 +10,6 @@ from urllib.parse import unquote
 
 from pydantic_core import from_json, to_json
 
-from plugins.gateway.core.eventstream import encode_event
 from plugins.gateway.simulated import wire
 from plugins.gateway.simulated.answers import (
     DIMENSIONS_MAX,
@@ -22,6 +21,7 @@ from plugins.gateway.simulated.answers import (
     reply_to,
 )
 from plugins.gateway.simulated.content_rules import CONVERSE_CLAUDE_TOKENS
+from plugins.gateway.simulated.eventstream import encode_event
 from plugins.gateway.simulated.ranking import ranking_whole
 from plugins.gateway.simulated.tools import is_settled, tool_to_call
 

@@ -18,9 +18,9 @@ import trio
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.core.dialects.table import Dialect
-from plugins.gateway.core.eventstream import CONTENT_TYPE
 from plugins.gateway.simulated import converse, media, strict, wire
 from plugins.gateway.simulated.answers import Prompt, Reply, reply_to
+from plugins.gateway.simulated.eventstream import CONTENT_TYPE
 from plugins.gateway.simulated.faults import HEALTHY, Fault
 from plugins.gateway.simulated.gemini_reading import canonical
 from plugins.gateway.simulated.http1 import Answer, Cut, Request, listen

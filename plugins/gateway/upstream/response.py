@@ -4,7 +4,7 @@ import time
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import httpx
 import trio
@@ -13,7 +13,6 @@ from host.api import Reply, clock_of
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.relayed import NoDecoder
 from plugins.gateway.core.errors import Failure, failure_of_answer, failure_of_clock, failure_of_connection
-from plugins.gateway.core.eventstream import EventStreamDecoder
 from plugins.gateway.core.reading import Malformed, Reader, UpstreamError, Whole, read_end, read_event
 from plugins.gateway.core.sse import Event, EventDecoder, EventTooLarge
 from plugins.gateway.core.surrogates import with_whole_characters
@@ -22,6 +21,9 @@ from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import Attempt, FramesNow, StreamInterrupted
 from plugins.gateway.upstream.issuing import Issuing
+
+if TYPE_CHECKING:
+    from plugins.gateway.upstream.eventstream import EventStreamDecoder
 
 FRAMES_BEFORE_TOKEN_MAX: Final = 10_000
 """Events held back while no token has come; pings count, and may come for ten minutes."""
@@ -110,6 +112,8 @@ class UpstreamResponse:
         """
         assert self.reader is not None
         if self.target.wire_format == "converse":
+            from plugins.gateway.upstream.eventstream import EventStreamDecoder
+
             self._decoder = EventStreamDecoder(event_bytes_max)
         else:
             is_events = self.content_type.lower().startswith(b"text/event-stream")
@@ -176,7 +180,7 @@ class UpstreamResponse:
         reader, decoder = self.reader, self._decoder
         assert decoder is not None
         if not isinstance(decoder, EventDecoder) or not isinstance(reader, ShapeReader | TranslatedReader):
-            self._read(decoder.events_of(data) if isinstance(decoder, EventStreamDecoder) else decoder.feed(data))
+            self._read(decoder.feed(data))
             return self._take()
         at = 0
         while at < len(data):

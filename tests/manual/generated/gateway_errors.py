@@ -61,7 +61,7 @@ _GROUPS: Final = (
     Group(
         "Errors of a provider",
         _ABOUT_PROVIDERS,
-        lambda row: row.is_server_error and row.comes_from("/core/", "/upstream/", "/google_lease.py"),
+        lambda row: row.is_server_error and row.comes_from("/core/", "/upstream/", "_lease.py"),
     ),
     Group("Errors of filters", _ABOUT_FILTERS, lambda row: row.comes_from("/filters/", "/extension_calls.py")),
     Group("Errors of the gateway and its storage", _ABOUT_STORAGE, lambda row: row.is_server_error),

@@ -7,9 +7,10 @@ the client's fault, and a quota that is used up is 400.
 from collections.abc import Mapping
 from typing import Any, Final
 
-from plugins.gateway.core.eventstream import EXCEPTION
 from plugins.gateway.core.reading import UpstreamError, object_in, parse_object
 
+EXCEPTION: Final = "exception:"
+"""Begins the names of events by which Bedrock says that it failed."""
 _KINDS: Final[Mapping[str, tuple[int, str | None]]] = {
     "validation": (400, None),
     "serialization": (400, None),

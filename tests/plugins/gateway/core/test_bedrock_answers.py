@@ -6,9 +6,8 @@ from typing import Any
 import pytest
 from pydantic_core import from_json, to_json
 
-from plugins.gateway.core.dialects.bedrock_errors import error_of_answer, raise_if_exception
+from plugins.gateway.core.dialects.bedrock_errors import EXCEPTION, error_of_answer, raise_if_exception
 from plugins.gateway.core.errors import failure_of_status
-from plugins.gateway.core.eventstream import EXCEPTION
 from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, read_event, read_whole
 from tests.plugins.gateway.core.bedrock_kit import (
     CLAUDE,

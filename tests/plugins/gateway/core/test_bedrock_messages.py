@@ -7,7 +7,6 @@ import pytest
 from pydantic_core import from_json
 
 from plugins.gateway.core.dialects.table import codec_of
-from plugins.gateway.core.eventstream import EventStreamDecoder, encode_event
 from plugins.gateway.core.reading import (
     Codec,
     Malformed,
@@ -21,6 +20,8 @@ from plugins.gateway.core.reading import (
 from plugins.gateway.core.sse import EventDecoder
 from plugins.gateway.simulated import converse, wire
 from plugins.gateway.simulated.answers import Prompt, reply_to
+from plugins.gateway.simulated.eventstream import encode_event
+from plugins.gateway.upstream.eventstream import EventStreamDecoder
 
 CLAUDE = "eu.anthropic.claude-sonnet-4-6"
 NOVA = "us.amazon.nova-2-lite-v1:0"
@@ -84,17 +85,17 @@ def read(reader: Reader, decoder: EventStreamDecoder | EventDecoder, stream: byt
 def test_a_stream_is_that_of_anthropic_and_cut_at_any_byte_it_is_not_whole() -> None:
     stream, told = stream_of(PROMPT)
     seed = Seed("s", 1, CLAUDE)
-    whole = read(codec().reader(seed), EventStreamDecoder(), stream)
+    whole = read(codec().reader(seed), EventStreamDecoder(2**20), stream)
     assert whole == read(codec("anthropic").reader(seed), EventDecoder(100_000), told)
     for at in range(len(stream)):
         with pytest.raises(Malformed):
-            read(codec().reader(seed), EventStreamDecoder(), stream[:at])
+            read(codec().reader(seed), EventStreamDecoder(2**20), stream[:at])
 
 
 @pytest.mark.parametrize("document", [{"bytes": "no base64!"}, {"bytes": "AA=="}, {"bytes": 7}, {}, []])
 def test_a_chunk_that_is_none_is_the_upstreams_fault(document: Any) -> None:
     with pytest.raises(Malformed):
-        read(codec().reader(Seed("s", 1, CLAUDE)), EventStreamDecoder(), encode_event("chunk", document))
+        read(codec().reader(Seed("s", 1, CLAUDE)), EventStreamDecoder(2**20), encode_event("chunk", document))
 
 
 def test_exceptions_and_events_of_tomorrow() -> None:
@@ -102,7 +103,7 @@ def test_exceptions_and_events_of_tomorrow() -> None:
     assert read_event(reader, "somethingElse", b"{}") == []
     failed = encode_event("modelTimeoutException", {"message": "slow"}, message_type="exception")
     with pytest.raises(UpstreamError) as raised:
-        read(reader, EventStreamDecoder(), failed)
+        read(reader, EventStreamDecoder(2**20), failed)
     assert raised.value.status == 408
 
 

@@ -42,10 +42,10 @@ CLOUDS = {"azure", "bedrock", "vertex"}
 EXCEPTIONS = {
     # A cloud's code for secrets and tokens cannot stand in the pure core. One file per layer hands over to that code.
     "config/connectors.py": CLOUDS,
-    "providers/provider.py": {"vertex"},
+    "providers/provider.py": {"bedrock", "vertex"},
     "upstream/attempt.py": {"vertex"},
     "litellm/clouds.py": CLOUDS,
-    "review/__init__.py": {"vertex"},
+    "review/__init__.py": {"bedrock", "vertex"},
     # The values of the setting `kind`, and the manual's texts for the settings.
     "core/dialects/table.py": {"azure", "vertex"},
     "config/providers.py": {*CLOUDS, "ollama"},

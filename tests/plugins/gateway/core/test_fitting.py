@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from plugins.gateway.core.accepted import accepted_by, fitted
+from plugins.gateway.core.accepted import accepted_by
 from plugins.gateway.core.dialects.openai import passed_on
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.fitting import LONG_BYTES, fit
@@ -129,7 +129,9 @@ def test_a_plain_request_and_unknown_parameters_pass_as_the_same_bytes(target: s
     content = json.dumps({"messages": [HI], "max_tokens": 99, "of_tomorrow": 1}).encode()
     row = accepted_by(*target.split("/", 1))
     assert row is not None
-    assert fitted(content, row) is content
+    outgoing = Outgoing("", content)
+    fit(outgoing, row)
+    assert outgoing.content is content
 
 
 def test_claude_on_bedrock_gets_no_hint_whose_beta_is_missing() -> None:

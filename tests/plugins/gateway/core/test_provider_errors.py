@@ -3,9 +3,8 @@
 import pytest
 from pydantic_core import to_json
 
-from plugins.gateway.core.dialects.bedrock_errors import raise_if_exception
+from plugins.gateway.core.dialects.bedrock_errors import EXCEPTION, raise_if_exception
 from plugins.gateway.core.errors import failure_of_status
-from plugins.gateway.core.eventstream import EXCEPTION
 from plugins.gateway.core.reading import UpstreamError
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.upstream.response import failure_of

@@ -12,11 +12,12 @@ from hypothesis import strategies as st
 
 from plugins.gateway.core.chat_forms import frames_of_whole, whole_of_frames, with_null_usage
 from plugins.gateway.core.dialects.table import codec_of
-from plugins.gateway.core.eventstream import EventStreamDecoder, encode_event
 from plugins.gateway.core.reading import Malformed, Seed, UpstreamError, read_end, read_event, read_whole
 from plugins.gateway.core.sse import EventDecoder, EventTooLarge, frame
 from plugins.gateway.simulated import converse, wire
 from plugins.gateway.simulated.answers import Prompt, reply_to
+from plugins.gateway.simulated.eventstream import encode_event
+from plugins.gateway.upstream.eventstream import EventStreamDecoder
 from tests.examples import examples
 from tests.plugins.gateway.core.kit import accumulate
 

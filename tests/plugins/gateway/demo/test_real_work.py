@@ -18,10 +18,10 @@ from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.config.settings import SimulatedSettings
+from plugins.gateway.demo.sandbox import SIMULATED
 from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import KEPT_S, Visit, Visits
 from plugins.gateway.keys.administrator import Administrator
-from plugins.gateway.service import SIMULATED
 from plugins.gateway.simulated.faults import Fault
 from tests.plugins.gateway.demo.kit import API, CHAT, DEMO, QUICK, SMALL, post, public_host, question, visitor
 from tests.plugins.gateway.scripted import open_scripted

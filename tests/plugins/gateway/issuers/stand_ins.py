@@ -11,7 +11,7 @@ from secrets import token_hex
 from typing import NamedTuple
 from urllib.parse import unquote
 
-from plugins.gateway.core.eventstream import encode_event
+from plugins.gateway.simulated.eventstream import encode_event
 from plugins.gateway.simulated.strict import Refused, check
 from tests.plugins.gateway.clients.standbys import answers
 from tests.plugins.gateway.clients.standbys.refusals import objects

@@ -9,7 +9,8 @@ import httpx
 import pytest
 import trio
 
-from host.config.loading import load_settings, plugin_config, shipped_config
+from host.config.loading import load_settings, plugin_config
+from host.config.sources import shipped_config
 from host.runtime.supervisor import Supervised
 from host.testing import RunningHost, running_host
 from plugins.gateway.config.settings import Settings

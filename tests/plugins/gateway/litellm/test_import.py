@@ -10,7 +10,8 @@ import trio
 
 from host.api import HostError
 from host.cli import main
-from plugins.gateway.litellm.conversion import converted, grants
+from plugins.gateway.litellm.conversion import converted
+from plugins.gateway.litellm.model_grants import ModelGrants
 from plugins.gateway.litellm.source import Source
 from tests.plugins.gateway.kit import open_house
 from tests.plugins.gateway.scripted import HELLO, Scripted
@@ -114,7 +115,7 @@ def test_names_and_timeouts_keep_their_meaning(tmp_path: Path) -> None:
 def test_an_access_group_grants_no_model_of_another(tmp_path: Path) -> None:
     entry = "- {{model_name: {0}, litellm_params: {{model: {0}}}, model_info: {{access_groups: [{1}]}}}}\n"
     (tmp_path / "c.yaml").write_text(f"model_list:\n{entry.format('xai/*', 'all')}{entry.format('xai/big*', 'few')}")
-    granted = grants(Source(tmp_path / "c.yaml").root)
+    granted = ModelGrants(Source(tmp_path / "c.yaml").root, []).patterns
     assert (granted("all"), granted("few")) == ({"all"}, {"few", "xai/big*"})
     assert "the keys of all lose xai/*" in converted(tmp_path / "c.yaml")
 
@@ -146,10 +147,3 @@ def test_the_lost_default_fallbacks_of_a_wildcard_are_listed(tmp_path: Path, rul
         other = f"  - {{model_name: {name}, litellm_params: {{model: {name}}}}}\n"
         (tmp_path / "c.yaml").write_text(f"{ONE}{other}router_settings: {{{rule}}}")
         assert ("no default fallbacks" in converted(tmp_path / "c.yaml")) == ("*" in name and "xai" not in rule)
-
-
-def test_the_former_remarks_name_what_nobody_took() -> None:
-    source = Source(SAMPLE)
-    source.root.table("litellm_settings").take("max_budget")
-    untaken = {line.partition(":")[0] for line in source.remarks()}
-    assert untaken == {"model_list", "router_settings", "general_settings", "budget_duration"}

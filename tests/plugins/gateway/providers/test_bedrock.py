@@ -21,7 +21,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.config.bedrock import access_to_bedrock
 from plugins.gateway.config.settings import ProviderSettings, Settings, known_environment
-from plugins.gateway.core.eventstream import encode_event
+from plugins.gateway.simulated.eventstream import encode_event
 from plugins.gateway.simulated.faults import Fault, FaultKind
 from tests import admin
 from tests.plugins.gateway.api.kit import leave_after

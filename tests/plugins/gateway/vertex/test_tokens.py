@@ -12,7 +12,7 @@ import trustme
 from structlog.testing import capture_logs
 
 from host.testing import host_process
-from plugins.gateway.providers.google_lease import PAUSE_S, WAIT_S
+from plugins.gateway.providers.fetched_lease import PAUSE_S, WAIT_S
 from tests.plugins.gateway.kit import AS_ADMIN, open_house
 from tests.plugins.gateway.vertex.kit import GEMINI, HELLO, reload_with, targets_of
 from tests.plugins.gateway.vertex_stand_in import PROJECT, service_account

@@ -4,7 +4,7 @@ import json
 from base64 import b64encode
 from typing import Any, NamedTuple
 
-from plugins.gateway.core.eventstream import encode_event
+from plugins.gateway.simulated.eventstream import encode_event
 from tests.plugins.gateway.sdk_types.request_types import signature_of
 
 Json = dict[str, Any]

@@ -1,4 +1,4 @@
-"""Amazon's event streams: botocore's parser is the judge of what is read, whatever the cuts, and of what is written."""
+"""Amazon's event streams arrive whole or fail, whatever the cuts."""
 
 import struct
 from itertools import pairwise
@@ -6,19 +6,14 @@ from typing import Any
 from zlib import crc32
 
 import pytest
-from botocore.eventstream import EventStreamBuffer
 from hypothesis import given
 from hypothesis import strategies as st
 
-from plugins.gateway.core.eventstream import (
-    EXCEPTION,
-    HEADERS_BYTES_MAX,
-    EventStreamDecoder,
-    encode_event,
-    encode_message,
-)
+from plugins.gateway.core.dialects.bedrock_errors import EXCEPTION
 from plugins.gateway.core.reading import Malformed
 from plugins.gateway.core.sse import Event, EventTooLarge
+from plugins.gateway.simulated.eventstream import encode_event, encode_message
+from plugins.gateway.upstream.eventstream import EventStreamDecoder
 
 OF_ALL_TYPES = (
     b"\x01t\x00"
@@ -42,16 +37,9 @@ def raw_message(headers: bytes, payload: bytes) -> bytes:
 
 
 def decode(parts: list[bytes]) -> list[Event]:
-    decoder = EventStreamDecoder()
+    decoder = EventStreamDecoder(2**20)
     events = [event for part in parts for event in decoder.feed(part)]
     return events + decoder.end()
-
-
-def judged(stream: bytes) -> list[Event]:
-    """What botocore reads."""
-    buffer = EventStreamBuffer()
-    buffer.add_data(stream)
-    return [(str(message.headers[":event-type"]), message.payload) for message in buffer]
 
 
 EVENTS = st.lists(
@@ -60,28 +48,28 @@ EVENTS = st.lists(
 
 
 @given(EVENTS, st.lists(st.integers(0, 4000), max_size=20))
-def test_messages_are_read_and_written_as_botocore_does_whatever_the_cuts(events: Any, cuts: list[int]) -> None:
+def test_messages_that_the_simulation_writes_are_read_whatever_the_cuts(events: Any, cuts: list[int]) -> None:
     stream = b"".join(
         encode_message({":event-type": kind, "x-more": more, ":message-type": "event"}, payload)
         for kind, more, payload in events
     )
     places = [0, *sorted(min(cut, len(stream)) for cut in cuts), len(stream)]
     read = decode([stream[a:b] for a, b in pairwise(places)])
-    assert read == [(kind, payload) for kind, _, payload in events] == judged(stream)
+    assert read == [(kind, payload) for kind, _, payload in events]
 
 
 STREAM = encode_event("messageStart", {"role": "assistant"}) + raw_message(OF_ALL_TYPES, b"payload")
 
 
 def test_headers_of_all_types_are_stepped_over() -> None:
-    assert decode([STREAM]) == judged(STREAM) == [("messageStart", b'{"role":"assistant"}'), ("odd", b"payload")]
+    assert decode([STREAM]) == [("messageStart", b'{"role":"assistant"}'), ("odd", b"payload")]
 
 
 def test_a_stream_cut_at_any_byte_is_not_whole() -> None:
     first = len(encode_event("messageStart", {"role": "assistant"}))
     for at in range(len(STREAM)):
-        decoder = EventStreamDecoder()
-        events = decoder.feed(STREAM[:at])
+        decoder = EventStreamDecoder(2**20)
+        events = list(decoder.feed(STREAM[:at]))
         assert len(events) == (1 if at >= first else 0), at
         if at in (0, first):
             assert decoder.end() == []
@@ -98,26 +86,12 @@ def test_a_stream_with_any_byte_changed_is_refused() -> None:
             decode([bytes(broken)])
 
 
-def test_lengths_are_refused_before_anything_is_kept_for_them() -> None:
-    def prelude(size: int, headers_size: int) -> bytes:
-        lengths = struct.pack("!II", size, headers_size)
-        return lengths + struct.pack("!I", crc32(lengths))
-
-    with pytest.raises(EventTooLarge):
-        EventStreamDecoder(100).feed(prelude(101, 0))
-    with pytest.raises(EventTooLarge):
-        EventStreamDecoder(2**31).feed(prelude(2**30, 0))
-    with pytest.raises(Malformed):
-        EventStreamDecoder().feed(prelude(HEADERS_BYTES_MAX + 17, HEADERS_BYTES_MAX + 1))
-    with pytest.raises(Malformed):
-        EventStreamDecoder().feed(prelude(20, 5))
-    # A length that was hurt on its way is not waited for.
-    hurt = bytearray(prelude(100, 84))
-    hurt[3] ^= 1
-    with pytest.raises(Malformed, match="prelude"):
-        EventStreamDecoder().feed(bytes(hurt))
-    # At the limits nothing is wrong.
-    assert EventStreamDecoder(100).feed(prelude(100, 84)) == []
+def test_a_message_beyond_the_limit_is_refused_before_it_is_whole() -> None:
+    message = encode_event("large", "x" * 1000)
+    assert len(list(EventStreamDecoder(len(message)).feed(message * 3))) == 3
+    for limit, data in ((len(message) - 1, message), (100, message[:101])):
+        with pytest.raises(EventTooLarge):
+            list(EventStreamDecoder(limit).feed(data))
 
 
 def test_failures_have_names_of_their_own() -> None:
@@ -134,7 +108,6 @@ def test_failures_have_names_of_their_own() -> None:
     [
         b"",
         b"\x0d:message-type\x07\x00\x05other",
-        b"\x0d:message-type\x07\x00\x06event",
         b"\x0d:message-type\x07\x00",
         b"\x0d:message-type",
         b"\x01x\x0a",
