@@ -45,6 +45,7 @@ from host.asgi import text_response as text_response
 from host.asgi.declared_inputs import DeclaredInputs as DeclaredInputs
 from host.asgi.forms import Form as Form
 from host.asgi.forms import Upload as Upload
+from host.asgi.forms import parse_form as parse_form
 from host.asgi.json_file import read_json_file as read_json_file
 from host.asgi.parameters import read_flag as read_flag
 from host.asgi.router import operations_of as operations_of

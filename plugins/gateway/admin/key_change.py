@@ -5,10 +5,9 @@ from typing import Any, Final, TypeVar
 
 from pydantic import BaseModel, ConfigDict, Field, create_model, field_validator
 
-from host.api import EditConflict, FieldConflict, merge_edit
+from host.api import EditConflict, FieldConflict, merge_edit, refuse_truth_value
 from plugins.gateway.admin.listed_members import OF_A_KEY, OF_A_TEAM, with_listed_members
 from plugins.gateway.config.settings import NUMBER_LIMITS, LimitedSettings, TeamSettings
-from plugins.gateway.core.truth_values import refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.manager import KeyLimits
 

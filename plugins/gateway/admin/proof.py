@@ -17,9 +17,8 @@ from typing import Annotated, Any, Final
 import trio
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
-from host.api import ASGIApp, HttpProblem
+from host.api import ASGIApp, HttpProblem, refuse_truth_value
 from plugins.gateway.api.inner_client import InnerClient
-from plugins.gateway.core.truth_values import refuse_truth_value
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
 

@@ -4,8 +4,7 @@ from typing import Final
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from host.api import Operation, PluginContext, Request, Response, json_response
-from plugins.gateway.core.truth_values import refuse_truth_value
+from host.api import Operation, PluginContext, Request, Response, json_response, refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
 from plugins.gateway.keys.manager import KeyManager

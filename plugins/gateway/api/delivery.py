@@ -5,12 +5,13 @@ import trio
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
 from plugins.gateway.api.exchange import Exchange, abort_stream
 from plugins.gateway.api.parsed_request import ParsedRequest
-from plugins.gateway.api.sending import EVENTS, NO_COST, headers_of, joined, send_stream, send_whole
+from plugins.gateway.api.sending import NO_COST, headers_of, joined, send_stream, send_whole
 from plugins.gateway.cache.entries import Entry
 from plugins.gateway.cache.flights import Flight, Subscriber
 from plugins.gateway.cache.store import Store
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.reading import Reader, Whole
+from plugins.gateway.media_types import is_event_stream
 from plugins.gateway.responses.copies import ResponseCopy, copy_for
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Meta, Outcome, StreamInterrupted
@@ -176,7 +177,7 @@ class ClientSink:
         exchange = self._exchange
         if not self._has_begun:
             self._has_begun = True
-            if not self.meta.content_type.lower().startswith(EVENTS) and self._has_promised_events():
+            if not is_event_stream(self.meta.content_type) and self._has_promised_events():
                 message = f"{self.meta.target.provider.name} sent no events. Ask again without a stream."
                 raise ApiError(502, "upstream_malformed", message)
             await exchange.begin(headers_of(self.meta, exchange.cache, exchange.bypass_reason), self.meta.content_type)

@@ -20,7 +20,7 @@ from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
 from plugins.gateway.api.file_references import inline_files
 from plugins.gateway.api.filtering import filter_request, filter_stored
 from plugins.gateway.api.forms import read_form
-from plugins.gateway.api.http_input import decoded, media_type
+from plugins.gateway.api.http_input import decoded
 from plugins.gateway.api.model_search import ModelSearch
 from plugins.gateway.api.models import model_document, models_document
 from plugins.gateway.api.parsed_request import (
@@ -54,6 +54,7 @@ from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, to
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of
 from plugins.gateway.litellm.requests import with_own_fallbacks, without_own_members
+from plugins.gateway.media_types import media_type_of
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.request_log.entries import FailedAttempt
 from plugins.gateway.request_log.failures import failures_of
@@ -255,9 +256,9 @@ class Api:
     async def _admit(self, exchange: Exchange) -> Key:
         """Identify the key, read the body into `exchange.raw`, and count the request against the key's limits."""
         headers = exchange.headers
-        kind = media_type(headers)
-        exchange.is_form = kind == b"multipart/form-data" and exchange.endpoint in RELAYED
-        if not exchange.is_form and not kind.startswith(b"application/json"):
+        kind = media_type_of(headers.get(b"content-type", b""))
+        exchange.is_form = kind == "multipart/form-data" and exchange.endpoint in RELAYED
+        if not exchange.is_form and not kind.startswith("application/json"):
             raise ApiError(415, "unsupported_media_type", "send the request as application/json")
         key = self._admission.identify(headers, exchange.scope.get(TENANT), exchange.scope)
         exchange.key, exchange.team = key.tenant, key.team_name

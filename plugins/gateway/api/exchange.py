@@ -14,6 +14,7 @@ from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_strea
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.filters.chain import Guard
+from plugins.gateway.media_types import is_event_stream
 from plugins.gateway.telemetry.counters import Record
 from plugins.gateway.upstream.calls import Call, Meta
 
@@ -149,7 +150,7 @@ class Exchange:
 async def abort_stream(exchange: Exchange, error: ApiError) -> None:
     """End a stream that failed: an error event, where it is one of events, and no end of the body."""
     exchange.failed(error)
-    if not exchange.content_type.lower().startswith(EVENTS):
+    if not is_event_stream(exchange.content_type):
         return
     exchange.call = None
     event = error_frame(error, exchange.endpoint, exchange.request_id)

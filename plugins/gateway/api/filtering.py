@@ -12,10 +12,8 @@ from typing import Any, Final
 from host.api import Message
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.file_references import inline_files
-from plugins.gateway.api.http_input import media_type
 from plugins.gateway.api.parsed_request import parse_json, requested_model
 from plugins.gateway.api.response_routes import VISITORS
-from plugins.gateway.api.sending import EVENTS
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import api_of
@@ -26,6 +24,7 @@ from plugins.gateway.filters.answers import AnswerFilter
 from plugins.gateway.filters.chain import Guard, expect_none
 from plugins.gateway.filters.texts import Found
 from plugins.gateway.filters.unseen import READABLE, WITHOUT_TEXT, unseen_in
+from plugins.gateway.media_types import is_event_stream
 from plugins.gateway.responses.guard import not_found
 from plugins.gateway.responses.state import recall
 from plugins.gateway.upstream.attempt import ANSWER_BYTES_MAX
@@ -112,7 +111,7 @@ class _FilteredSend:
 
     async def __call__(self, message: Message) -> None:
         if message["type"] == "http.response.start":
-            if media_type(dict(message["headers"])) == EVENTS:
+            if is_event_stream(dict(message["headers"]).get(b"content-type", b"")):
                 self._events, self._exchange.has_begun = EventDecoder(ANSWER_BYTES_MAX), True
             elif self._exchange.endpoint != "audio/speech" and not self._exchange.has_begun:
                 self._head = message

@@ -1,21 +1,32 @@
-"""Parses multipart forms (RFC 7578) and encodes them again.
+"""Reads multipart forms (RFC 7578), and encodes them again for a provider.
 
 Two parsers may disagree about duplicate fields or boundaries. The provider therefore gets only what was checked
-here: one `model` and the other parts, between new boundaries.
+here: one `model` and the other parts, between new boundaries. Werkzeug's encoder escapes nothing, so it is unfit.
 """
 
 import secrets
-from collections.abc import Iterator
-from email.message import Message
-from email.parser import HeaderParser
 from typing import Any, Final
 
+from host.api import Form, HttpProblem, Upload, parse_form
 from plugins.gateway.core.dialects.relayed import CONTENT_TYPE, LEAD
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.media_types import media_type_of
 
 MODEL_LENGTH_MAX: Final = 256
 ID_LENGTH_MAX: Final = 1024
-PARTS_MAX: Final = 1000
+
+
+def form_of(raw: bytes, content_type: bytes) -> Form:
+    """Raises `ApiError` 400 if it is no multipart form, and 413 if it has too many parts."""
+    if media_type_of(content_type) != "multipart/form-data":
+        raise ApiError(400, None, "Send the request as multipart/form-data.")
+    try:
+        form = parse_form(content_type.decode("latin-1"), raw)
+    except HttpProblem as problem:
+        raise ApiError(problem.status, None, problem.detail) from None
+    if not all(name for name, _ in (*form.text_fields, *form.file_fields)):
+        raise ApiError(400, None, "a part of the form has no name")
+    return form
 
 
 def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[str, Any], bytes]:
@@ -26,11 +37,14 @@ def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[st
     Raises:
         ApiError: 400, it is no form, or it does not name one model.
     """
+    form = form_of(raw, content_type)
+    parts = [(name, _head(name), text.encode()) for name, text in form.text_fields]
+    parts += [(name, _head(name, upload), upload.content) for name, upload in form.file_fields]
     fresh = secrets.token_hex(16).encode()
     models: list[str] = []
     others: list[bytes] = []
     flags: dict[str, Any] = {}
-    for name, headers, value in parts_of(raw, content_type):
+    for name, head, value in parts:
         if name == "stream":
             flags[name] = value.lower() in (b"true", b"1")
         # These name something at the provider, whose owner the caller checks.
@@ -39,7 +53,7 @@ def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[st
         if name == "model":
             models.append(value[: MODEL_LENGTH_MAX + 1].decode("utf-8", "replace"))
         else:
-            others += [b"\r\n--", fresh, b"\r\n", _head(name, headers), b"\r\n", value]
+            others += [b"\r\n--", fresh, b"\r\n", head, b"\r\n", value]
     if not models and model:
         models.append(model)
     if not models:
@@ -50,41 +64,18 @@ def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[st
         "model": models[0],
         **flags,
         CONTENT_TYPE: b"multipart/form-data; boundary=" + fresh,
-        LEAD: b"--" + fresh + b"\r\n" + _head("model", Message()) + b"\r\n",
+        LEAD: b"--" + fresh + b"\r\n" + _head("model") + b"\r\n",
     }
     return body, b"".join([*others, b"\r\n--", fresh, b"--\r\n"])
 
 
-def parts_of(raw: bytes, content_type: bytes) -> Iterator[tuple[str, Message, bytes]]:
-    """The parts of a form: the name, the headers and the value of each. Raises `ApiError` 400 when it is no form."""
-    boundary = _headers(f"Content-Type: {content_type.decode('latin-1')}").get_boundary()
-    mark = b"--" + (boundary or "").encode("latin-1")
-    *parts, end = raw.split(b"\r\n" + mark, PARTS_MAX)
-    # Any text may precede the first boundary (RFC 2046 §5.1.1).
-    parts = [parts[0].removeprefix(mark), *parts[1:]] if raw.startswith(mark) and parts else parts[1:]
-    if not boundary or not parts or not end.startswith(b"--"):
-        raise ApiError(400, None, "We could not parse the form of your request")
-    for part in parts:
-        head, blank, value = part.partition(b"\r\n\r\n")
-        headers = _headers(head.decode("utf-8", "replace").strip())
-        name = headers.get_param("name", header="content-disposition")
-        if not blank or not isinstance(name, str):
-            raise ApiError(400, None, "a part of the form has no name")
-        yield name, headers, value
-
-
-def _headers(text: str) -> Message:
-    return HeaderParser().parsestr(text)
-
-
-def _head(name: str, headers: Message) -> bytes:
+def _head(name: str, upload: Upload | None = None) -> bytes:
     """The headers of a form part: its name and, for a file, the filename and content type."""
     made = f'Content-Disposition: form-data; name="{_escaped(name)}"'
-    filename = headers.get_filename()
-    if filename is not None:
-        made += f'; filename="{_escaped(filename)}"'
-    if "content-type" in headers:
-        made += f"\r\nContent-Type: {_escaped(headers['content-type'])}"
+    if upload is not None:
+        made += f'; filename="{_escaped(upload.filename)}"'
+        if upload.content_type:
+            made += f"\r\nContent-Type: {_escaped(upload.content_type)}"
     return f"{made}\r\n".encode()
 
 

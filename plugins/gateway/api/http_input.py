@@ -6,8 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.list_headers import BETA_LISTS
-from plugins.gateway.core.list_headers import items_of as items_of
+from plugins.gateway.core.list_headers import BETA_LISTS, items_of
 
 _LISTS: Final = frozenset({*BETA_LISTS, b"cache-control", b"content-encoding"})
 """Headers whose lines form one comma-separated list (RFC 9110 §5.3)."""
@@ -21,11 +20,6 @@ def headers_by_name(lines: Sequence[tuple[bytes, bytes]]) -> dict[bytes, bytes]:
         for name in _LISTS.intersection(headers):
             headers[name] = b",".join(value for other, value in lines if other == name)
     return headers
-
-
-def media_type(headers: Mapping[bytes, bytes]) -> bytes:
-    """The Content-Type in lower case and without parameters."""
-    return headers.get(b"content-type", b"").partition(b";")[0].strip().lower()
 
 
 def decoded(raw: bytes, headers: Mapping[bytes, bytes], bytes_max: int) -> bytes:

@@ -13,7 +13,8 @@ import trio
 
 from host.api import ClientDisconnected
 from plugins.gateway.api.exchange import Exchange
-from plugins.gateway.api.sending import EVENTS, begin_stream, early_headers
+from plugins.gateway.api.sending import begin_stream, early_headers
+from plugins.gateway.media_types import is_event_stream
 
 CHECK_INTERVAL_S: Final = 0.25
 ATTEMPT_SHARE: Final = 1 / 3
@@ -63,7 +64,7 @@ def _is_due(exchange: Exchange, now_s: float) -> bool:
     if not interval_s or exchange.quiet_s < interval_s or call is None:
         return False
     if exchange.has_begun:
-        return exchange.content_type.lower().startswith(EVENTS)
+        return is_event_stream(exchange.content_type)
     is_thinking = 0 < call.asked_s <= now_s - interval_s * ATTEMPT_SHARE
     is_stream = exchange.stream or call.expects_events
     patience_s = min(interval_s * INTERVALS_MAX, math.inf if call.asked_s else call.client_timeout_s / 2)

@@ -9,8 +9,8 @@ from typing import Any, Final
 
 import orjson
 from pydantic_core import from_json
+from werkzeug.http import parse_cache_control_header
 
-from plugins.gateway.api.http_input import items_of
 from plugins.gateway.config.settings import CacheSettings
 from plugins.gateway.core.cache_key import cache_key
 from plugins.gateway.core.cacheability import has_unseen_part
@@ -18,6 +18,7 @@ from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import Media
+from plugins.gateway.core.list_headers import items_of
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.providers.targets import Route
 from plugins.gateway.upstream.attempt import RELAYED
@@ -224,13 +225,10 @@ def controls_of(headers: Mapping[bytes, bytes]) -> Controls:
 
 @lru_cache(maxsize=32)
 def _parse_controls(value: bytes) -> Controls:
-    words = items_of(value.lower())
-    age_ms_max = None
-    for word in words:
-        name, _, number = word.replace(b'"', b"").partition(b"=")
-        if name == b"max-age" and number.isdigit():
-            age_ms_max = int(min(float(number), 10**9)) * 1000
-    return Controls(b"no-store" in words, b"no-cache" in words, b"only-if-cached" in words, age_ms_max)
+    asked = parse_cache_control_header(value.decode("latin-1").lower())
+    age_s = asked.max_age
+    age_ms_max = None if age_s is None or age_s < 0 else min(age_s, 10**9) * 1000
+    return Controls(asked.no_store, asked.no_cache, asked.only_if_cached, age_ms_max)
 
 
 def _bypass_reason(

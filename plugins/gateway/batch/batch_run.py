@@ -11,7 +11,7 @@ from typing import Any, Final, Literal
 import structlog
 import trio
 
-from host.api import ServiceError
+from host.api import ServiceError, backoff_s
 from plugins.gateway.batch.internal_requests import Answer
 from plugins.gateway.batch.lines import Line, answered, read_lines, unanswered
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
@@ -117,7 +117,7 @@ class BatchRun:
 
     async def _answer_to(self, line: Line) -> Answer | None:
         """The answer to a line, None when none was asked for any more."""
-        failed, wait_s = 0, WAIT_S
+        failed, attempt = 0, 1
         while True:
             async with self._turns:
                 if self._stopped.is_set():
@@ -133,10 +133,11 @@ class BatchRun:
             if answer.status not in _PASSING or failed == ATTEMPTS_MAX or is_final:
                 return answer
             told_s = float(answer.headers.get(b"retry-after-ms", b"0")) / 1000
+            wait_s = backoff_s(attempt, first_s=WAIT_S, max_s=WAIT_S_MAX)
             with trio.move_on_after(max(wait_s, told_s)):
                 await self._stopped.wait()
             if code != "budget_reserved":
-                wait_s = min(wait_s * 2, WAIT_S_MAX)
+                attempt += 1
 
     async def _keep(self, line: Line, succeeded: bool, output: bytes) -> None:
         """Keep a result, however long Postgres is away: it was paid for."""

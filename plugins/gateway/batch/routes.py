@@ -9,7 +9,7 @@ import trio
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from host.api import Operation, Request, Response, json_response, operations_of, routes_of
-from plugins.gateway.api.forms import parts_of
+from plugins.gateway.api.forms import form_of
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import ERRORS
 from plugins.gateway.api.paging import page_of
@@ -195,15 +195,17 @@ BATCH_OPERATIONS: Final = operations_of(BatchRoutes, below=BATCHES)
 
 def _read_upload(raw: bytes, content_type: bytes) -> tuple[dict[str, str], str, bytes]:
     """The fields of a form, and the name and the content of its file. Raises `ApiError` 400."""
-    fields: dict[str, str] = {}
-    filename, content = "", None
-    for name, headers, value in parts_of(raw, content_type):
+    form = form_of(raw, content_type)
+    for name, _ in (*form.text_fields, *form.file_fields):
         if name not in _FIELDS:
             raise ApiError(400, "unknown_parameter", f"Unknown parameter: {name[:100]!r}.", param=name[:100])
+    fields = {name: text[:100] for name, text in form.items() if name != "file"}
+    filename, content = "file", form["file"].encode() if "file" in form else None
+    for name, upload in form.file_fields:
         if name == "file":
-            filename, content = (headers.get_filename() or "file").replace("\0", ""), value
+            filename, content = (upload.filename or "file").replace("\0", ""), upload.content
         else:
-            fields[name] = value[:100].decode("utf-8", "replace")
+            fields[name] = upload.content[:100].decode("utf-8", "replace")
     if content is None:
         raise ApiError(400, "missing_required_parameter", "Missing required parameter: 'file'.", param="file")
     if fields.get("purpose") not in PURPOSES:

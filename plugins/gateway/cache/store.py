@@ -6,7 +6,6 @@ until it expires.
 
 import time
 from contextlib import suppress
-from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -19,8 +18,8 @@ from plugins.gateway.cache.broken_calls import has_broken_call
 from plugins.gateway.cache.emptiness import is_empty
 from plugins.gateway.cache.entries import LEFT_OUT, Entry
 from plugins.gateway.cache.flights import Flight
+from plugins.gateway.cache.memory import MemoryCache
 from plugins.gateway.config.settings import CacheSettings
-from plugins.gateway.core.lru import LruCache
 from plugins.gateway.shared_redis import FAILURES, SharedRedis
 from plugins.gateway.upstream.calls import Outcome
 from plugins.gateway.workers import Workers
@@ -44,23 +43,20 @@ class Store:
         simulated: frozenset[str],
         workers: Workers | None = None,
     ) -> None:
-        self.memory: LruCache[Entry] = LruCache(settings.bytes_max)
+        self.memory = MemoryCache(settings.bytes_max, round(settings.ttl * 1000))
         self._redis = redis
         self._simulated = simulated
         self._workers = workers or Workers()
         self._workers.register("forget_answer", self._forget)
-        self.configure(settings)
         self._to_write, self._writes = trio.open_memory_channel[tuple[bytes, bytes]](WRITES_WAITING_MAX)
 
     def configure(self, settings: CacheSettings) -> None:
         """Apply new settings, also to the existing entries."""
-        self._ttl_ms = round(settings.ttl * 1000)
-        self.memory.set_lifetime(self._ttl_ms)
-        self.memory.resize(settings.bytes_max)
+        self.memory.configure(settings.bytes_max, round(settings.ttl * 1000))
 
     def get(self, key: bytes, now_ms: int, age_ms_max: int | None) -> tuple[Entry, int] | None:
         """The answer and its age in milliseconds, out of memory."""
-        return self.memory.get(key, now_ms, age_ms_max=age_ms_max)
+        return self.memory.get(key, now_ms, age_ms_max)
 
     async def find(self, key: bytes, now_ms: int, age_ms_max: int | None) -> tuple[Entry, int] | None:
         """Like `get`, but falls back to Redis."""
@@ -81,11 +77,10 @@ class Store:
         except ValueError:
             log.warning("an entry of the shared cache cannot be read")
             return None
-        if age_ms >= self._ttl_ms:
+        if age_ms >= self.memory.ttl_ms:
             # Redis keeps an entry for the lifetime that was set when it was written.
             return None
-        entry.on_growth = partial(self.memory.grow, key)
-        self.memory.put(key, entry, entry.size_bytes, now_ms - age_ms, self._ttl_ms)
+        self.memory.put(key, entry, now_ms - age_ms)
         return None if age_ms_max is not None and age_ms > age_ms_max else (entry, age_ms)
 
     def keep(self, flight: Flight, outcome: Outcome) -> None:
@@ -95,8 +90,7 @@ class Store:
             return
         if has_broken_call(entry):
             return
-        entry.on_growth = partial(self.memory.grow, flight.key)
-        self.memory.put(flight.key, entry, entry.size_bytes, clock.now_ms(), self._ttl_ms)
+        self.memory.put(flight.key, entry, clock.now_ms())
         if self._redis is not None and not self._redis.is_unavailable:
             with suppress(trio.WouldBlock):
                 self._to_write.send_nowait((flight.key, b"%d\n" % _unix_ms() + entry.pack()))
@@ -139,7 +133,7 @@ class Store:
             assert self._redis is not None
             pipeline = self._redis.client.pipeline(transaction=False)
             for key, value in entries:
-                pipeline.set(_PREFIX + key, value, px=self._ttl_ms)
+                pipeline.set(_PREFIX + key, value, px=self.memory.ttl_ms)
             try:
                 await pipeline.execute()
             except FAILURES as error:

@@ -6,10 +6,9 @@ from typing import Annotated, Final, Self
 
 from pydantic import BeforeValidator, Field, model_validator
 
-from host.api import Duration
+from host.api import Duration, refuse_truth_value
 from plugins.gateway.config.part import Part
 from plugins.gateway.config.secret_values import Url
-from plugins.gateway.core.truth_values import refuse_truth_value
 
 _CLOCK: Final = r"([01]\d|2[0-3]):[0-5]\d"
 Usd = Annotated[float, Field(ge=0, allow_inf_nan=False), BeforeValidator(refuse_truth_value)]

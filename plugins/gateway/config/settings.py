@@ -6,7 +6,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
-from host.api import Duration, Retention, Secret, Size
+from host.api import Duration, Retention, Secret, Size, refuse_truth_value
 from plugins.gateway.config.connectors import connector_of
 from plugins.gateway.config.connectors import known_environment as known_environment
 from plugins.gateway.config.filters import FilterSettings
@@ -18,7 +18,6 @@ from plugins.gateway.config.providers import GroupSettings as GroupSettings
 from plugins.gateway.config.providers import ModelName as ModelName
 from plugins.gateway.config.providers import ProviderSettings as ProviderSettings
 from plugins.gateway.config.secret_values import Header, Url, UrlSecret
-from plugins.gateway.core.truth_values import refuse_truth_value
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")]
 ToolServerName = Annotated[str, Field(pattern=r"^[A-Za-z0-9-]{1,32}$")]

@@ -1,49 +1,6 @@
-"""Token buckets for rate limits, and spending per budget period."""
+"""Spending per budget period."""
 
-from dataclasses import dataclass, field
-
-MINUTE_MS = 60_000
-
-
-@dataclass(slots=True)
-class Bucket:
-    """A token bucket that holds a minute's worth and refills evenly. Times are milliseconds of one clock.
-
-    What is only known afterwards (tokens of an answer) is charged then and may take it below zero: the debt is waited
-    off before the next request.
-    """
-
-    per_minute: int
-    level: float = field(init=False)
-    _at_ms: int = 0
-
-    def __post_init__(self) -> None:
-        self.level = float(self.per_minute)
-
-    def wait_ms(self, amount: float, now_ms: int) -> int:
-        """How long until so much is there; 0 when it is now. Takes nothing."""
-        if self.level >= amount:
-            return 0
-        self._refill(now_ms)
-        missing = min(amount, self.per_minute) - self.level
-        return 0 if missing <= 0 else max(1, round(missing * MINUTE_MS / self.per_minute))
-
-    def take(self, amount: float, now_ms: int) -> None:
-        """Take so much, below zero if need be."""
-        self._refill(now_ms)
-        self.level -= amount
-
-    def inherit_usage(self, before: "Bucket") -> None:
-        """Have used what another bucket has used."""
-        self.level = min(float(self.per_minute), self.per_minute - (before.per_minute - before.level))
-        self._at_ms = before._at_ms
-
-    def _refill(self, now_ms: int) -> None:
-        if now_ms == self._at_ms:
-            return
-        elapsed = max(0, now_ms - self._at_ms)
-        self._at_ms = now_ms
-        self.level = min(float(self.per_minute), self.level + elapsed * self.per_minute / MINUTE_MS)
+from dataclasses import dataclass
 
 
 @dataclass(slots=True)

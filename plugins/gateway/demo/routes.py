@@ -21,7 +21,7 @@ from host.api import (
 )
 from plugins.gateway.admin.proof import ROUTE, SIMULATED_OFF, ProofRequest
 from plugins.gateway.admin.routes import BASE, NO_PROVIDER, require_demo
-from plugins.gateway.api.http_input import headers_by_name, media_type
+from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.inner_client import CHAT
 from plugins.gateway.api.operations import CHAT_EXAMPLE, ERRORS
 from plugins.gateway.clock import now_ms
@@ -32,6 +32,7 @@ from plugins.gateway.demo.cache_proof import prove_cache
 from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import Visit, Visits
 from plugins.gateway.keys.administrator import Administrator
+from plugins.gateway.media_types import media_type_of
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.telemetry.counters import Telemetry
 
@@ -157,7 +158,8 @@ class DemoRoutes:
     async def chat(self, request: Request) -> None:
         """Answer a chat request."""
         visitor = self._admit(request)
-        if not media_type(headers_by_name(request.scope["headers"])).startswith(b"application/json"):
+        content_type = headers_by_name(request.scope["headers"]).get(b"content-type", b"")
+        if not media_type_of(content_type).startswith("application/json"):
             raise HttpProblem(415, "send the request as application/json")
         async with self.visits.using(visitor) as visit:
             await self._shares.serve(visit.api, {**request.scope, "path": CHAT}, request.receive, request.send)

@@ -11,8 +11,8 @@ from typing import Final, NamedTuple, TypeVar
 
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.config.settings import GRANTS
-from plugins.gateway.core.limits import Bucket, Spending
-from plugins.gateway.keys.key import Key
+from plugins.gateway.core.limits import Spending
+from plugins.gateway.keys.key import Key, bucket_of, per_minute_of
 
 _Limit = TypeVar("_Limit", int, date)
 _PERIODS: Final = ("day", "week", "month", "total")
@@ -40,8 +40,8 @@ class Limits(NamedTuple):
             models=sorted(account.models),
             tools=sorted(account.tools),
             provider_objects=sorted(account.provider_objects),
-            requests_per_minute=_per_minute(account.requests),
-            tokens_per_minute=_per_minute(account.tokens),
+            requests_per_minute=per_minute_of(account.requests),
+            tokens_per_minute=per_minute_of(account.tokens),
             parallel_requests_max=account.parallel_requests_max,
             budget_nano_usd=budget,
             budget_period=None if budget is None else account.budget_period,
@@ -62,9 +62,9 @@ def with_twins(configured: Key, twins: Sequence[Key]) -> Key:
         strictest.models = strictest.models or twin.models
         strictest.team_name = strictest.team_name or twin.team_name
     if requests_per_minute := _lowest(each.requests_per_minute for each in both):
-        strictest.requests = Bucket(requests_per_minute)
+        strictest.requests = bucket_of(requests_per_minute)
     if tokens_per_minute := _lowest(each.tokens_per_minute for each in both):
-        strictest.tokens = Bucket(tokens_per_minute)
+        strictest.tokens = bucket_of(tokens_per_minute)
     strictest.parallel_requests_max = _lowest(each.parallel_requests_max for each in both)
     strictest.expires = _lowest(each.expires for each in both)
     strictest.spending = Spending(_lowest(each.budget_nano_usd for each in both))
@@ -104,10 +104,6 @@ def sentence_about(account: Key) -> str:
             sentences.append("The stricter limits apply.")
             sentences.append("Remove the configured key, or give it the name and the limits of the stored key.")
     return " ".join(sentences)
-
-
-def _per_minute(bucket: Bucket | None) -> int | None:
-    return None if bucket is None else bucket.per_minute
 
 
 def _lowest(limits: Iterable[_Limit | None]) -> _Limit | None:

@@ -8,10 +8,12 @@ from datetime import UTC, date, datetime
 from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
 
+from host.api import TokenBucket
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.refusals import TEAM
+from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import KeySettings, LimitedSettings
-from plugins.gateway.core.limits import Bucket, Spending
+from plugins.gateway.core.limits import Spending
 from plugins.gateway.core.usage import NANO
 
 GROUPS: Final = ("member_groups", "lead_groups")
@@ -43,8 +45,8 @@ class Key:
     models: tuple[str, ...] = ()
     tools: tuple[str, ...] = ()
     provider_objects: tuple[str, ...] = ()
-    requests: Bucket | None = None
-    tokens: Bucket | None = None
+    requests: TokenBucket | None = None
+    tokens: TokenBucket | None = None
     spending: Spending = field(default_factory=lambda: Spending(None))
     budget_period: str = "month"
     expires: date | None = None
@@ -115,10 +117,10 @@ class Key:
 
     def inherit_usage(self, before: "Key") -> None:
         """Take over what another key has used."""
-        if self.requests is not None and before.requests is not None:
-            self.requests.inherit_usage(before.requests)
-        if self.tokens is not None and before.tokens is not None:
-            self.tokens.inherit_usage(before.tokens)
+        for bucket, former in ((self.requests, before.requests), (self.tokens, before.tokens)):
+            if bucket is not None and former is not None:
+                now_s = now_ms() / 1000
+                bucket.take(former.burst - former.level(now_s), now_s)
         if self.budget_period == before.budget_period:
             self.spending.inherit_usage(before.spending)
 
@@ -164,8 +166,8 @@ def account_of(tenant: str, settings: LimitedSettings) -> Key:
         models=settings.models,
         tools=settings.tools,
         provider_objects=settings.provider_objects,
-        requests=Bucket(settings.requests_per_minute) if settings.requests_per_minute else None,
-        tokens=Bucket(settings.tokens_per_minute) if settings.tokens_per_minute else None,
+        requests=bucket_of(settings.requests_per_minute),
+        tokens=bucket_of(settings.tokens_per_minute),
         spending=Spending(budget),
         budget_period=settings.budget_period,
         parallel_requests_max=settings.parallel_requests_max,
@@ -192,3 +194,13 @@ def digest_of(secret: bytes) -> bytes:
 def _is_among(patterns: tuple[str, ...], *names: str) -> bool:
     """Whether one of these names fits; no patterns allow all."""
     return not patterns or any(fnmatchcase(name, pattern) for pattern in patterns for name in names)
+
+
+def bucket_of(per_minute: int | None) -> TokenBucket | None:
+    """A full bucket that holds a minute's worth, or None for no limit."""
+    return TokenBucket(per_minute / 60, per_minute, 0) if per_minute else None
+
+
+def per_minute_of(bucket: TokenBucket | None) -> int | None:
+    """The inverse of `bucket_of`."""
+    return None if bucket is None else int(bucket.burst)

@@ -19,9 +19,9 @@ from plugins.gateway.budgets.refusals import limits_unavailable
 from plugins.gateway.budgets.refusals import refusal as refusal
 from plugins.gateway.budgets.reservations import Budgets, Reservation
 from plugins.gateway.config.settings import LimitsSettings
-from plugins.gateway.core.limits import MINUTE_MS
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
+from plugins.gateway.keys.key import per_minute_of
 from plugins.gateway.shared_redis import FAILURES, LIMITS_PREFIX, SharedRedis
 
 SCRIPT: Final = (Path(__file__).parent / "limits.lua").read_text()
@@ -61,21 +61,21 @@ class LocalLimits:
             _check(account, now_ms)
         for account in accounts:
             if account.requests is not None:
-                account.requests.take(1.0, now_ms)
+                account.requests.take(1.0, now_ms / 1000)
 
     def bill(self, key: Key, usage: Usage, cost_nano_usd: int, now_ms: int) -> None:
         """A request of the key has used so much."""
         for account in key.accounts:
             account.spending.add(cost_nano_usd, period_of(account.budget_period))
             if account.tokens is not None:
-                account.tokens.take(usage.total_tokens, now_ms)
+                account.tokens.take(usage.total_tokens, now_ms / 1000)
 
 
 def _check(account: Key, now_ms: int) -> None:
     """Raise `ApiError` 429 when a key or a team has used up what one more request needs. Takes nothing."""
     for what, bucket in (("tokens", account.tokens), ("requests", account.requests)):
-        if bucket is not None and (wait_ms := bucket.wait_ms(1.0, now_ms)):
-            raise refusal(account, what, wait_ms)
+        if bucket is not None and (wait_s := bucket.wait_s(1.0, now_ms / 1000)):
+            raise refusal(account, what, max(1, round(wait_s * 1000)))
 
 
 @dataclass(slots=True)
@@ -105,11 +105,11 @@ class _Advance:
     count: int = 0
     left: int = 0
 
-    def take(self) -> bool:
+    def take(self, now_ms: int) -> bool:
         """Note a request, and return whether the advance covers it."""
         self.count += 1
         tokens = self.account.tokens
-        if not self.left or (tokens is not None and tokens.level * 2 < tokens.per_minute):
+        if not self.left or (tokens is not None and tokens.level(now_ms / 1000) * 2 < tokens.burst):
             return False
         self.left -= 1
         return True
@@ -119,7 +119,7 @@ class _Advance:
         expected, requests = max(self.count, self.earlier_count), self.account.requests
         if expected < BUSY_REQUESTS or self.left:
             return 0
-        return expected if requests is None else min(expected, requests.per_minute * ADVANCE_MS // MINUTE_MS)
+        return expected if requests is None else min(expected, int(requests.burst) * ADVANCE_MS // 60_000)
 
 
 class SharedLimits(LocalLimits):
@@ -159,7 +159,7 @@ class SharedLimits(LocalLimits):
         limited = [account for account in key.accounts if _has_rates(account)]
         for index, account in enumerate(limited):
             advance = self._advance_of(account, now_ms)
-            if advance.take():
+            if advance.take(now_ms):
                 continue
             verdict = await self._charge_in_group(account, advance)
             if verdict is None:
@@ -172,7 +172,7 @@ class SharedLimits(LocalLimits):
                 raise refusal(account, *verdict)
         for account in limited:
             if account.requests is not None:
-                account.requests.take(1.0, now_ms)
+                account.requests.take(1.0, now_ms / 1000)
 
     def _advance_of(self, account: Key, now_ms: int) -> _Advance:
         if (span := now_ms // ADVANCE_MS) > self._span:
@@ -264,7 +264,7 @@ class SharedLimits(LocalLimits):
         return True
 
     async def _call(self, verb: str, key: Key, tokens: int = 0, count: int = 0, advance: int = 0) -> Any:
-        limits = [key.requests.per_minute if key.requests else 0, key.tokens.per_minute if key.tokens else 0]
+        limits = [per_minute_of(key.requests) or 0, per_minute_of(key.tokens) or 0]
         return await self._script((f"{LIMITS_PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count, advance))
 
 

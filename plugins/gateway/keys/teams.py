@@ -13,6 +13,7 @@ from plugins.gateway.config.settings import LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import GROUPS, Admission, Key, period_of
 from plugins.gateway.keys.clashes import sentence_about
+from plugins.gateway.keys.key import per_minute_of
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -239,8 +240,8 @@ def limits_of(account: Key) -> dict[str, Any]:
         "models": list(account.models),
         "tools": list(account.tools),
         "provider_objects": list(account.provider_objects),
-        "requests_per_minute": account.requests.per_minute if account.requests else None,
-        "tokens_per_minute": account.tokens.per_minute if account.tokens else None,
+        "requests_per_minute": per_minute_of(account.requests),
+        "tokens_per_minute": per_minute_of(account.tokens),
         "parallel_requests_max": account.parallel_requests_max,
         "budget_usd": _usd(account.spending.budget_nano_usd),
         "budget_period": account.budget_period,

@@ -20,7 +20,7 @@ from mcp.client.stdio import stdio_client
 from mcp.client.streamable_http import streamable_http_client
 from mcp.types import INTERNAL_ERROR
 
-from host.api import directly, https_context
+from host.api import directly, https_context, media_type
 from plugins.gateway.config.settings import ToolServerSettings
 
 CONNECT_S: Final = 10.0
@@ -59,7 +59,7 @@ class _Http(httpx2.AsyncClient):
         try:
             with trio.fail_after(math.inf if is_request else NOTIFY_S):
                 response = await super().send(request, **options)
-                if not response.headers.get("content-type", "").lower().startswith("text/event-stream"):
+                if media_type(response.headers.get("content-type", "")) != "text/event-stream":
                     await response.aread()
         except (httpx2.RequestError, trio.TooSlowError) as error:
             reason = str(error) or "the connection broke or gave no answer in time"

@@ -14,7 +14,7 @@ from mcp import Client, MCPError
 from mcp.shared.dispatcher import ProgressFnT
 from mcp.types import CONNECTION_CLOSED, INTERNAL_ERROR, CallToolResult, Tool
 
-from host.api import first_error
+from host.api import backoff_s, first_error
 from plugins.gateway.config.settings import ToolServerSettings
 from plugins.gateway.core.redaction import redacted, secrets_in_url
 from plugins.gateway.mcp.connections import DELIVERY, Delivery, client_of
@@ -80,13 +80,13 @@ class ToolServer:
             nursery.start_soon(self._keep_listing)
             if self._settings.command:
                 nursery.start_soon(self._restart_when_hung)
-            retry_s = RETRY_S
+            attempt = 1
             while True:
                 began = trio.current_time()
                 await self._connect()
-                retry_s = RETRY_S if trio.current_time() - began > RETRY_S_MAX else min(retry_s * 2, RETRY_S_MAX)
+                attempt = 1 if trio.current_time() - began > RETRY_S_MAX else attempt + 1
                 await trio.sleep_until(began + RETRY_S)
-                with trio.move_on_at(began + retry_s):
+                with trio.move_on_at(began + backoff_s(attempt, first_s=RETRY_S, max_s=RETRY_S_MAX)):
                     await self._wanted.wait()
 
     async def _connect(self) -> None:

@@ -31,6 +31,7 @@ from host.api import (
     run_polling,
 )
 from plugins.gateway.config.settings import RequestLogSettings
+from plugins.gateway.media_types import media_type_of
 from plugins.gateway.request_log.entries import FailedAttempt, Logged, Noted, Search
 from plugins.gateway.request_log.table import delete_old, fetch_one, fetch_some, insert_rows
 from plugins.gateway.telemetry.counters import Record
@@ -50,7 +51,7 @@ STRANGERS_KEPT: Final = 500
 ROWS_OF_A_STRANGER: Final = RateLimit(per_s=1 / 60, burst=100)
 ROWS_OF_ALL_STRANGERS: Final = RateLimit(per_s=1 / 10, burst=1000)
 """About 60,000 rows per week in Postgres, for each worker. Further requests are only counted in the metrics."""
-_TEXTS: Final = (b"application/json", b"text/")
+_TEXTS: Final = ("application/json", "text/")
 _NUMBER: Final = attrgetter("number")
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
@@ -245,7 +246,7 @@ class RequestLog:
 
 
 def _is_text(headers: Mapping[bytes, bytes]) -> bool:
-    return headers.get(b"content-type", b"").lower().startswith(_TEXTS)
+    return media_type_of(headers.get(b"content-type", b"")).startswith(_TEXTS)
 
 
 def _text_of(data: bytes) -> str:

@@ -4,8 +4,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from host.api import Duration
-from plugins.gateway.core.truth_values import refuse_truth_value
+from host.api import Duration, refuse_truth_value
 
 FaultKind = Literal[
     "none",

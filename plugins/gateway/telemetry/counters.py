@@ -4,7 +4,6 @@ The hot path adds to plain integers. The host reads them at each scrape.
 """
 
 import time
-from bisect import bisect_left
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, NamedTuple
@@ -12,7 +11,7 @@ from typing import Any, Final, NamedTuple
 import structlog
 from cachetools import LRUCache, TTLCache
 
-from host.api import Metric
+from host.api import Durations, Metric
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.histogram import RollingHistogram, percentiles_of
 from plugins.gateway.core.usage import NANO, Usage
@@ -124,8 +123,7 @@ class Telemetry:
         self.live = Live()
         self.bill: Callable[[str, str, Usage, int, str | None], None] = lambda *_: None
         self.on_charge: Callable[[str, str, str, str, Usage, int], None] | None = None
-        self._buckets = {state: [0] * (len(_BUCKETS) + 1) for state in CACHE_STATES}
-        self._seconds = dict.fromkeys(CACHE_STATES, 0.0)
+        self._durations = {state: Durations(_BUCKETS) for state in CACHE_STATES}
 
     def finished(self, record: Record) -> None:
         """A request has its answer, or will never get one (status 499: its client left)."""
@@ -139,8 +137,7 @@ class Telemetry:
         if status == 200:
             self.durations[cache].observe(duration_us, now)
             seconds = duration_us / 1e6
-            self._buckets[cache][bisect_left(_BUCKETS, seconds)] += 1
-            self._seconds[cache] += seconds
+            self._durations[cache].add(seconds)
             if record.first_token_us:
                 self.first_tokens.observe(record.first_token_us, now)
                 if self._exported:
@@ -242,8 +239,8 @@ class Telemetry:
     def publish(self, gauges: Mapping[str, float], breakers: Mapping[str, int]) -> None:
         """Update the gauges and the histogram. `gauges` has values by name, and `breakers` has states by provider."""
         exported = self._exported
-        for cached, counts in self._buckets.items():
-            exported["request_seconds"].show(counts, self._seconds[cached], cache=cached)
+        for cached, durations in self._durations.items():
+            exported["request_seconds"].show(durations.counts, durations.sum_s, cache=cached)
         exported["in_flight"].set(self.in_flight)
         for name, value in gauges.items():
             exported[name].set(value)

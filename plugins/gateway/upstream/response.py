@@ -17,6 +17,7 @@ from plugins.gateway.core.reading import Malformed, Reader, UpstreamError, Whole
 from plugins.gateway.core.sse import Event, EventDecoder, EventTooLarge
 from plugins.gateway.core.surrogates import with_whole_characters
 from plugins.gateway.core.translation.codec import TranslatedReader
+from plugins.gateway.media_types import is_event_stream
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.calls import Attempt, FramesNow, StreamInterrupted
@@ -116,8 +117,7 @@ class UpstreamResponse:
 
             self._decoder = EventStreamDecoder(event_bytes_max)
         else:
-            is_events = self.content_type.lower().startswith(b"text/event-stream")
-            self._decoder = EventDecoder(event_bytes_max) if is_events else NoDecoder()
+            self._decoder = EventDecoder(event_bytes_max) if is_event_stream(self.content_type) else NoDecoder()
         self._parts = self.reply.decoded()
         while not self.reader.has_started:
             frames = await self._read_on()

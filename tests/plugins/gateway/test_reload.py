@@ -64,13 +64,13 @@ async def test_what_is_the_same_keeps_its_health_and_what_was_used_stays_used(tm
         before = gateway.current.targets.target("simulated/echo")
         requests = gateway.admission.by_name["alice"].requests
         assert requests is not None
-        level = requests.level
         assert gateway.reconfigure(changed(house, retries={"rounds": 1}))
         assert gateway.current.targets.target("simulated/echo") is before
         again = gateway.admission.by_name["alice"].requests
         assert again is not None
         assert again is not requests
-        assert again.level == level
+        now_s = trio.current_time()
+        assert again.level(now_s) == pytest.approx(requests.level(now_s))
         assert (await house.chat("once", store=True)).headers["x-quartet-cache"] == "hit"
         house.http.headers["authorization"] = f"Bearer {made}"
         assert (await house.chat("still known")).status_code == 200

@@ -7,6 +7,7 @@ to the client as they arrive.
 from typing import Any, Final
 
 from pydantic_core import to_json
+from werkzeug.http import parse_options_header
 
 from plugins.gateway.core.dialects.openai import with_model
 from plugins.gateway.core.reading import (
@@ -121,9 +122,9 @@ class NoDecoder:
 
 def stream_of(content_type: bytes) -> RelayedEvents | RelayedBytes | None:
     """The stream reader for this content type, or None if the response must be read whole."""
-    kind = content_type.partition(b";")[0].strip().lower()
-    if kind == b"text/event-stream":
+    kind = parse_options_header(content_type.decode("latin-1"))[0].lower()
+    if kind == "text/event-stream":
         return RelayedEvents()
-    if kind.startswith((b"audio/", b"video/")) or kind == b"application/octet-stream":
+    if kind.startswith(("audio/", "video/")) or kind == "application/octet-stream":
         return RelayedBytes(content_type)
     return None

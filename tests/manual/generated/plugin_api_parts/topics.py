@@ -23,6 +23,7 @@ FOR_BUILT_IN_PLUGINS = {
     "knows_tag",
     "media_type",
     "outbound_transport",
+    "parse_form",
     "read_cookie",
     "refuse_truth_value",
 }

@@ -3,6 +3,7 @@
 import json
 from collections.abc import AsyncIterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -10,8 +11,8 @@ import trio
 import trio.testing
 
 from plugins.gateway.cache.entries import Entry
+from plugins.gateway.cache.memory import MemoryCache
 from plugins.gateway.core.cache_key import cache_key
-from plugins.gateway.core.lru import LruCache
 from plugins.gateway.simulated.faults import Fault
 from tests.plugins.gateway.api.kit import leave_after
 from tests.plugins.gateway.kit import House, events_of, open_house, text_of
@@ -277,21 +278,32 @@ def test_keys_differ_in_all_that_changes_the_answer_and_in_nothing_else() -> Non
     assert len({same, *others}) == len(others) + 1
 
 
-def test_lru_is_bounded_in_bytes_and_forgets_the_least_recently_used() -> None:
-    cache: LruCache[str] = LruCache(80)
-    for name in (b"a", b"b", b"c"):
-        assert cache.put(name, name.decode(), 10, 0, 1000)
-    assert cache.get(b"a", 1) == ("a", 1)
+async def test_lru_is_bounded_in_bytes_and_forgets_the_least_recently_used(autojump_clock) -> None:
+    def put(name, size_bytes=10):
+        entry = SimpleNamespace(size_bytes=size_bytes)
+        cache.put(name, entry, 0)
+        return entry
+
+    cache = MemoryCache(80, 1000)
+    first, _, third = map(put, (b"a", b"b", b"c"))
+    assert cache.get(b"a", 1) == (first, 1)
     for number in range(6):
-        cache.put(bytes([number]), "x", 10, 0, 1000)
-    assert cache.get(b"b", 1) is None
-    assert cache.get(b"a", 1) == ("a", 1)
-    assert cache.bytes_used <= 80
-    assert not cache.put(b"huge", "x", 11, 0, 1000)
-    assert cache.get(b"a", 1000) is None
-    assert (cache.evicted_count, cache.expired_count) == (1, 1)
-    cache.grow(b"c", 100)
-    assert cache.bytes_used <= 80
+        put(bytes([number]))
+    put(b"huge", 11)
+    assert cache.get(b"b", 1) is cache.get(b"huge", 1) is None
+    assert (cache.bytes_used, cache.evicted_count) == (80, 1)
+    third.on_growth(20)
+    assert (len(cache), cache.bytes_used, cache.evicted_count) == (6, 80, 3)
+    assert cache.get(b"a", 1) is None
+    cache.configure(40, 1000)
+    assert cache.get(b"c", 1) == (third, 1)
+    assert len(cache) == 2
+    cache.configure(40, 2000)
+    await trio.sleep(1.5)
+    assert cache.get(b"c", 1500) == (third, 1500)
+    await trio.sleep(0.5)
+    assert cache.get(b"c", 2000) is None
+    assert (cache.bytes_used, cache.expired_count) == (0, 2)
 
 
 def test_an_entry_survives_being_packed() -> None:

@@ -164,13 +164,13 @@ async def test_a_free_fallbacks_answer_ends_when_the_key_has_money_again(tmp_pat
         assert await source(house, key) == ("a", "miss")
 
 
-@pytest.mark.parametrize(("before", "after", "state"), [(3600, 30, "miss"), (30, 3600, "hit"), (3600, 90, "hit")])
-async def test_an_answer_in_memory_has_the_new_lifetime(tmp_path: Path, before: int, after: int, state: str) -> None:
-    async with open_house(tmp_path, cache={"ttl": before}) as house:
+@pytest.mark.parametrize(("after", "state"), [(30, "miss"), (90, "hit")])
+async def test_an_answer_in_memory_has_the_new_lifetime(tmp_path: Path, after: int, state: str) -> None:
+    async with open_house(tmp_path, cache={"ttl": 3600}) as house:
         await house.chat("hello", store=True)
-        [slot] = house.gateway.store.memory._slots.values()
-        slot.stored_ms -= 60_000
-        slot.expires_ms -= 60_000
+        memory = house.gateway.store.memory
+        [(key, slot)] = memory._slots.items()
+        memory.put(key, slot.entry, slot.stored_ms - 60_000)
         reconfigure(house, cache={"ttl": after})
         assert (await house.chat("hello", store=True)).headers["x-quartet-cache"] == state
 

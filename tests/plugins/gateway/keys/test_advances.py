@@ -7,9 +7,9 @@ import pytest
 
 from plugins.gateway.config.settings import LimitsSettings
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.limits import Bucket
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key
+from plugins.gateway.keys.key import bucket_of
 from plugins.gateway.keys.limits import ADVANCE_MS, SharedLimits
 from tests.plugins.gateway.keys.limits_kit import shared_host
 from tests.servers.redis_counts import calls_of
@@ -23,7 +23,7 @@ async def two_hosts(folder, redis_url):
 
 
 def key_of(requests=10**6):
-    return Key("busy", requests=Bucket(requests), tokens=Bucket(1000))
+    return Key("busy", requests=bucket_of(requests), tokens=bucket_of(1000))
 
 
 async def passed(limits, key, count, now_ms=0):

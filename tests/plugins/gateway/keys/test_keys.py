@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.limits import Bucket, Spending
+from plugins.gateway.core.limits import Spending
 from plugins.gateway.core.usage import Price, Usage, usage_of_anthropic, usage_of_gemini, usage_of_openai
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.providers.targets import Member, Route
@@ -158,20 +158,6 @@ def test_identify_compares_digests_and_never_keeps_the_key(tmp_path: Path) -> No
     with pytest.raises(ApiError, match="may not") as refused:
         admission.check(key, "llama", route, {}, {})
     assert refused.value.status == 403
-
-
-def test_bucket_refills_evenly_and_waits_debts_off() -> None:
-    bucket = Bucket(60)
-    bucket.take(60, 0)
-    assert bucket.wait_ms(1, 0) == 1000
-    assert bucket.wait_ms(1, 1000) == 0
-    bucket.take(31, 1000)
-    assert bucket.wait_ms(1, 1000) == 31_000
-    assert bucket.wait_ms(1, 10**9) == 0
-    assert bucket.wait_ms(60, 10**9) == 0
-    bucket.take(60, 10**9)
-    assert bucket.wait_ms(20, 10**9) == 20_000
-    assert bucket.level == 0
 
 
 def test_spending_begins_anew_with_each_period() -> None:

@@ -3,18 +3,22 @@
 import socket
 import ssl
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
-from typing import NoReturn
+from typing import Any, NoReturn
 
 import pytest
 import trio
 import trustme
 from pydantic_core import to_json
+from websockets.exceptions import InvalidStatus
+from websockets.sync.client import connect
 
 from host.api import directly, proxy_of
 from tests.host.http.client.outbound_proxy import outbound_proxy
 from tests.host.http.client.peers import answering, serving
-from tests.plugins.gateway.kit import open_house
+from tests.plugins.gateway.kit import AS_ADMIN, open_house
+from tests.waiting import eventually
 
 MESSAGE = {"role": "assistant", "content": "from afar"}
 CHOICE = {"index": 0, "finish_reason": "stop", "message": MESSAGE}
@@ -49,6 +53,37 @@ def context_of(authority: trustme.CA, name: str) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     authority.issue_cert(name).configure_cert(context)
     return context
+
+
+@pytest.mark.parametrize("service", ["price list", "collector", "MCP server", "Realtime provider"])
+async def test_other_outside_services_are_asked_through_the_proxy(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, closed_port: int, service: str
+) -> None:
+    url = f"https://far.example:{closed_port}/v1"
+    config: dict[str, Any] = {
+        "price list": {"price_updates": {"url": url}},
+        "collector": {"traces": {"endpoint": url}},
+        "MCP server": {"tool_servers": {"far": {"url": url}}},
+        "Realtime provider": {"providers": {"far": {"base_url": url}}},
+    }[service]
+    # A request that passed the proxy by would stay on this machine too.
+    resolve = socket.getaddrinfo
+    monkeypatch.setattr(socket, "getaddrinfo", lambda _, *rest, **options: resolve("127.0.0.1", *rest, **options))
+    monkeypatch.setenv("OTEL_BSP_SCHEDULE_DELAY", "10")
+    monkeypatch.setattr("plugins.gateway.api.spans.EXPORT_TIMEOUT_S", 1)
+    async with serving(answering(b"HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n")) as refusing_proxy:
+        for name in ("https_proxy", "HTTPS_PROXY"):
+            monkeypatch.setenv(name, f"http://127.0.0.1:{refusing_proxy.port}")
+        async with open_house(tmp_path, **config) as house:
+            if service == "price list":
+                await house.http.post("/api/gateway/prices/update", json={})
+            elif service == "collector":
+                await house.chat("hello")
+            elif service == "Realtime provider":
+                address = house.url.replace("http", "ws") + "/v1/realtime?model=far/m"
+                with pytest.raises(InvalidStatus):
+                    await trio.to_thread.run_sync(partial(connect, address, additional_headers=AS_ADMIN, proxy=None))
+            await eventually(lambda: any(b"CONNECT far.example:" in bytes(each) for each in refusing_proxy.received))
 
 
 async def test_a_provider_is_asked_through_the_proxy_and_sees_tls(
