@@ -45,7 +45,6 @@ from plugins.gateway.litellm.requests import health_mounts
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
 from plugins.gateway.request_log.routes import RequestLogRoutes
 from plugins.gateway.review import review_settings
-from plugins.gateway.review.accounts import KEY_CHARS_MIN as KEY_CHARS_MIN
 from plugins.gateway.service import Gateway
 from plugins.gateway.shared_redis import CHECK_INTERVAL_S
 from plugins.gateway.telemetry.counters import metrics

@@ -27,7 +27,6 @@ from plugins.gateway.admin.card import CardFigures
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.groups import check_groups, publish_groups
 from plugins.gateway.admin.price_routes import PriceRoutes
-from plugins.gateway.admin.proof import Proof
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
 from plugins.gateway.admin.redis_import import refuse_spend_in_redis
@@ -164,8 +163,6 @@ class Gateway:
         self._retries_refused_before = 0
         self.keyless = Keyless(settings, self._shared, workers.below("keyless"), ctx.draining)
         self.demo = DemoRoutes(ctx, lambda: self.settings, self.admission.administrator)
-        self.proof = Proof(self._serve_real, self.simulated.get("proof-primary"))
-        """The failover proof in the real gateway, for programs that embed it. No route runs it."""
         connect = connect_directly if self.proxy is None else self.proxy.connect
         opener = SessionOpener(connect, lambda: self.settings.clocks.connect, self.telemetry.upstream_failed)
         self.realtime = Realtime(
@@ -197,7 +194,6 @@ class Gateway:
             self._dashboard,
             workers,
             self.store,
-            None,
             self.keys,
             self.simulated,
             self.keyless.sandbox.shared.store,
@@ -277,7 +273,7 @@ class Gateway:
             await nursery.start(self.keyless.sandbox.run)
             await nursery.start(self.demo.visits.run)
             # This comes last, because the other workers tell this one of new prices only once it is ready.
-            await nursery.start(self.price_updates.run, self.starts_without_postgres)
+            await nursery.start(self.price_updates.run)
             nursery.start_soon(self._disconnects.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._run_sweeps)
@@ -330,9 +326,6 @@ class Gateway:
 
     def _price_of(self, name: str) -> Price:
         return self.current.targets.price_of(name)
-
-    def _serve_real(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
-        return self.current.api(scope, receive, send)
 
     def _bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None) -> None:
         if tenant != VISITORS:

@@ -48,8 +48,7 @@ ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + exc
 _REVOKE: Final = f"""WITH gone AS (
 DELETE FROM gateway.keys WHERE encode(digest, 'hex') = ANY(%s) RETURNING digest, {LIMITS_SQL} AS had
 ) UPDATE gateway.imported SET revoked_limits = had FROM gone WHERE source = encode(digest, 'hex') RETURNING tenant"""
-_INSERT_TEAM: Final = """INSERT INTO gateway.teams (name, limits, weekly_limits)
-VALUES (%(name)s, %(limits)s, %(weekly)s) ON CONFLICT DO NOTHING"""
+_INSERT_TEAM: Final = "INSERT INTO gateway.teams (name, limits) VALUES (%(name)s, %(limits)s) ON CONFLICT DO NOTHING"
 _MAKER: Final = Maker("", "the import from LiteLLM")
 _TOO_MANY: Final = (
     "SELECT 1 WHERE (SELECT count(*) FROM gateway.keys) > %s OR (SELECT count(*) FROM gateway.teams) > %s"
@@ -69,12 +68,12 @@ _THIS_KEY: Final = "name = %(name)s AND digest = decode(%(source)s, 'hex')"
 _KEYS: Final = _Kind(
     prefix="",
     select=f"SELECT {LIMITS_SQL} FROM gateway.keys WHERE {_THIS_KEY} FOR UPDATE",
-    update=f"UPDATE gateway.keys SET limits = %(limits)s, weekly_limits = %(weekly)s WHERE {_THIS_KEY}",
+    update=f"UPDATE gateway.keys SET limits = %(limits)s, weekly_limits = NULL WHERE {_THIS_KEY}",
 )
 _TEAMS: Final = _Kind(
     prefix=TEAM,
     select=f"SELECT {LIMITS_SQL} FROM gateway.teams WHERE name = %(name)s FOR UPDATE",
-    update="UPDATE gateway.teams SET limits = %(limits)s, weekly_limits = %(weekly)s WHERE name = %(name)s",
+    update="UPDATE gateway.teams SET limits = %(limits)s, weekly_limits = NULL WHERE name = %(name)s",
 )
 
 
@@ -225,9 +224,9 @@ class _Import:
         if isinstance(checked, NewKey) and not current:
             is_written = await insert_key(self._connection, checked, bytes.fromhex(account.source), _MAKER)
         else:
-            text, weekly_text, _ = stored(checked)
+            text, _ = stored(checked)
             statement = kind.update if current else _INSERT_TEAM
-            cursor = await self._connection.execute(statement, {**identity, "limits": text, "weekly": weekly_text})
+            cursor = await self._connection.execute(statement, {**identity, "limits": text})
             is_written = cursor.rowcount > 0
         if is_written:
             verb = "change" if current else "create"

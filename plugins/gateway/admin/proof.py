@@ -58,8 +58,7 @@ class _Tally:
 class Proof:
     """Runs the proof against `api`, whose route `ROUTE` begins with `primary`, one run at a time."""
 
-    def __init__(self, api: ASGIApp, primary: SimulatedProvider | None) -> None:
-        self.latest: dict[str, Any] | None = None
+    def __init__(self, api: ASGIApp, primary: SimulatedProvider) -> None:
         self._api = api
         self._primary = primary
         self._is_running = False
@@ -68,11 +67,9 @@ class Proof:
         """Run it and return its result.
 
         Raises:
-            HttpProblem: 429 while another runs, 409 when the simulated providers are switched off.
+            HttpProblem: 429 while another runs.
         """
         primary = self._primary
-        if primary is None:
-            raise HttpProblem(409, SIMULATED_OFF)
         if self._is_running:
             raise HttpProblem(429, "the proof is already running", headers={"Retry-After": "5"})
         self._is_running = True
@@ -91,8 +88,7 @@ class Proof:
             primary.heal()
             self._is_running = False
         result = _result(request, tally, (trio.current_time() - began) * 1000)
-        self.latest = result | {"seed": seed, "kill_after_ms": round(kill_after_s * 1000, 1)}
-        return self.latest
+        return result | {"seed": seed, "kill_after_ms": round(kill_after_s * 1000, 1)}
 
     async def _kill_and_heal(self, primary: SimulatedProvider, kill_after_s: float, outage_s: float) -> None:
         await trio.sleep(kill_after_s)

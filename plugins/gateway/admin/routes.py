@@ -18,7 +18,6 @@ from plugins.gateway.admin.change_warnings import filter_warnings, removed_limit
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, TeamChange, WholeTeam, changed
 from plugins.gateway.admin.listed_members import OF_A_KEY, OF_A_TEAM, check_name, ignored_members
-from plugins.gateway.admin.proof import Proof, ProofRequest
 from plugins.gateway.admin.spend import SpendQuery
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
@@ -62,7 +61,6 @@ class AdminRoutes:
         dashboard: Dashboard,
         workers: Workers,
         store: Store,
-        proof: Proof | None,
         keys: KeyManager,
         simulated: dict[str, SimulatedProvider],
         visitors_store: Store | None = None,
@@ -74,14 +72,11 @@ class AdminRoutes:
         self._workers = workers
         self._store = store
         self._visitors_store = visitors_store
-        self._proof = proof
         self._keys = keys
         self._simulated = simulated
         workers.register("set_fault", self._set_fault)
         workers.register("clear_cache", self._clear_memory)
         self.router = Router(self)
-        if proof is not None:
-            self.router.add("POST", f"{BASE}/proof", self.prove)
 
     @Operation("GET", f"{BASE}/stats", "Everything the dashboard shows", responses={200: "The current figures"})
     async def stats(self, request: Request) -> Response:
@@ -127,12 +122,6 @@ class AdminRoutes:
     def is_admin(self, request: Request) -> bool:
         """Whether an administrator asks."""
         return self._ctx.is_admin(request.scope)
-
-    async def prove(self, request: Request) -> Response:
-        """Run the proof that was passed."""
-        if self._proof is None:
-            raise HttpProblem(404, "these routes have no proof")
-        return json_response(await self._proof.run(await request.json(ProofRequest)))
 
     @Operation(
         "POST",

@@ -22,8 +22,5 @@ def _credentials(exchange: Exchange) -> str | bytes | None:
     if person_of(exchange.scope):
         # A person's token changes every few minutes.
         return exchange.key
-    if key := shown_key(exchange.headers):
-        # Hosts of earlier releases hash the whole header Authorization, and must choose the same target.
-        return b"Bearer " + key
     # The lines of a batch and other plugins' requests have a key but no headers.
-    return exchange.headers.get(b"authorization") or exchange.key
+    return shown_key(exchange.headers) or exchange.key

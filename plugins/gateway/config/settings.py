@@ -10,12 +10,10 @@ from host.api import Duration, Retention, Secret, Size, refuse_truth_value
 from plugins.gateway.config.connectors import connector_of
 from plugins.gateway.config.connectors import known_environment as known_environment
 from plugins.gateway.config.filters import FilterSettings
-from plugins.gateway.config.part import Part as Part
-from plugins.gateway.config.prices import PriceSettings as PriceSettings
-from plugins.gateway.config.prices import PriceUpdateSettings
-from plugins.gateway.config.providers import Group as Group
+from plugins.gateway.config.part import Part
+from plugins.gateway.config.prices import PriceSettings, PriceUpdateSettings
+from plugins.gateway.config.providers import Group, ModelName
 from plugins.gateway.config.providers import GroupSettings as GroupSettings
-from plugins.gateway.config.providers import ModelName as ModelName
 from plugins.gateway.config.providers import ProviderSettings as ProviderSettings
 from plugins.gateway.config.secret_values import Header, Url, UrlSecret
 

@@ -50,7 +50,6 @@ class Breaker:
     opened_count: int = 0
     retry_at_ms: int = 0
     pause_now_ms: int = 0
-    held_until_ms: int = 0
     is_probing: bool = False
     _epoch: int = 0
     _outcomes: deque[bool] = field(default_factory=deque)
@@ -60,19 +59,14 @@ class Breaker:
 
     def wait_ms(self, now_ms: int, caller: Caller | None = None, *, is_last: bool = False) -> int:
         """How long until a call may be let through: 0 when it may be now."""
-        wait = max(0, self.held_until_ms - now_ms)
         if self.state == "closed" or self._spares(caller, is_last):
-            return wait
+            return 0
         if self.state == "open":
-            wait = max(wait, self.retry_at_ms - now_ms)
-        elif self._awaits_probe(now_ms):
-            wait = max(wait, 1, self.pause_now_ms)
-        return wait
+            return max(0, self.retry_at_ms - now_ms)
+        return max(1, self.pause_now_ms) if self._awaits_probe(now_ms) else 0
 
     def admit(self, now_ms: int, caller: Caller | None = None, *, is_last: bool = False) -> Permit | None:
         """Leave to call now, None when the caller must go elsewhere or wait."""
-        if now_ms < self.held_until_ms:
-            return None
         if self.state == "closed" or self._spares(caller, is_last):
             return Permit(self._epoch, is_probe=False)
         if self.state == "open":
@@ -133,10 +127,6 @@ class Breaker:
         """The call ended without saying anything about the target: its client left, or the request was wrong."""
         if permit.epoch == self._epoch and permit.is_probe:
             self.is_probing = False
-
-    def hold_until(self, until_ms: int) -> None:
-        """Let nothing through until then: the target said so itself."""
-        self.held_until_ms = max(self.held_until_ms, until_ms)
 
     def _spares(self, caller: Caller | None, is_last: bool) -> bool:
         return caller is not None and not is_concerned(caller, self._reports, None if is_last else self.failures_max)

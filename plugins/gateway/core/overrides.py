@@ -42,8 +42,7 @@ from plugins.gateway.core.member_forms import common_name as common_name
 from plugins.gateway.core.model_rules import Accepted
 from plugins.gateway.core.needs import needs_of
 from plugins.gateway.core.reading import Codec, Outgoing, reading_client_input
-from plugins.gateway.core.tables import Path as Path
-from plugins.gateway.core.tables import merged, with_member, without_member, without_names
+from plugins.gateway.core.tables import Path, merged, with_member, without_member, without_names
 from plugins.gateway.core.translation.claude_rules import MODEL_FIELDS, with_model_fields
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.translation.conversation import API_NAMES, Api

@@ -15,8 +15,7 @@ from typing import Any, Final
 
 import trio
 
-from plugins.gateway.budgets.refusals import limits_unavailable
-from plugins.gateway.budgets.refusals import refusal as refusal
+from plugins.gateway.budgets.refusals import limits_unavailable, refusal
 from plugins.gateway.budgets.reservations import Budgets, Reservation
 from plugins.gateway.config.settings import LimitsSettings
 from plugins.gateway.core.usage import Usage

@@ -353,12 +353,7 @@ class KeyManager:
         deleted = 0
         # Another host may have made it a moment ago. Postgres refuses some texts that are no names.
         if self._postgres is not None and NAME.fullmatch(name):
-            async with self._postgres.transaction() as connection:
-                cursor = await connection.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
-                deleted = cursor.rowcount
-                # A host of the last release does not record this when it creates a key.
-                if deleted and not any(self.owner_of(name)):
-                    await connection.execute(RECORD_THAT_KEYS_EXISTED)
+            deleted = await self._postgres.execute("DELETE FROM gateway.keys WHERE name = %s", (name,))
         was_known = self._admission.remove(name)
         if not (was_known or deleted):
             raise HttpProblem(404, f"there is no key named {name}")

@@ -10,8 +10,8 @@ from plugins.gateway.keys.teams import stored
 
 RECORD_THAT_KEYS_EXISTED: Final = "INSERT INTO gateway.has_had_keys DEFAULT VALUES ON CONFLICT DO NOTHING"
 _INSERT: Final = """
-INSERT INTO gateway.keys (name, digest, limits, weekly_limits, provider_objects, maker_id, maker_name)
-VALUES (%s, %s, %s, %s, %s, %s, %s) ON CONFLICT DO NOTHING"""
+INSERT INTO gateway.keys (name, digest, limits, provider_objects, maker_id, maker_name)
+VALUES (%s, %s, %s, %s, %s, %s) ON CONFLICT DO NOTHING"""
 
 
 class KeyLimits(LimitedSettings):

@@ -22,12 +22,12 @@ TEAMS_MAX: Final = 1000
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 LIMITS_SQL: Final = """(CASE limits WHEN weekly_limits THEN limits || '{"budget_period": "week"}' ELSE limits END
 || jsonb_build_object('provider_objects', provider_objects))"""
-"""Reads what `stored` wrote."""
-SET_LIMITS_SQL: Final = "limits = %s, weekly_limits = %s, provider_objects = %s"
+"""Reads what `stored` wrote. Releases up to 0.4.0 wrote a week as "month", with a copy in `weekly_limits`."""
+SET_LIMITS_SQL: Final = "limits = %s, weekly_limits = NULL, provider_objects = %s"
 _SETTINGS_SQL: Final = f"({LIMITS_SQL} || groups)::text"
 _LOCK: Final = f"SELECT {_SETTINGS_SQL} FROM gateway.teams WHERE name = %s FOR UPDATE"
-_INSERT: Final = """INSERT INTO gateway.teams (limits, weekly_limits, provider_objects, groups, name)
-VALUES (%s, %s, %s, %s, %s) ON CONFLICT DO NOTHING"""
+_INSERT: Final = """INSERT INTO gateway.teams (limits, provider_objects, groups, name)
+VALUES (%s, %s, %s, %s) ON CONFLICT DO NOTHING"""
 _UPDATE: Final = f"UPDATE gateway.teams SET {SET_LIMITS_SQL}, groups = %s WHERE name = %s"
 _KEYS_NAMED_MAX: Final = 10
 
@@ -225,12 +225,10 @@ def check_storable(limits: LimitedSettings) -> None:
         raise HttpProblem(422, "the name of a model, a tool or an object has the character NUL: remove it")
 
 
-def stored(limits: LimitedSettings) -> tuple[str, str | None, str]:
-    """The columns of `SET_LIMITS_SQL`. Hosts of earlier releases refuse `limits` that they do not know."""
-    is_weekly = limits.budget_period == "week"
-    known = limits.model_copy(update={"budget_period": "month"} if is_weekly else {})
-    text = known.model_dump_json(exclude_none=True, exclude={*GROUPS, "provider_objects"})
-    return text, text if is_weekly else None, json.dumps(limits.provider_objects)
+def stored(limits: LimitedSettings) -> tuple[str, str]:
+    """The columns `limits` and `provider_objects`."""
+    text = limits.model_dump_json(exclude_none=True, exclude={*GROUPS, "provider_objects"})
+    return text, json.dumps(limits.provider_objects)
 
 
 def limits_of(account: Key) -> dict[str, Any]:

@@ -26,8 +26,7 @@ from plugins.gateway.providers.price_sources import (
     parse_new_list,
     read_named_file,
 )
-from plugins.gateway.providers.price_store import KINDS, FolderStore, PostgresStore, PriceStore, last_seen
-from plugins.gateway.providers.price_store import Loaded as Loaded
+from plugins.gateway.providers.price_store import KINDS, FolderStore, Loaded, PostgresStore, PriceStore, last_seen
 from plugins.gateway.providers.price_store import PriceListError as PriceListError
 from plugins.gateway.workers import Workers
 
@@ -106,11 +105,8 @@ class PriceUpdates:
         """Whether the package was upgraded after the last download. A named file is never outdated."""
         return self._file is None and Version(self._stored["fetched"].loaded.package) < Version(self.package)
 
-    async def run(self, may_load_later: bool, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-        """Load the lists, then follow other hosts and the timer until cancelled.
-
-        `may_load_later` has no effect: the gateway always starts, and refuses what it cannot bill yet.
-        """
+    async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Load the lists, then follow other hosts and the timer until cancelled. It starts without Postgres too."""
         outage = SideJob(self._ctx.log, "prices are not updated now")
         await self._load_file()
         with outage:

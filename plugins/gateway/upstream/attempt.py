@@ -33,8 +33,7 @@ from plugins.gateway.core.usage import CHARACTERS
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.upstream.billing import charge_for, cost_so_far, note_unused
 from plugins.gateway.upstream.calls import RELAYED as RELAYED
-from plugins.gateway.upstream.calls import Attempt, Call, Meta, Outcome, Sink
-from plugins.gateway.upstream.calls import AttemptFailed as AttemptFailed
+from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call, Meta, Outcome, Sink
 from plugins.gateway.upstream.client_headers import with_client_headers
 from plugins.gateway.upstream.embedding_batches import batches_for, embed_in_batches
 from plugins.gateway.upstream.issuing import issuing_of

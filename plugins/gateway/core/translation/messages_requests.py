@@ -6,11 +6,9 @@ from typing import Any, Final
 
 from pydantic_core import to_json
 
-from plugins.gateway.core.dialects.foreign_history import tool_id as tool_id
+from plugins.gateway.core.dialects.foreign_history import tool_id
 from plugins.gateway.core.dialects.plain_messages import plain_messages
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.families.claude import MAX_TOKENS as MAX_TOKENS
-from plugins.gateway.core.families.claude import MAX_TOKENS_OF_CLAUDE_3 as MAX_TOKENS_OF_CLAUDE_3
 from plugins.gateway.core.reading import members_besides
 from plugins.gateway.core.text_files import text_of_file
 from plugins.gateway.core.translation.claude_rules import settle_conversation

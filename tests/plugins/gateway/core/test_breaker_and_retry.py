@@ -69,14 +69,6 @@ def test_half_of_the_window_failing_opens_it_without_a_row_of_failures() -> None
     assert breaker.state == "open"
 
 
-def test_a_hold_keeps_everybody_out_until_then_and_is_no_failure() -> None:
-    breaker = Breaker()
-    breaker.hold_until(500)
-    assert breaker.admit(499) is None
-    assert breaker.admit(500) is not None
-    assert breaker.state == "closed"
-
-
 @given(st.lists(st.tuples(st.sampled_from(["ok", "fail", "abandon", "wait"]), st.integers(0, 300)), max_size=60))
 def test_breaker_never_has_two_probes_and_always_opens_again(steps: list[tuple[str, int]]) -> None:
     breaker, now, probes = Breaker(failures_max=2, pause_ms=50, pause_ms_max=200), 0, 0

@@ -1,7 +1,6 @@
 """What worked before the demos had sandboxes still works, and a sandbox leaves nothing behind."""
 
 import gc
-import inspect
 import socket
 import weakref
 from pathlib import Path
@@ -14,8 +13,6 @@ import trio.testing
 from host.api import HttpProblem, Scope
 from host.http.guards.client_limiter import GUESSES
 from host.testing import running_host
-from plugins.gateway.admin.proof import Proof, ProofRequest
-from plugins.gateway.admin.routes import AdminRoutes
 from plugins.gateway.api.inner_client import InnerClient
 from plugins.gateway.config.settings import SimulatedSettings
 from plugins.gateway.demo.sandbox import SIMULATED
@@ -23,7 +20,7 @@ from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import KEPT_S, Visit, Visits
 from plugins.gateway.keys.administrator import Administrator
 from plugins.gateway.simulated.faults import Fault
-from tests.plugins.gateway.demo.kit import API, CHAT, DEMO, QUICK, SMALL, post, public_host, question, visitor
+from tests.plugins.gateway.demo.kit import API, CHAT, DEMO, QUICK, post, public_host, question, visitor
 from tests.plugins.gateway.scripted import open_scripted
 from tests.waiting import eventually
 
@@ -95,25 +92,6 @@ async def test_a_key_from_another_machine_has_no_limit_of_a_visitor(tmp_path: Pa
         logged = (await house.http.get(f"{API}/requests?key=alice")).json()["requests"]
         assert (len(logged), scripted.names) == (2, ["a"])
         assert "alice" in (await house.http.get(f"{API}/usage")).text
-
-
-async def test_the_released_classes_of_the_proof_work(tmp_path: Path) -> None:
-    released = ["ctx", "dashboard", "workers", "store", "proof", "keys", "simulated"]
-    assert list(inspect.signature(AdminRoutes).bind(*released).arguments) == released
-    outcomes: list[str | int] = []
-
-    async def run(proof: Proof) -> None:
-        try:
-            outcomes.append((await proof.run(ProofRequest(**SMALL)))["verdict"])
-        except HttpProblem as problem:
-            outcomes.append(problem.status)
-
-    async with open_scripted(tmp_path) as (house, _), trio.open_nursery() as nursery:
-        assert list(house.gateway.simulated) == [name for name, _ in SIMULATED]
-        await run(Proof(house.gateway.serve_v1, None))
-        for _ in range(2):
-            nursery.start_soon(run, house.gateway.proof)
-    assert outcomes == [409, 429, "holds"]
 
 
 async def test_a_failed_visit_ends_alone() -> None:

@@ -79,18 +79,23 @@ async def test_of_two_models_in_a_form_neither_is_asked(house: House, upstream: 
     assert b'filename="a.wav"\r\nContent-Type: audio/wav\r\n\r\n' + b"\0\r\n" * 99 in asked.body
 
 
-async def test_what_looks_like_a_part_only_to_another_reader_is_none(house: House, upstream: Recorded) -> None:
-    """Some take a bare LF for the end of a line, and would find a second field here."""
+async def test_a_second_model_after_bare_line_feeds_reaches_no_provider(house: House, upstream: Recorded) -> None:
+    """Only some parsers take a bare LF for the end of a line, and find a second field here."""
     key = await make(house, "cheap-only", models=["my-openai/cheap"])
     part = "--b{0}Content-Disposition: form-data; name={1}{0}{0}{2}{0}"
     form = part.format("\r\n", "model", "my-openai/cheap") + part.format("\r\n", "prompt", "x\n")[:-2]
     form += part.format("\n", "model", "dear") + "\r\n--b--\r\n"
     headers = bearer(key) | {"content-type": "multipart/form-data; boundary=b"}
+    refused = await house.http.post("/v1/audio/transcriptions", content=form.encode(), headers=headers)
+    assert "must name one model" in refused.text
+    assert upstream.asked == []
+    # The provider gets the checked parts between boundaries that the client does not know.
+    form = form.replace("name=model\n", "name=language\n")
     await house.http.post("/v1/audio/transcriptions", content=form.encode(), headers=headers)
     [asked] = upstream.asked
     boundary = asked.headers["content-type"].partition("=")[2]
     assert boundary != "b"
-    assert asked.body.count(f"--{boundary}".encode()) == 3, "the model, the prompt, and the end"
+    assert asked.body.count(f"--{boundary}".encode()) == 4, "the three fields, and the end"
 
 
 @pytest.mark.parametrize(("path", "model"), [("chat/completions", "my-openai"), ("messages", "my-anthropic")])

@@ -67,12 +67,9 @@ def take_postgres_away(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def test_the_first_request_in_an_empty_folder_has_the_stored_price(
-    tmp_path: Path, other_folder: Path, in_postgres: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, other_folder: Path, in_postgres: dict[str, Any]
 ) -> None:
     await cost_after_start(tmp_path, upload=7, **in_postgres)
-    run = price_updates.PriceUpdates.run
-    # As with the shipped configuration, which does not name `use_postgres`.
-    monkeypatch.setattr(price_updates.PriceUpdates, "run", lambda self, _, **more: run(self, True, **more))
     assert await cost_after_start(other_folder, **in_postgres) == 7
 
 
