@@ -64,8 +64,7 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
         report = await (_discard(ctx) if given.discard else _import(ctx))
     except FAILURES as error:
         raise HostError(f"the command did not finish, so run it again: {error}") from error
-    # A command has no workers, so its own folder is the one that they share.
-    forget_spend_in_redis(ctx.data_dir)
+    forget_spend_in_redis(ctx.shared_dir)
     sys.stdout.write(f"{report}\n")
     return 0
 

@@ -179,7 +179,7 @@ def test_what_is_secret_in_the_configuration_is_not_shown(
     shown = capsys.readouterr().out
     assert 'base_url = "https://user:***@10.0.0.5/v1"' in shown
     assert 'endpoint = "http://user:***@127.0.0.1:4318/v1/traces?***"' in shown
-    assert 'x-key = { env = "MINE_KEY" }' in shown
+    assert 'x-key = {env = "MINE_KEY"}' in shown
     path.write_text(SHOWN.replace("/v1", "/v1?passw%40rd"))
     assert main(["check-config", "--config", str(path)]) != 0
     shown += str(capsys.readouterr())
