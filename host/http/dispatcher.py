@@ -277,8 +277,10 @@ class Dispatcher:
         # A WebSocket has no method, and counts as a change.
         method = scope.get("method")
         if method not in security.SAFE_METHODS:
+            # An app's own rules of CORS do not apply to WebSockets.
+            is_open_to_others = entry.cross_origin or (entry.own_cors and method is not None)
             origin, host = headers.get(b"origin"), headers.get(b"host")
-            security.check_origin(self._policy, origin, host, cross_origin=entry.cross_origin)
+            security.check_origin(self._policy, origin, host, cross_origin=is_open_to_others)
             if method is not None and entry.content_types:
                 security.check_content_type(headers, entry.content_types_of(method, scope["path"]))
             extra += self.rate_limiter.check(scope, headers, entry)

@@ -43,6 +43,7 @@ def test_each_sample_has_its_worker_and_each_family_one_head() -> None:
 
 def host_of(pid: int, *plugins: dict[str, Any]) -> dict[str, Any]:
     own = {"pid": pid, "uptime_s": pid, "started_at": pid, "loop_lag_ms": pid, "tasks": pid, "draining": False}
+    own["refused_reload"] = []
     return {"version": "1", **own, "plugins": list(plugins)}
 
 
