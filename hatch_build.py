@@ -69,6 +69,10 @@ class WheelHook(BuildHookInterface[Any]):
                 rewritten = with_long_names(source)
                 if rewritten != source:
                     added[file.distribution_path] = rewritten
+        # `python3 WHEEL/quartet/make_venv FOLDER` gets the right Python before anything is installed.
+        added["quartet/make_venv/__main__.py"] = Path(self.root, "make_venv.py").read_text("utf-8")
+        for name in (".python-version", "run.lock"):
+            added[f"quartet/make_venv/{name}"] = Path(self.root, name).read_text("utf-8")
         for number, (path, text) in enumerate(added.items()):
             written = Path(self._folder.name, str(number))
             written.write_text(text, "utf-8")

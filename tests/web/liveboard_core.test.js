@@ -156,6 +156,14 @@ test("one operation with other bytes is refused, and found in as many rounds as 
   assert.deepEqual([same.probe, same.place], [null, null]);
 });
 
+test("one change among 100,000 operations is found in 17 rounds", () => {
+  const leaves = Array.from({ length: 100_000 }, (_, number) => new Uint8Array(Uint32Array.of(number, 0, 0, 0, 0, 0, 0, 0).buffer));
+  const [mine, theirs] = [leaves, leaves.with(77_777, leaves[0])].map((each) => new MerkleTree(each));
+  const walk = new DifferenceWalk(mine, theirs.height, theirs.root());
+  for (let probe = walk.probe; probe; probe = walk.probe) walk.answer(theirs.node(probe.level - 1, 2 * probe.index));
+  assert.deepEqual([walk.place, walk.rounds], [77_777, 17]);
+});
+
 test("a replica is sent what it lacks", () => {
   const [, board] = vectors("boards");
   const all = new OperationSet();

@@ -1,5 +1,7 @@
 """`quartet doctor --url` tells another program from a host that lets everybody in."""
 
+from functools import partial
+
 import httpx
 import pytest
 
@@ -15,7 +17,7 @@ from tests.host.review.kit import BUILT_IN
 )
 def test_status_200_counts_only_with_the_answer_of_a_host(monkeypatch, body, found):
     transport = httpx.MockTransport(lambda request: httpx.Response(200, content=body))
-    monkeypatch.setattr(front_door, "open_client", lambda **options: httpx.AsyncClient(transport=transport, **options))
+    monkeypatch.setattr(front_door, "open_outbound_client", partial(httpx.AsyncClient, transport=transport))
     assert found in check_public_url(Settings(), "http://127.0.0.1").found
 
 
