@@ -157,8 +157,12 @@ test("one operation with other bytes is refused, and found in as many rounds as 
 });
 
 test("one change among 100,000 operations is found in 17 rounds", () => {
-  const leaves = Array.from({ length: 100_000 }, (_, number) => new Uint8Array(Uint32Array.of(number, 0, 0, 0, 0, 0, 0, 0).buffer));
-  const [mine, theirs] = [leaves, leaves.with(77_777, leaves[0])].map((each) => new MerkleTree(each));
+  const leafOf = (number) => new Uint8Array(Uint32Array.of(number, 0, 0, 0, 0, 0, 0, 0).buffer);
+  const [mine, theirs] = [new MerkleTree(), new MerkleTree()];
+  for (let rank = 0; rank < 100_000; rank++) {
+    mine.insert(rank, leafOf(rank));
+    theirs.insert(rank, leafOf(rank === 77_777 ? 0 : rank));
+  }
   const walk = new DifferenceWalk(mine, theirs.height, theirs.root());
   for (let probe = walk.probe; probe; probe = walk.probe) walk.answer(theirs.node(probe.level - 1, 2 * probe.index));
   assert.deepEqual([walk.place, walk.rounds], [77_777, 17]);
