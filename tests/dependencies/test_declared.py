@@ -48,7 +48,7 @@ def test_all_installations_get_the_same_versions() -> None:
 @pytest.mark.slow
 def test_every_import_is_declared() -> None:
     """One that comes only with another package's dependencies is gone when that package drops it."""
-    extras = [line for name in ("otel", "mcp", "kafka", "vertex") for line in PROJECT["optional-dependencies"][name]]
+    extras = [line for name, lines in PROJECT["optional-dependencies"].items() if name != "tested" for line in lines]
     declared = {canonicalize_name(Requirement(line).name) for line in (*PROJECT["dependencies"], *extras)}
     owners = packages_distributions()
     undeclared = set()

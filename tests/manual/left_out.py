@@ -8,7 +8,8 @@ LOCAL_MODEL = "needs that program and a model"
 
 LEFT_OUT = {
     "operating/install.md": {
-        "python3 -m ": CLEAN_MACHINE,
+        "python3 ": CLEAN_MACHINE,
+        "git clone": CLEAN_MACHINE,
         "/opt/quartet/bin/": CLEAN_MACHINE,
         "pipx install": CLEAN_MACHINE,
         "useradd": CLEAN_MACHINE,

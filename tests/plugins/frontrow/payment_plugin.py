@@ -202,7 +202,7 @@ class Provider(PaymentProvider):
 def quartet_info():
     return PluginInfo(
         summary="Pays at a simulated Stripe.",
-        requires_api="1.5",
+        requires_api="1.7",
         extends=("frontrow",),
         services=frozenset({"postgres", "http"}),
         config=Settings,
@@ -227,7 +227,7 @@ def quartet_frontrow_payment_provider(state):
 
 @hookimpl
 def quartet_routes(ctx, state):
-    @Operation("POST", "/api/payments", "The provider's notifications")
+    @Operation("POST", "/api/payments", "The provider's notifications", own_inputs=True)
     async def notify(request):
         body = await request.body(256 * 1024)
         at, _, signature = request.headers.get("stripe-signature", "").removeprefix("t=").partition(",v1=")

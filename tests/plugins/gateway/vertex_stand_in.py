@@ -98,7 +98,8 @@ class Vertex:
         if "subject_token" not in form:
             audience = "https://oauth2.googleapis.com/token"
             try:
-                claims = jwt.decode(form["assertion"][0], _private_key().public_key(), ["RS256"], audience=audience)
+                key = jwt.Key.load(_private_key().public_key(), "RS256")
+                claims = jwt.decode(form["assertion"][0], key, ["RS256"], audience=audience)
             except jwt.InvalidTokenError:
                 await asked.whole(400, {"error": "invalid_grant"})
                 return

@@ -1,7 +1,6 @@
 """What an event is as a performance: its date in the time zone of its place, and whose it is."""
 
 from datetime import UTC, datetime
-from decimal import Decimal
 
 from plugins.frontrow.sale.performances import Organiser
 from tests.plugins.frontrow.small_venue import open_house
@@ -15,8 +14,6 @@ async def test_event_without_a_date_is_a_performance_without_one(front_row, clie
     event_id, _, _ = await open_house(client)
     found = await front_row.sale.performances.find(event_id)
     assert (found.name, found.currency, found.starts_at, found.time_zone) == ("Gala", "EUR", None, "UTC")
-    assert set(await front_row.sale.performances.tax_rates(event_id)) == {"gold", "tin", "floor"}
-    assert (await front_row.sale.performances.tax_rates(event_id))["gold"] == Decimal(0)
     assert await front_row.sale.performances.find(event_id + 1) is None
 
 

@@ -72,7 +72,7 @@ class Page(Client):
     """A client whose socket goes to one worker. It is an administrator's, so that no visitor's limit applies."""
 
     def __init__(self, only_worker):
-        super().__init__(version=3)
+        super().__init__()
         self.subprotocols.append("rules")
         self.headers = [(b"authorization", ADMIN["authorization"].encode())]
         self._only_worker = only_worker

@@ -113,11 +113,13 @@ async def test_reason_stays_in_the_office_and_goes_with_an_erasure(organiser, st
     assert await tables_with_it() == ()
 
 
-async def test_desk_shop_and_lost_tickets_accept_the_same_addresses(organiser, shop):
+async def test_desk_and_shop_accept_the_same_addresses(organiser, shop):
     bad = ("a,b@example.org", "<kim@example.org>", "kim..lou@example.org", "kim@example.org/", "k\u200b@example.org")
     token = await shop.hold(0)
     for email in (*bad, "o'neill+x@bühne.example", "山田@example.org"):
         await sell(organiser, shop, email=email, **{f"area-{shop.area}": "1"})
         online = await shop.client.post("/api/frontrow/orders", json={"token": token, "email": email})
         lost = await shop.client.post("/api/frontrow/lost-tickets", json={"email": email})
-        assert [each.status_code == 422 for each in (organiser.page, online, lost)] == [email in bad] * 3, email
+        assert [each.status_code == 422 for each in (organiser.page, online)] == [email in bad] * 2, email
+        # A stored address may have passed a laxer rule, and its buyer must still get the tickets.
+        assert lost.status_code != 422, email
