@@ -86,6 +86,8 @@ def test_container_copies_all_that_the_wheel_is_made_of() -> None:
         "LICENSE",
         project["project"]["readme"],
         "hatch_build.py",
+        "make_venv.py",
+        ".python-version",
         *wheel["only-include"],
         *wheel["force-include"],
     }
