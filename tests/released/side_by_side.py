@@ -249,6 +249,8 @@ class _Upgrade:
 async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new: str) -> Tally:
     """Upgrade from one version to another. Whatever went wrong is in the tally's `broken`."""
     tally, stripe, lot = Tally(), StripeMock(), Random(1)
+    # The hosts of 0.4.0 ask for this version, which Stripe keeps serving.
+    stripe.api_versions.add("2025-09-30.clover")
     site = _Balancer(tally, pause_factor=4.0)
     with running_meter() as meter, ExitStack() as stack:
         async with trio.open_nursery() as nursery:

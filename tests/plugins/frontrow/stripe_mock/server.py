@@ -55,6 +55,7 @@ class StripeMock(Books):
     """`run` serves it. Its methods may be called from any thread."""
 
     def __init__(self, clock: Callable[[], float] = time.time) -> None:
+        self.api_versions = {stripe.api_version}
         super().__init__(clock)
         self.address = ""
         self.key = KEY
@@ -130,7 +131,7 @@ class StripeMock(Books):
             if headers.get("authorization") != f"Bearer {self.key}":
                 answer: Answer | None = trouble(401)
             else:
-                _check_headers(headers)
+                _check_headers(headers, self.api_versions)
                 answer = self._once(call, object_id, key, pairs)
         except InvalidRequest as error:
             self.mistakes.append(f"{call}: {error}")
@@ -201,8 +202,8 @@ class StripeMock(Books):
                 connection.start_next_cycle()
 
 
-def _check_headers(headers: Mapping[str, str]) -> None:
-    if headers.get("stripe-version") != stripe.api_version:
+def _check_headers(headers: Mapping[str, str], api_versions: set[str]) -> None:
+    if headers.get("stripe-version") not in api_versions:
         raise InvalidRequest(f"The `stripe` package describes {stripe.api_version}. Install the release that fits.")
     if len(headers.get("idempotency-key", "")) > IDEMPOTENCY_KEY_CHARS_MAX:
         raise InvalidRequest("An idempotency key has at most 255 characters.")
