@@ -53,8 +53,8 @@ SELECT id, 'tickets' FROM (
 class LostTicketsRequest(StrictBody):
     """The address that the buyer gave with the orders."""
 
-    # It only finds stored addresses.
-    email: AddressText = Field(pattern=r"^[^\x00\s@]+@[^\x00\s@]+$")
+    # It only finds stored addresses, which may have passed a laxer rule than new ones.
+    email: AddressText = Field(pattern=r"^[^\x00\s@]+@[^\x00\s@]+\.[^\x00\s@]+$")
 
 
 class LostTickets:
