@@ -117,9 +117,14 @@ class Team:
             self.database.execute("SELECT FROM liveboard.rooms FOR UPDATE")
             for table, column in self.database.execute(times).fetchall():
                 self.database.execute(f"UPDATE liveboard.{table} SET {column} = {column} - interval '169 hours'")
-        # Each compaction counts one version.
-        version = self.value("SELECT version FROM liveboard.rooms")
-        until(page, lambda: self.value("SELECT version FROM liveboard.rooms") >= version + 3)
+        # Each compaction begins by marking the connected sites as seen. When the fourth begins, three have ended.
+        seen = {self.value("SELECT max(seen_at) FROM liveboard.sites")}
+
+        def has_compacted() -> bool:
+            seen.add(self.value("SELECT max(seen_at) FROM liveboard.sites"))
+            return len(seen) > 4
+
+        until(page, has_compacted)
 
 
 @pytest.fixture
