@@ -20,6 +20,7 @@ from tests.waiting import eventually
 
 KEY, TEAM, BOARD, BUYER = "payroll-bot", "mergers-team", "Reorganisation plans", "countess-of-lovelace"
 STREAM_S = 0.5
+UNIX_TIME = re.compile(r"\b\d{10}\.\d+")
 GUARDED = {Route(path, method) for method, path in callers.routes(callers.ADMINISTRATOR + callers.TEAM + callers.DOOR)}
 
 
@@ -103,7 +104,9 @@ async def test_stranger_finds_nothing_of_the_administrators(
         found = []
         for route in walked:
             status, text = await ask(stranger, route, values)
-            found += [f"{route} shows {secret}" for secret in secrets if secret in text.replace(route.path(values), "")]
+            # A timestamp may end with the digits of the spend.
+            shown = UNIX_TIME.sub("", text.replace(route.path(values), ""))
+            found += [f"{route} shows {secret}" for secret in secrets if secret in shown]
             if route in GUARDED and status not in (401, 403):
                 found.append(f"{route} answers {status}")
             if route.template.startswith(OFFICE) and status < 300 and not route.template.endswith("/sign-in"):
