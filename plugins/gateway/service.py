@@ -47,7 +47,8 @@ from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.aws import has_botocore, load_botocore
 from plugins.gateway.config.settings import LimitedSettings, Settings
-from plugins.gateway.core.usage import Price, Usage
+from plugins.gateway.core.bills import Bill
+from plugins.gateway.core.usage import Price
 from plugins.gateway.demo.keyless import Keyless
 from plugins.gateway.demo.routes import DemoRoutes
 from plugins.gateway.demo.sandbox import simulated_providers
@@ -60,6 +61,7 @@ from plugins.gateway.keys.balances import publish_budgets
 from plugins.gateway.keys.belongings import OwnedKeys
 from plugins.gateway.keys.limits import LocalLimits, SharedLimits
 from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.keys.settlement import Settler
 from plugins.gateway.providers.credentials import Lease
 from plugins.gateway.providers.price_list import INSTALLED, NoPrices, PriceList
 from plugins.gateway.providers.price_updates import PriceUpdates
@@ -140,7 +142,7 @@ class Gateway:
         self.observers = Observers(ExtensionCalls("observer", ctx.extensions(Hooks.quartet_gateway_observer)), texts_in)
         self.observers.owner_of = self.keys.owner_of
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
-        self.request_log.observers, self.telemetry.on_charge = self.observers, self._charged
+        self.request_log.observers = self.observers
         self.keyed = KeyedRoutes(self.admission, self.limits)
         self.batches = Batches(ctx, self.keyed, self.serve_v1, self._has_keys_and_prices)
         self._shared = SharedState(
@@ -208,7 +210,8 @@ class Gateway:
             ctx, self.price_updates, lambda: self.current.targets, self.keys.ledger, self.telemetry
         )
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
-        self.admin.router.include(SettleRoutes(ctx, self.keys), self.spend, self.prices, self.providers)
+        settling = SettleRoutes(ctx, Settler(self.admission, self.keys, workers))
+        self.admin.router.include(settling, self.spend, self.prices, self.providers)
         ctx.metrics.read_at_scrape(self._read_metrics)
 
     @property
@@ -327,15 +330,14 @@ class Gateway:
     def _price_of(self, name: str) -> Price:
         return self.current.targets.price_of(name)
 
-    def _bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None) -> None:
-        if tenant != VISITORS:
-            self.keys.bill(tenant, model, usage, cost_nano_usd, team)
-            if cost_nano_usd:
-                self._summary.note_bill()
-
-    def _charged(self, request_id: str, tenant: str, team: str, target: str, usage: Usage, cost_nano_usd: int) -> None:
-        if tenant != VISITORS and self.observers.calls.extensions.names:
-            self.observers.charged(request_id, tenant, team, target, usage, cost_nano_usd)
+    def _bill(self, bill: Bill) -> None:
+        if bill.tenant == VISITORS:
+            return
+        self.keys.bill(bill)
+        if bill.nano_usd:
+            self._summary.note_bill()
+        if self.observers.calls.extensions.names:
+            self.observers.charged(bill)
 
     async def _serve_mcp(self, mcp: "McpEndpoint", request: Request, key: Key) -> None:
         self.filters.check_unseen("mcp", key)

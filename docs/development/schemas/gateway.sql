@@ -98,13 +98,12 @@ CREATE TABLE gateway.issuers (
 );
 CREATE INDEX issuers_by_expiry ON gateway.issuers USING btree (expires_at);
 
--- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql
+-- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql, 0032_one_settle.sql
 CREATE TABLE gateway.keys (
     name text NOT NULL,
     digest bytea NOT NULL,
     limits jsonb NOT NULL,
     made_at timestamp with time zone NOT NULL DEFAULT now(),
-    weekly_limits jsonb,
     maker_id text,
     maker_name text,
     provider_objects jsonb NOT NULL DEFAULT '[]'::jsonb,
@@ -237,12 +236,11 @@ CREATE TABLE gateway.taken_from_redis (
     CONSTRAINT taken_from_redis_pkey PRIMARY KEY (entry)
 );
 
--- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql, 0028_grants.sql
+-- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql, 0028_grants.sql, 0032_one_settle.sql
 CREATE TABLE gateway.teams (
     name text NOT NULL,
     limits jsonb NOT NULL,
     made_at timestamp with time zone NOT NULL DEFAULT now(),
-    weekly_limits jsonb,
     groups jsonb NOT NULL DEFAULT '{}'::jsonb,
     provider_objects jsonb NOT NULL DEFAULT '[]'::jsonb,
     CONSTRAINT teams_pkey PRIMARY KEY (name)
@@ -274,19 +272,68 @@ DECLARE
     other_requests bigint;
     my_wait timestamptz;
     other_wait timestamptz;
+    began timestamptz;
 BEGIN
     -- One holder at a time. This is one statement, so nobody keeps the lock while a client is slow.
     PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
-    INSERT INTO gateway.holders VALUES (me, my_seat, 0, clock_timestamp() + make_interval(secs => alive_s))
+    began := clock_timestamp();
+    INSERT INTO gateway.holders VALUES (me, my_seat, 0, began + make_interval(secs => alive_s))
         ON CONFLICT (id) DO UPDATE SET alive_until = excluded.alive_until;
     UPDATE gateway.holders SET written = batch WHERE id = me AND written < batch;
     IF NOT FOUND THEN
         -- An attempt that its holder gave up has overtaken this one, or this one is it. The holder sends the next.
         RETURN;
     END IF;
+    UPDATE gateway.holds SET nano_usd = likely_nano_usd FROM gateway.holders
+     WHERE id = holder AND likely_nano_usd < nano_usd AND alive_until < began;
+    PERFORM gateway.write_lines(lines);
+    INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
+    SELECT * FROM json_to_recordset(charges) AS charge (tenant text, kind text, period integer, nano_usd bigint)
+        ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
+    FOR claim IN SELECT * FROM json_to_recordset(claims) AS claim (
+        tenant text, kind text, period integer, since float8, budget bigint, kept bigint, wanted bigint, last bigint,
+        requests_max bigint, kept_requests bigint, wanted_requests bigint, waited_s float8, likely bigint, team text)
+    LOOP
+        SELECT coalesce(sum(nano_usd), 0) INTO spent FROM gateway.spent
+         WHERE tenant = claim.tenant AND kind = claim.kind AND period = claim.period;
+        SELECT coalesce(sum(nano_usd), 0),
+               least(coalesce(sum(nano_usd) FILTER (WHERE alive_until < began), 0), claim.budget),
+               coalesce(sum(requests) FILTER (WHERE alive_until >= began), 0),
+               -- A holder with waiting requests writes several times a second.
+               min(waiting_since) FILTER (WHERE alive_until > began + make_interval(secs => alive_s - 1))
+          INTO others, unsettled, other_requests, other_wait
+          FROM gateway.holds JOIN gateway.holders ON id = holder
+         WHERE tenant = claim.tenant AND holder <> me AND alive_until >= to_timestamp(claim.since);
+        room := greatest(0, claim.budget - spent - others);
+        request_room := greatest(0, claim.requests_max - other_requests);
+        my_wait := began - make_interval(secs => nullif(claim.waited_s, 0));
+        IF other_wait < coalesce(my_wait, 'infinity') THEN
+            room := 0;
+            request_room := 0;
+        END IF;
+        held := CASE WHEN room > 0 THEN greatest(claim.kept, least(claim.wanted, room + claim.last)) ELSE claim.kept END;
+        held_requests := greatest(claim.kept_requests, least(claim.wanted_requests, request_room));
+        IF held > 0 OR held_requests > 0 OR my_wait IS NOT NULL THEN
+            INSERT INTO gateway.holds VALUES (claim.tenant, me, held, held_requests, my_wait, claim.likely, claim.team)
+                ON CONFLICT (tenant, holder) DO UPDATE SET
+                   nano_usd = excluded.nano_usd, requests = excluded.requests, waiting_since = excluded.waiting_since,
+                   likely_nano_usd = excluded.likely_nano_usd, team = excluded.team;
+        ELSE
+            DELETE FROM gateway.holds WHERE tenant = claim.tenant AND holder = me;
+        END IF;
+        RETURN NEXT;
+    END LOOP;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.write_lines(lines json)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
     INSERT INTO gateway.ledger AS old (day, tenant, team, model, requests, estimated_requests, input_tokens,
-                                       cached_tokens, output_tokens, reasoning_tokens, nano_usd)
-    SELECT * FROM json_to_recordset(lines) AS line (
+                                       cached_tokens, output_tokens, reasoning_tokens, nano_usd, is_zero_checked)
+    SELECT *, nano_usd = 0 FROM json_to_recordset(lines) AS line (
         day date, key text, team text, model text, requests bigint, estimated_requests bigint, input_tokens bigint,
         cached_tokens bigint, output_tokens bigint, reasoning_tokens bigint, nano_usd bigint)
         ON CONFLICT (day, tenant, team, model) DO UPDATE SET
@@ -296,77 +343,7 @@ BEGIN
            cached_tokens = old.cached_tokens + excluded.cached_tokens,
            output_tokens = old.output_tokens + excluded.output_tokens,
            reasoning_tokens = old.reasoning_tokens + excluded.reasoning_tokens,
-           nano_usd = old.nano_usd + excluded.nano_usd;
-    INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
-    SELECT * FROM json_to_recordset(charges) AS charge (tenant text, kind text, period integer, nano_usd bigint)
-        ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
-    FOR claim IN SELECT * FROM json_to_recordset(claims) AS claim (
-        tenant text, kind text, period integer, since float8, budget bigint, kept bigint, wanted bigint, last bigint,
-        requests_max bigint, kept_requests bigint, wanted_requests bigint, waited_s float8)
-    LOOP
-        SELECT coalesce(sum(nano_usd), 0) INTO spent FROM gateway.spent
-         WHERE tenant = claim.tenant AND kind = claim.kind AND period = claim.period;
-        SELECT coalesce(sum(nano_usd), 0),
-               least(coalesce(sum(nano_usd) FILTER (WHERE alive_until < clock_timestamp()), 0), claim.budget),
-               coalesce(sum(requests) FILTER (WHERE alive_until >= clock_timestamp()), 0),
-               -- A holder with waiting requests writes several times a second.
-               min(waiting_since) FILTER (WHERE alive_until > clock_timestamp() + make_interval(secs => alive_s - 1))
-          INTO others, unsettled, other_requests, other_wait
-          FROM gateway.holds JOIN gateway.holders ON id = holder
-         WHERE tenant = claim.tenant AND holder <> me AND alive_until >= to_timestamp(claim.since);
-        room := greatest(0, claim.budget - spent - others);
-        request_room := greatest(0, claim.requests_max - other_requests);
-        my_wait := clock_timestamp() - make_interval(secs => nullif(claim.waited_s, 0));
-        IF other_wait < coalesce(my_wait, 'infinity') THEN
-            room := 0;
-            request_room := 0;
-        END IF;
-        held := CASE WHEN room > 0 THEN greatest(claim.kept, least(claim.wanted, room + claim.last)) ELSE claim.kept END;
-        held_requests := greatest(claim.kept_requests, least(claim.wanted_requests, request_room));
-        IF held > 0 OR held_requests > 0 OR my_wait IS NOT NULL THEN
-            INSERT INTO gateway.holds VALUES (claim.tenant, me, held, held_requests, my_wait)
-                ON CONFLICT (tenant, holder) DO UPDATE SET nano_usd = excluded.nano_usd, requests = excluded.requests,
-                                                          waiting_since = excluded.waiting_since;
-        ELSE
-            DELETE FROM gateway.holds WHERE tenant = claim.tenant AND holder = me;
-        END IF;
-        RETURN NEXT;
-    END LOOP;
-END
-$function$;
-
-CREATE OR REPLACE FUNCTION gateway.settle_with_likely_costs(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
- RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
- LANGUAGE plpgsql
-AS $function$
-BEGIN
-    PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
-    -- A second early, because gateway.settle reads the clock later and must find no such hold whole.
-    UPDATE gateway.holds SET nano_usd = likely_nano_usd FROM gateway.holders
-     WHERE id = holder AND id <> me AND likely_nano_usd < nano_usd AND alive_until < clock_timestamp() + interval '1 s';
-    RETURN QUERY SELECT * FROM gateway.settle(me, my_seat, alive_s, batch, lines, charges, claims);
-    IF FOUND THEN
-        UPDATE gateway.holds SET likely_nano_usd = claim.likely
-          FROM json_to_recordset(claims) AS claim (tenant text, likely bigint)
-         WHERE holds.tenant = claim.tenant AND holder = me AND likely_nano_usd IS DISTINCT FROM claim.likely;
-    END IF;
-    UPDATE gateway.ledger SET is_zero_checked = true
-      FROM json_to_recordset(lines) AS line (day date, key text, team text, model text, nano_usd bigint)
-     WHERE line.nano_usd = 0 AND NOT is_zero_checked
-       AND (ledger.day, ledger.tenant, ledger.team, ledger.model) = (line.day, line.key, line.team, line.model);
-END
-$function$;
-
-CREATE OR REPLACE FUNCTION gateway.settle_with_teams(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
- RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
- LANGUAGE plpgsql
-AS $function$
-BEGIN
-    RETURN QUERY SELECT * FROM gateway.settle_with_likely_costs(me, my_seat, alive_s, batch, lines, charges, claims);
-    IF FOUND THEN
-        UPDATE gateway.holds SET team = claim.team
-          FROM json_to_recordset(claims) AS claim (tenant text, team text)
-         WHERE holds.tenant = claim.tenant AND holder = me AND holds.team IS DISTINCT FROM claim.team;
-    END IF;
+           nano_usd = old.nano_usd + excluded.nano_usd,
+           is_zero_checked = old.is_zero_checked OR excluded.is_zero_checked;
 END
 $function$;

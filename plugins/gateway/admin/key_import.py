@@ -68,12 +68,12 @@ _THIS_KEY: Final = "name = %(name)s AND digest = decode(%(source)s, 'hex')"
 _KEYS: Final = _Kind(
     prefix="",
     select=f"SELECT {LIMITS_SQL} FROM gateway.keys WHERE {_THIS_KEY} FOR UPDATE",
-    update=f"UPDATE gateway.keys SET limits = %(limits)s, weekly_limits = NULL WHERE {_THIS_KEY}",
+    update=f"UPDATE gateway.keys SET limits = %(limits)s WHERE {_THIS_KEY}",
 )
 _TEAMS: Final = _Kind(
     prefix=TEAM,
     select=f"SELECT {LIMITS_SQL} FROM gateway.teams WHERE name = %(name)s FOR UPDATE",
-    update="UPDATE gateway.teams SET limits = %(limits)s, weekly_limits = NULL WHERE name = %(name)s",
+    update="UPDATE gateway.teams SET limits = %(limits)s WHERE name = %(name)s",
 )
 
 

@@ -19,6 +19,7 @@ from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.key_change import KeyChange, TeamChange, WholeTeam, changed
 from plugins.gateway.admin.listed_members import OF_A_KEY, OF_A_TEAM, check_name, ignored_members
 from plugins.gateway.admin.spend import SpendQuery
+from plugins.gateway.admin.usage import usage_of
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
 from plugins.gateway.config.settings import GRANTS, LimitedSettings, Settings, TeamSettings
@@ -396,4 +397,5 @@ class AdminRoutes:
     async def usage(self, request: Request) -> Response:
         """The ledger, summed up."""
         self._ctx.require_admin(request.scope)
-        return json_response(await self._keys.usage(), headers={"Cache-Control": "no-store"})
+        usage = await usage_of(self._keys.ledger, is_stored=self._keys.is_stored)
+        return json_response(usage, headers={"Cache-Control": "no-store"})

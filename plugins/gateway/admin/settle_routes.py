@@ -7,7 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field, field_validator
 from host.api import Operation, PluginContext, Request, Response, json_response, refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
-from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.keys.settlement import Settler
 
 _ANSWERS: Final = {200: "What was unsettled, and what was booked", 404: "No such name", 409: "Nothing to settle"}
 
@@ -25,9 +25,9 @@ class Settlement(BaseModel):
 class SettleRoutes:
     """The handlers."""
 
-    def __init__(self, ctx: PluginContext, keys: KeyManager) -> None:
+    def __init__(self, ctx: PluginContext, settler: Settler) -> None:
         self._ctx = ctx
-        self._keys = keys
+        self._settler = settler
 
     @Operation(
         "POST",
@@ -56,5 +56,5 @@ class SettleRoutes:
     async def _settle(self, request: Request, tenant: str) -> Response:
         self._ctx.require_admin(request.scope)
         usd = (await request.json(Settlement)).usd
-        unsettled, booked = await self._keys.settle(tenant, None if usd is None else round(usd * NANO))
+        unsettled, booked = await self._settler.settle(tenant, None if usd is None else round(usd * NANO))
         return json_response({"was_unsettled_usd": unsettled / NANO, "booked_usd": booked / NANO})

@@ -48,6 +48,7 @@ from plugins.gateway.core.cache_key import digest_of_body, narrowed_key
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, media_parts
+from plugins.gateway.core.labels import customer_in, labels_in_headers, with_customer
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
@@ -81,6 +82,7 @@ class _Remembered(NamedTuple):
 
     parsed: ParsedRequest
     rights: object
+    customer: str
 
 
 class Api:
@@ -235,11 +237,17 @@ class Api:
         is_seen = len(exchange.raw) in self._memo_sizes and not controls.no_store
         digest = _digest(exchange, controls) if is_seen else b""
         remembered = self._memo.get(digest) if is_seen and not controls.no_cache else None
-        parsed = remembered.parsed if remembered is not None and remembered.rights == _rights_of(key) else None
-        if parsed is not None and parsed.key is not None:
+        if remembered is not None and remembered.rights == _rights_of(key) and remembered.parsed.key is not None:
+            parsed = remembered.parsed
+            if remembered.customer:
+                exchange.labels = with_customer(exchange.labels, remembered.customer)
             exchange.set_request(parsed)
             allowed = self._admission.check(key, parsed.model, parsed.route, exchange.scope, exchange.headers)
-            hit = self._store.get(parsed.key, now_ms(), controls.age_ms_max) if allowed is parsed.route else None
+            hit = (
+                self._store.get(remembered.parsed.key, now_ms(), controls.age_ms_max)
+                if allowed is parsed.route
+                else None
+            )
             if hit is not None and hit[0].can_be(stream=parsed.stream):
                 await self.delivery.hit(exchange, parsed, *hit)
                 return
@@ -262,6 +270,7 @@ class Api:
             raise ApiError(415, "unsupported_media_type", "send the request as application/json")
         key = self._admission.identify(headers, exchange.scope.get(TENANT), exchange.scope)
         exchange.key, exchange.team = key.tenant, key.team_name
+        exchange.labels = labels_in_headers(headers)
         exchange.is_stranger = key.tenant == VISITORS
         filters = self._filters
         if filters is not None and (filters.required or filters.calls.extensions.names):
@@ -287,6 +296,8 @@ class Api:
             body, raw = read_form(exchange.raw, headers[b"content-type"], named_route)
         else:
             body, raw = parse_json(exchange.raw)
+        if customer := customer_in(body):
+            exchange.labels = with_customer(exchange.labels, customer)
         exchange.model = self.search.meant(key.tenant, requested_model(exchange.endpoint, body, headers))
         if self._check_body is not None:
             self._check_body(exchange, body)
@@ -331,7 +342,9 @@ class Api:
         uses_state = names_file or touches_state(exchange.endpoint, body)
         # The meaning of these requests depends on more than their bytes and their key's rights.
         if parsed.key is not None and not (uses_state or objects or is_canary or route.is_of_client):
-            self._remember(digest or _digest(exchange, controls), len(exchange.raw), _Remembered(parsed, rights))
+            self._remember(
+                digest or _digest(exchange, controls), len(exchange.raw), _Remembered(parsed, rights, customer)
+            )
         exchange.set_request(parsed)
         call = self._call(exchange, key, body, raw, parsed, media)
         call.sticky = sticky
@@ -492,6 +505,8 @@ class Api:
             parsed.stream,
             key.tenant,
             team=key.team_name,
+            group=route.name if route.name in self._targets.groups else "",
+            labels=exchange.labels,
             deadline_s=trio.current_time() + self._settings.clocks.total,
             forwarded=forwarded_of(headers),
             prompt_tokens=estimate_prompt(body, raw, media),

@@ -12,6 +12,8 @@ from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.parsed_request import ParsedRequest
 from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_stream, error_frame, joined
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.core.labels import NO_LABELS
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.filters.chain import Guard
 from plugins.gateway.media_types import is_event_stream
@@ -23,7 +25,7 @@ SEND_NOW: Final = "quartet.send_now"
 
 
 class Exchange:
-    """One request. `has_begun`: a part of its answer, as a stream, has gone out.
+    """One request. `has_begun`: a part of its answer, as a stream, has gone out. `key` is its key's id.
 
     For `api.keepalive`: `call` is what the client waits for, or None when no comment may be sent. `quiet_s` is the time
     since its last bytes, and `comment` is set while a comment is being sent.
@@ -43,6 +45,7 @@ class Exchange:
     served_by: Call | None = None
     """The call behind the answer. Unlike `call`, it stays for the request log."""
     usage: Usage | None = None
+    labels = NO_LABELS
     guards: tuple[Guard, ...] = ()
     """The filters that `raw` has yet to pass. Until then it must not be logged."""
 
@@ -138,12 +141,13 @@ class Exchange:
             self.first_token_us,
             0 if usage is None else usage.input_tokens,
             0 if usage is None else usage.output_tokens,
-            self.key,
+            name_of(self.key),
             self.error,
             time.time(),
             self.team,
             f"{self.provider}/{self.upstream_model}" if self.provider else "",
             self.cost_nano_usd if call is None else call.cost_nano_usd,
+            self.labels,
         )
 
 

@@ -15,6 +15,7 @@ from plugins.gateway.api.file_references import inline_files
 from plugins.gateway.api.parsed_request import parse_json, requested_model
 from plugins.gateway.api.response_routes import VISITORS
 from plugins.gateway.api.shared_state import SharedState
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.provider_state import api_of
 from plugins.gateway.core.response_items import input_items
@@ -82,7 +83,7 @@ def filter_stored(exchange: Exchange, guards: Sequence[Guard]) -> None:
 
 
 def _request_of(exchange: Exchange) -> ModelRequest:
-    key = "" if exchange.key == VISITORS else exchange.key
+    key = "" if exchange.key == VISITORS else name_of(exchange.key)
     return ModelRequest(id=exchange.request_id, endpoint=exchange.endpoint or "responses", key=key, team=exchange.team)
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from host.api import HostError
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.config.settings import TracesSettings
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.providers import descriptions
 
 if TYPE_CHECKING:
@@ -101,7 +102,7 @@ class Spans:
             if exchange.usage.cached_tokens:
                 made["gen_ai.usage.cache_read.input_tokens"] = exchange.usage.cached_tokens
         if exchange.key:
-            made["quartet.key"] = exchange.key
+            made["quartet.key"] = name_of(exchange.key)
         if exchange.error or exchange.status >= 400:
             made["error.type"] = exchange.error or str(exchange.status)
         return made

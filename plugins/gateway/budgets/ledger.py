@@ -6,7 +6,7 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from plugins.gateway.budgets.periods import period_of
-from plugins.gateway.core.usage import Usage
+from plugins.gateway.core.bills import Bill
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -71,16 +71,18 @@ class Ledger:
         """Whether Postgres lacks some lines."""
         return self._postgres is not None and bool(self._lines)
 
-    def add(self, key: str, team: str, model: str, usage: Usage, nano_usd: int) -> None:
+    def add(self, bill: Bill) -> None:
         """Record one call to a provider."""
-        line = self._lines[period_of("day"), key, team, UNPRICED * usage.is_unpriced + model[:MODEL_CHARS_MAX]]
+        usage = bill.usage
+        model = UNPRICED * usage.is_unpriced + bill.model[:MODEL_CHARS_MAX]
+        line = self._lines[period_of("day"), bill.tenant, bill.team or "", model]
         line[0] += 1
         line[1] += usage.is_estimated
         line[2] += usage.input_tokens
         line[3] += usage.cached_tokens
         line[4] += usage.output_tokens
         line[5] += usage.reasoning_tokens
-        line[6] += nano_usd
+        line[6] += bill.nano_usd
 
     def take_unwritten(self) -> list[DayLine]:
         """Hand over the lines that Postgres lacks."""

@@ -12,7 +12,7 @@ from plugins.gateway.budgets.periods import KINDS, period_of, start_of
 if TYPE_CHECKING:
     from host.api import Postgres
 
-_SETTLE: Final = "SELECT * FROM gateway.settle_with_teams(%s, %s, %s, %s, %s::json, %s::json, %s::json)"
+_SETTLE: Final = "SELECT * FROM gateway.settle(%s, %s, %s, %s, %s::json, %s::json, %s::json)"
 _END_EARLIER_RUNS: Final = """
 UPDATE gateway.holders SET alive_until = clock_timestamp()
  WHERE seat = %s AND id <> %s AND alive_until > clock_timestamp()

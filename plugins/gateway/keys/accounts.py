@@ -9,6 +9,7 @@ from pathlib import Path
 
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.keys.clashes import with_twins
 from plugins.gateway.keys.key import GROUPS, SIGN_IN_PREFIX, Key, digest_of, key_of, team_of
 
@@ -52,6 +53,11 @@ class Accounts:
         name = self._configured_by_digest.get(digest) or self._stored_by_digest.get(digest)
         return None if name is None else self.by_name[name]
 
+    def with_id(self, key_id: str) -> Key | None:
+        """The key that has this id, whether it is valid or not."""
+        key = self.by_name.get(name_of(key_id))
+        return key if key is not None and key.tenant == key_id else self.temporary.get(key_id)
+
     def configured_as(self, stored: Key) -> str:
         """The name under which the configuration has a stored key's secret too, or ""."""
         return self._configured_by_digest.get(stored.digest, "")
@@ -93,8 +99,8 @@ class Accounts:
         return [account for account in (*keys, *teams) if account.twins]
 
     def owner_of(self, name: str) -> tuple[str, str]:
-        """The id and the name of the person who has or had this key, or two empty texts."""
-        return self.owners.get(name.rpartition(".")[2], ("", ""))
+        """The id and the name of the person who has or had the key of this name or id, or two empty texts."""
+        return self.owners.get(name_of(name).rpartition(".")[2], ("", ""))
 
     def set_owner_groups(self, groups: Mapping[str, frozenset[str]]) -> None:
         """Replace `owner_groups`. Keys stop, or work again, at once."""
@@ -121,7 +127,7 @@ class Accounts:
         """A key or a team as it is now. None if it was revoked or has expired."""
         if tenant.startswith(TEAM):
             return self.teams.get(tenant.removeprefix(TEAM))
-        key = self.by_name.get(tenant) or self.temporary.get(tenant)
+        key = self.with_id(tenant)
         return key if key is not None and key.is_valid else None
 
     def keys_of(self, team: str) -> list[str]:

@@ -11,7 +11,7 @@ from plugins.gateway.keys.accounts import Accounts
 if TYPE_CHECKING:
     from host.api import Postgres
 
-_GRANT: Final = """limits = limits || %(grant)s::jsonb, weekly_limits = weekly_limits || %(grant)s::jsonb
+_GRANT: Final = """limits = limits || %(grant)s::jsonb
 WHERE coalesce(limits->'tools', '[]') = '[]'"""
 # The keys of members get their tools only from their team.
 _OF_TEAMS: Final = f"""

@@ -13,6 +13,7 @@ from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import KeySettings, LimitedSettings
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.core.usage import NANO
 
@@ -35,7 +36,7 @@ ADMINISTRATOR: Final = Maker("", "an administrator")
 
 @dataclass(slots=True)
 class Key:
-    """A virtual key. `tenant` is "" for the open gateway. `digest` identifies the key, which is never stored.
+    """A virtual key. `tenant` is its id, and "" for the open gateway. `digest` stands for its secret.
 
     A team is one, too, without a digest: its `tenant` is `team:` and its name, and nobody can show it.
     """
@@ -66,6 +67,11 @@ class Key:
     """None for a configured key, and for a key that an earlier release has stored."""
     twins: "tuple[Key, ...]" = ()
     """Of a configured key or team: the stored ones that have its name or its secret. See `clashes`."""
+
+    @property
+    def name(self) -> str:
+        """The name that people see. A later key can have the same name, but never the same `tenant`."""
+        return name_of(self.tenant)
 
     @property
     def accounts(self) -> "tuple[Key, ...]":

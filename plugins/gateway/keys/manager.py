@@ -1,15 +1,12 @@
-"""Creates, changes and revokes virtual keys at run time, and bills them.
+"""Creates, changes and revokes virtual keys at run time.
 
 Keys are in memory and, with storage, in Postgres. A key has 256 random bits and is stored as its SHA-256 digest.
 """
 
 import hashlib
 import secrets
-from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Callable, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
-from dataclasses import replace
-from datetime import date
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,13 +17,11 @@ from pydantic_core import from_json
 from host.api import HttpProblem, Person, Secret, ServiceError, ServiceUnavailable, next_tick
 from plugins.gateway.budgets.books import MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
-from plugins.gateway.budgets.periods import start_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
 from plugins.gateway.budgets.reservations import Budgets
-from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import KeySettings, LimitedSettings
-from plugins.gateway.core.usage import NANO, Usage
-from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, TEAM, Admission, Key, account_of, key_of, period_of
+from plugins.gateway.keys.admission import NOT_LOADED, PREFIX, Admission, Key, account_of, key_of, period_of
+from plugins.gateway.keys.billing import TEMPORARY, Billing
 from plugins.gateway.keys.clashes import is_mere_copy, sentence_about
 from plugins.gateway.keys.kept_tools import keep_tools
 from plugins.gateway.keys.key import ADMINISTRATOR, Maker, day_of, digest_of
@@ -44,12 +39,8 @@ if TYPE_CHECKING:
 WRITE_INTERVAL_S: Final = 2.0
 """How often keys, teams and spend are read from Postgres."""
 LAST_WRITE_S: Final = 5.0
-USAGE_LINES_MAX: Final = 1000
-TEMPORARY: Final = "temporary:"
 KEYS_MAX: Final = 10_000
 TAG_CHARS: Final = 10
-SETTLED: Final = "(interrupted requests)"
-"""Stands in the ledger for the model of what an administrator has settled."""
 _LOAD: Final = f"SELECT name, digest, {LIMITS_SQL}::text, maker_id, maker_name FROM gateway.keys"
 _DROP_COPY: Final = f"DELETE FROM gateway.keys WHERE digest = %s AND {LIMITS_SQL}::text = %s"
 
@@ -75,11 +66,11 @@ class KeyManager:
     ) -> None:
         self.teams = TeamManager(admission, postgres, self._flush)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
-        self._book = MemoryBook() if postgres is None else PostgresBook(postgres, seat)
-        self.budgets = limits.budgets = Budgets(self._book, self.ledger, admission.account_named)
+        self.book = MemoryBook() if postgres is None else PostgresBook(postgres, seat)
+        self.budgets = limits.budgets = Budgets(self.book, self.ledger, admission.account_named)
+        self.bill = Billing(admission, limits, self.budgets, self.ledger).add
         self._admission = admission
         self._memberships = Memberships(admission, postgres)
-        self._limits = limits
         self._postgres = postgres
         self._workers = workers
         self._stored_mark = stored_mark
@@ -118,23 +109,6 @@ class KeyManager:
         """A health check: no configured key or team has a twin in the store."""
         if self._admission.clashing():
             raise ServiceUnavailable("configured keys or teams clash with stored ones: /gateway/keys names them")
-
-    def bill(self, tenant: str, model: str, usage: Usage, cost_nano_usd: int, team: str | None = None) -> None:
-        """An upstream has worked for a key. `team` is the one that reserved: the key may have left it since."""
-        admission = self._admission
-        key = admission.by_name.get(tenant) or admission.temporary.get(tenant) or Key(tenant)
-        if team is None:
-            team = key.team_name
-        elif team != key.team_name:
-            key = replace(key, team_name=team, team=admission.teams.get(team))
-        self._limits.bill(key, usage, cost_nano_usd, now_ms())
-        if tenant:
-            self.budgets.bill(tenant, cost_nano_usd)
-        if team:
-            self.budgets.bill(f"{TEAM}{team}", cost_nano_usd)
-        if not tenant.startswith(TEMPORARY):
-            self.ledger.add(tenant, team, model, usage, cost_nano_usd)
-            self.budgets.expect_lines()
 
     @asynccontextmanager
     async def changing(self) -> AsyncIterator[None]:
@@ -272,64 +246,12 @@ class KeyManager:
             del self._admission.temporary[key.tenant]
             with trio.move_on_after(LAST_WRITE_S, shield=True), suppress(ServiceError):
                 await self.budgets.flush()
-                await self._book.forget(key.tenant)
+                await self.book.forget(key.tenant)
 
     async def spent_nano_usd(self, key: Key) -> int:
         """What a key has spent in its present period, by the book."""
         await self.budgets.flush(key)
         return key.spending.spent(period_of(key.budget_period))
-
-    async def settle(self, tenant: str, nano_usd: int | None) -> tuple[int, int]:
-        """Replace the unsettled money of a key or a team with a bill, by default of the same amount. Returns both.
-
-        A key's bill also goes to the team that the key was in when its requests began.
-
-        Raises:
-            HttpProblem: 404 there is no such account, 409 it has nothing unsettled, or one of the team's keys has.
-            ServiceUnavailable, OutcomeUnknown: the book is away.
-        """
-        await self.refresh()
-        admission, name = self._admission, tenant.removeprefix(TEAM)
-        is_team = name != tenant
-        account = (admission.teams if is_team else admission.by_name).get(name)
-        if account is None:
-            raise HttpProblem(404, f"there is no {'team' if is_team else 'key'} named {name}")
-        if is_team:
-            await self._require_settled_keys(name)
-        teams = {} if is_team else await self._book.teams_of_holds(name)
-        parts = await self._book.drop_unsettled(tenant, _period_start(account), None)
-        if not parts:
-            raise HttpProblem(409, f"{name} has no unsettled money")
-        parts_by_team: dict[str, dict[str, int]] = defaultdict(dict)
-        for holder, part in parts.items():
-            team = name if is_team else teams.get(holder, account.team_name)
-            parts_by_team[team][holder] = part
-        unsettled = sum(parts.values())
-        booked = unsettled if nano_usd is None else nano_usd
-        usage = Usage(is_estimated=nano_usd is None)
-        for team, amount in _in_proportion(booked, parts_by_team).items():
-            self.bill("" if is_team else name, SETTLED, usage, amount, team)
-        for team, own_parts in parts_by_team.items():
-            if team and not is_team:
-                await self._book.drop_unsettled(TEAM + team, 0, own_parts)
-        paying_teams = [admission.teams[team] for team in parts_by_team if team in admission.teams]
-        await self.budgets.flush(account, *paying_teams)
-        await self._workers.call_others("reload_keys")
-        return unsettled, booked
-
-    async def _require_settled_keys(self, team: str) -> None:
-        """Raise `HttpProblem` 409 if a present or former key of the team has unsettled money.
-
-        Settling a key bills its team too, which would then pay twice.
-        """
-        first = []
-        for key in list(self._admission.by_name.values()):
-            if key.spending.unsettled_nano_usd:
-                recorded = await self._book.teams_of_holds(key.tenant)
-                if team in (key.team_name, *recorded.values()):
-                    first.append(key.tenant)
-        if first:
-            raise HttpProblem(409, f"settle these keys of the team first: {', '.join(first)}")
 
     def configured_as(self, name: str) -> str:
         """The configured key that has the secret which revoking `name` would have to end, or ""."""
@@ -383,21 +305,6 @@ class KeyManager:
             for name, key in self._admission.by_name.items()
         ]
 
-    async def usage(self) -> dict[str, Any]:
-        """The ledger, by key and model: since the start, or of all time and all hosts when it is in Postgres."""
-        counted = ("requests", "input_tokens", "output_tokens", "nano_usd", "unpriced_requests")
-        sums: dict[tuple[str, str, str], Counter[str]] = defaultdict(Counter)
-        for line in await self.ledger.by_day(date.min, date.max):
-            sums[line.key, line.team, line.model].update({name: getattr(line, name) for name in counted})
-        dearest = sorted(sums.items(), key=lambda item: item[1]["nano_usd"], reverse=True)
-        lines = []
-        for (key, team, model), counts in dearest[: USAGE_LINES_MAX if self.is_stored else None]:
-            nano_usd, unpriced = counts.pop("nano_usd"), counts.pop("unpriced_requests")
-            cost_usd = None if unpriced == counts["requests"] else nano_usd / NANO
-            row = {"key": key, "team": team, "model": model, **counts, "cost_usd": cost_usd}
-            lines.append(row | {"unpriced_requests": unpriced} if unpriced else row)
-        return {"since": "all time" if self.is_stored else "the start", "lines": lines}
-
     async def refresh(self) -> None:
         """Bring keys, teams and spend up to date with all workers, as far as the storage answers.
 
@@ -447,9 +354,9 @@ class KeyManager:
     async def _load(self) -> None:
         """Load the keys that other processes created, changed or revoked, and the spend of all."""
         assert self._postgres is not None
-        assert isinstance(self._book, PostgresBook)
+        assert isinstance(self.book, PostgresBook)
         if self._admission.awaits_stored_keys:
-            await self._book.open()
+            await self.book.open()
             await keep_tools(self._postgres, self._tool_servers, self._admission)
         await self.teams.load()
         rows = await self._postgres.fetch_all(_LOAD)
@@ -461,7 +368,7 @@ class KeyManager:
         await self._share_that_keys_existed(self._postgres)
         await self._drop_copies(self._postgres)
         if self._accounts():
-            await self.budgets.update_spend(self._book.read_spend, self._accounts)
+            await self.budgets.update_spend(self.book.read_spend, self._accounts)
         self._admission.awaits_stored_keys = False
 
     def _take_over(self, rows: Sequence[Any]) -> None:
@@ -523,22 +430,6 @@ class KeyManager:
 def tag_of(person: Person) -> str:
     """How the names of the person's keys end."""
     return hashlib.sha256(person.id.encode()).hexdigest()[:TAG_CHARS]
-
-
-def _period_start(account: Key) -> float:
-    return start_of(account.budget_period, period_of(account.budget_period))
-
-
-def _in_proportion(nano_usd: int, parts_by_team: dict[str, dict[str, int]]) -> dict[str, int]:
-    """Divide an amount among teams as their unsettled parts are divided. The results add up to it exactly."""
-    unsettled_left = sum(sum(parts.values()) for parts in parts_by_team.values())
-    amounts = {}
-    for team, parts in parts_by_team.items():
-        unsettled = sum(parts.values())
-        amounts[team] = nano_usd * unsettled // unsettled_left
-        nano_usd -= amounts[team]
-        unsettled_left -= unsettled
-    return amounts
 
 
 def _with_name(name: str, limits: KeyLimits) -> NewKey:

@@ -20,10 +20,9 @@ if TYPE_CHECKING:
 
 TEAMS_MAX: Final = 1000
 NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-LIMITS_SQL: Final = """(CASE limits WHEN weekly_limits THEN limits || '{"budget_period": "week"}' ELSE limits END
-|| jsonb_build_object('provider_objects', provider_objects))"""
-"""Reads what `stored` wrote. Releases up to 0.4.0 wrote a week as "month", with a copy in `weekly_limits`."""
-SET_LIMITS_SQL: Final = "limits = %s, weekly_limits = NULL, provider_objects = %s"
+LIMITS_SQL: Final = "(limits || jsonb_build_object('provider_objects', provider_objects))"
+"""Reads what `stored` wrote."""
+SET_LIMITS_SQL: Final = "limits = %s, provider_objects = %s"
 _SETTINGS_SQL: Final = f"({LIMITS_SQL} || groups)::text"
 _LOCK: Final = f"SELECT {_SETTINGS_SQL} FROM gateway.teams WHERE name = %s FOR UPDATE"
 _INSERT: Final = """INSERT INTO gateway.teams (limits, provider_objects, groups, name)

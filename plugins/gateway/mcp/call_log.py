@@ -57,7 +57,7 @@ class LoggedCall:
             first_token_us=0.0,
             input_tokens=0,
             output_tokens=0,
-            key=self._key.tenant,
+            key=self._key.name,
             error=self._error,
             at=time.time(),
             team=self._key.team_name,

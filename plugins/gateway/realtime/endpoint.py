@@ -16,6 +16,7 @@ from plugins.gateway.api.exchange import Exchange, is_leaving
 from plugins.gateway.api.http_only import refuse_handshake
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.labels import labels_in_headers
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.providers.targets import Targets
@@ -85,6 +86,7 @@ class Realtime:
         headers = _with_key(exchange.headers, offered)
         key = self._admission.identify(headers, scope=scope)
         exchange.key, exchange.team = key.tenant, key.team_name
+        exchange.labels = labels_in_headers(headers)
         if key.is_open:
             # No simulated model has sessions, and a visitor's names must not push real targets out.
             self._admission.check_spender(scope, headers)

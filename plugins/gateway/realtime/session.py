@@ -218,7 +218,9 @@ class Session:
 
     def _bill(self, target: Target, usage: Usage, cost_nano_usd: int) -> None:
         exchange = self._exchange
-        self._telemetry.billed(exchange.key, target, usage, cost_nano_usd, exchange.team, exchange.request_id)
+        self._telemetry.billed(
+            exchange.key, target, usage, cost_nano_usd, exchange.team, exchange.request_id, labels=exchange.labels
+        )
         before = exchange.usage or Usage()
         exchange.usage = Usage(before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens)
         exchange.cost_nano_usd += cost_nano_usd

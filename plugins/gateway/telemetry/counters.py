@@ -12,8 +12,10 @@ import structlog
 from cachetools import LRUCache, TTLCache
 
 from host.api import Durations, Metric
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.histogram import RollingHistogram, percentiles_of
+from plugins.gateway.core.labels import NO_LABELS, Labels
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.live import Live
@@ -92,6 +94,7 @@ class Record(NamedTuple):
     team: str = ""
     target: str = ""
     cost_nano_usd: int = 0
+    labels: Labels = NO_LABELS
 
 
 class Telemetry:
@@ -121,8 +124,7 @@ class Telemetry:
         self.in_flight = 0
         self.sequence = 0
         self.live = Live()
-        self.bill: Callable[[str, str, Usage, int, str | None], None] = lambda *_: None
-        self.on_charge: Callable[[str, str, str, str, Usage, int], None] | None = None
+        self.bill: Callable[[Bill], None] = lambda bill: None
         self._durations = {state: Durations(_BUCKETS) for state in CACHE_STATES}
 
     def finished(self, record: Record) -> None:
@@ -165,6 +167,8 @@ class Telemetry:
         cost_nano_usd: int,
         team: str | None = None,
         request_id: str = "",
+        group: str = "",
+        labels: Labels = NO_LABELS,
     ) -> None:
         """Count the tokens and the cost of one upstream call, and bill the key and its team for them."""
         provider = target.provider.name
@@ -178,9 +182,7 @@ class Telemetry:
             self.lacks_price(target.name)
         if usage.unknown and self._note_unknown(target, usage):
             usage = usage._replace(is_estimated=True)
-        self.bill(tenant, target.name, usage, cost_nano_usd, team)
-        if self.on_charge is not None:
-            self.on_charge(request_id, tenant, team or "", target.name, usage, cost_nano_usd)
+        self.bill(Bill(tenant, target.name, usage, cost_nano_usd, team, request_id, group, labels))
 
     def lacks_price(self, name: str) -> None:
         """The model `provider/model` has worked, and has no price."""

@@ -10,8 +10,10 @@ from typing import Final
 import trio
 
 from host.api import OutcomeUnknown, Person, ServiceUnavailable
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.usage import NANO, Usage
+from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.core.usage import NANO
 from plugins.gateway.extension import Charge, FinishedCall, Observer, Role, Text
 from plugins.gateway.extension_calls import ExtensionCalls, log
 from plugins.gateway.telemetry.counters import Record
@@ -63,16 +65,17 @@ class Observers:
         call = FinishedCall(**same, duration_s=record.duration_us / 1e6, cost_usd=record.cost_nano_usd / NANO)
         self._tell(call, tuple(body if len(body) < BODY_BYTES_MAX else b"" for body in bodies))
 
-    def charged(self, request_id: str, key: str, team: str, target: str, usage: Usage, cost_nano_usd: int) -> None:
+    def charged(self, bill: Bill) -> None:
         """A key was billed."""
+        usage = bill.usage
         charge = Charge(
-            request_id=request_id,
-            key=key,
-            team=team,
-            target=target,
+            request_id=bill.request_id,
+            key=name_of(bill.tenant),
+            team=bill.team or "",
+            target=bill.model,
             input_tokens=usage.input_tokens,
             output_tokens=usage.output_tokens,
-            cost_usd=None if usage.is_unpriced else cost_nano_usd / NANO,
+            cost_usd=None if usage.is_unpriced else bill.nano_usd / NANO,
             is_estimated=usage.is_estimated,
         )
         self._tell(charge)

@@ -212,7 +212,7 @@ def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_na
     if not is_exact:
         usage = usage._replace(is_estimated=True)
     call.cost_nano_usd += cost_nano_usd
-    telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team, call.request_id)
+    telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team, call.request_id, call.group, call.labels)
 
 
 def _is_exact(call: Call, target: Target, usage: Usage) -> bool:

@@ -10,6 +10,7 @@ from plugins.gateway.core.callers import Caller, caller_of
 from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.estimate import Media
+from plugins.gateway.core.labels import NO_LABELS, Labels
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, Target, Targets
@@ -90,6 +91,9 @@ class Call:
     client_timeout_s: float = math.inf
     expects_events: bool = False
     team: str | None = None
+    group: str = ""
+    """The group of models that the request asked for, or ""."""
+    labels: Labels = NO_LABELS
     _caller: Caller | None = None
     wait_s: float | None = None
     """The longest wait for open reservations, where it is not `limits.wait`."""

@@ -14,6 +14,7 @@ from host.api import SideJob
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.needs import needs_of
 from plugins.gateway.core.reading import Reader, Whole
 from plugins.gateway.core.retry import Backoff, Budget
@@ -182,12 +183,13 @@ def _record_of_shadow(copy: Call, status: int, duration_s: float) -> Record:
         first_token_us=0.0,
         input_tokens=usage.input_tokens,
         output_tokens=usage.output_tokens,
-        key=copy.tenant,
+        key=name_of(copy.tenant),
         error="",
         at=time.time(),
         team=copy.team or "",
         target=target.name,
         cost_nano_usd=copy.cost_nano_usd,
+        labels=copy.labels,
     )
 
 

@@ -10,6 +10,7 @@ import pytest
 
 from plugins.gateway.admin.spend import COLUMNS, csv_of, summed
 from plugins.gateway.budgets.ledger import DayLine
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.usage import Usage
 from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import open_house
@@ -64,7 +65,7 @@ async def test_api_csv_and_page_show_what_was_billed(tmp_path: Path, postgres_ur
         alice, bob = await make(house, "alice", team="search"), await make(house, "bob")
         answers = [await ask(house, alice), await ask(house, alice, MARKUP), await ask(house, bob)]
         await house.settled()
-        house.gateway.keys.bill("bob", "simulated/echo", Usage(1, 1, is_estimated=True), 7)
+        house.gateway.keys.bill(Bill("bob", "simulated/echo", Usage(1, 1, is_estimated=True), 7))
         # A simulated token costs 1,000 nano-dollars.
         nano_usd = sum(answer.json()["usage"]["total_tokens"] for answer in answers) * 1000 + 7
         document = (await house.http.get(SPEND, params={"by": "key,team"})).json()

@@ -16,6 +16,7 @@ import trio
 
 from host.api import HostError
 from host.testing import host_process
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers import price_updates
 from plugins.gateway.providers.price_list import PriceList, read_price_list
@@ -96,7 +97,7 @@ async def test_an_unknown_price_is_shown_until_new_prices_come(
 
 async def test_only_a_zero_that_an_earlier_release_wrote_is_unknown(tmp_path: Path, postgres_url: str) -> None:
     async with open_house(tmp_path, providers=ANTHROPIC, postgres_url=postgres_url, use_postgres=True) as house:
-        house.gateway.keys.bill("free", NEW, Usage(5, 5), 0)
+        house.gateway.keys.bill(Bill("free", NEW, Usage(5, 5), 0))
         await house.gateway.ctx.postgres.execute(
             "INSERT INTO gateway.ledger (day, tenant, model, requests, input_tokens, output_tokens, nano_usd)"
             " VALUES (current_date - 2, 'old', %s, 1, 5, 5, 0)",
@@ -147,7 +148,7 @@ async def test_new_prices_reach_other_hosts_and_survive_a_restart(tmp_path: Path
         (tmp_path / name).mkdir()
     async with open_house(tmp_path / "one", **config) as one:
         kept = one.gateway.current.targets.target("anthropic/claude-opus-4-6")
-        one.gateway.keys.bill("ann", "anthropic/claude-other", Usage(5, is_unpriced=True), 0)
+        one.gateway.keys.bill(Bill("ann", "anthropic/claude-other", Usage(5, is_unpriced=True), 0))
         assert (await one.http.put(PRICES, json=listing(4))).json()["models_without_price"] == [
             "anthropic/claude-other"
         ]
