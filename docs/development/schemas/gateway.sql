@@ -111,12 +111,37 @@ CREATE TABLE gateway.keys (
     CONSTRAINT keys_digest_key UNIQUE (digest)
 );
 
+-- Migrations: 0034_customers_and_traces.sql
+CREATE TABLE gateway.labelled_spend (
+    requests bigint NOT NULL,
+    estimated_requests bigint NOT NULL,
+    input_tokens bigint NOT NULL,
+    cached_tokens bigint NOT NULL,
+    output_tokens bigint NOT NULL,
+    reasoning_tokens bigint NOT NULL,
+    cache_write_tokens bigint NOT NULL,
+    nano_usd bigint NOT NULL,
+    day date NOT NULL,
+    digest uuid NOT NULL,
+    customer text COLLATE "C" NOT NULL,
+    tenant text NOT NULL,
+    team text NOT NULL,
+    model text NOT NULL,
+    model_group text NOT NULL,
+    tier text NOT NULL,
+    tags text[] COLLATE "C" NOT NULL,
+    CONSTRAINT labelled_spend_pkey PRIMARY KEY (customer, day, digest)
+);
+CREATE INDEX labelled_spend_by_day ON gateway.labelled_spend USING btree (day, tenant);
+CREATE INDEX labelled_spend_by_tag ON gateway.labelled_spend USING gin (tags) WHERE tags <> '{}'::text[];
+
 -- Migrations: 0031_spend_from_redis.sql
 CREATE TABLE gateway.last_bill_before_upgrade (
     at timestamp with time zone
 );
 
--- Migrations: 0001_keys_and_ledger.sql, 0011_teams.sql, 0013_reservations.sql, 0016_likely_costs.sql
+-- Migrations: 0001_keys_and_ledger.sql, 0011_teams.sql, 0013_reservations.sql, 0016_likely_costs.sql,
+--   0034_customers_and_traces.sql
 CREATE TABLE gateway.ledger (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     at timestamp with time zone NOT NULL DEFAULT now(),
@@ -132,9 +157,13 @@ CREATE TABLE gateway.ledger (
     cached_tokens bigint NOT NULL DEFAULT 0,
     reasoning_tokens bigint NOT NULL DEFAULT 0,
     is_zero_checked boolean NOT NULL DEFAULT false,
+    model_group text NOT NULL DEFAULT ''::text,
+    tier text NOT NULL DEFAULT ''::text,
+    is_labelled boolean NOT NULL DEFAULT false,
+    cache_write_tokens bigint NOT NULL DEFAULT 0,
     CONSTRAINT ledger_pkey PRIMARY KEY (id)
 );
-CREATE UNIQUE INDEX ledger_by_day ON gateway.ledger USING btree (day, tenant, team, model);
+CREATE UNIQUE INDEX ledger_by_day ON gateway.ledger USING btree (day, tenant, team, model, model_group, tier, is_labelled);
 CREATE INDEX ledger_by_tenant ON gateway.ledger USING btree (tenant, at);
 
 -- Migrations: 0024_memberships.sql
@@ -262,6 +291,23 @@ BEGIN
 END
 $function$;
 
+CREATE OR REPLACE FUNCTION gateway.digest_of(parts text[])
+ RETURNS uuid
+ LANGUAGE sql
+ STABLE
+RETURN (encode(substr(sha256(convert_to((parts)::text, 'UTF8'::name)), 1, 16), 'hex'::text))::uuid;
+
+CREATE OR REPLACE FUNCTION gateway.lines_in(lines json)
+ RETURNS TABLE(day date, key text, team text, model text, "group" text, tier text, customer text, tags text[], requests bigint, estimated_requests bigint, input_tokens bigint, cached_tokens bigint, output_tokens bigint, reasoning_tokens bigint, cache_write_tokens bigint, nano_usd bigint)
+ LANGUAGE sql
+ STABLE
+AS $function$
+    SELECT * FROM json_to_recordset(lines) AS line (
+        day date, key text, team text, model text, "group" text, tier text, customer text, tags text[],
+        requests bigint, estimated_requests bigint, input_tokens bigint, cached_tokens bigint, output_tokens bigint,
+        reasoning_tokens bigint, cache_write_tokens bigint, nano_usd bigint)
+$function$;
+
 CREATE OR REPLACE FUNCTION gateway.settle(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
  RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
  LANGUAGE plpgsql
@@ -326,24 +372,62 @@ BEGIN
 END
 $function$;
 
-CREATE OR REPLACE FUNCTION gateway.write_lines(lines json)
+CREATE OR REPLACE FUNCTION gateway.write_labelled_lines(lines json)
  RETURNS void
  LANGUAGE plpgsql
 AS $function$
 BEGIN
-    INSERT INTO gateway.ledger AS old (day, tenant, team, model, requests, estimated_requests, input_tokens,
-                                       cached_tokens, output_tokens, reasoning_tokens, nano_usd, is_zero_checked)
-    SELECT *, nano_usd = 0 FROM json_to_recordset(lines) AS line (
-        day date, key text, team text, model text, requests bigint, estimated_requests bigint, input_tokens bigint,
-        cached_tokens bigint, output_tokens bigint, reasoning_tokens bigint, nano_usd bigint)
-        ON CONFLICT (day, tenant, team, model) DO UPDATE SET
+    INSERT INTO gateway.labelled_spend AS old
+    SELECT sum(requests), sum(estimated_requests), sum(input_tokens), sum(cached_tokens), sum(output_tokens),
+           sum(reasoning_tokens), sum(cache_write_tokens), sum(nano_usd),
+           day, gateway.digest_of(ARRAY[key, team, model, "group", tier] || tags), customer,
+           key, team, model, "group", tier, tags
+      FROM gateway.lines_in(lines) WHERE customer <> '' OR tags <> '{}'
+     GROUP BY customer, day, key, team, model, "group", tier, tags
+        ON CONFLICT (customer, day, digest) DO UPDATE SET
            requests = old.requests + excluded.requests,
            estimated_requests = old.estimated_requests + excluded.estimated_requests,
            input_tokens = old.input_tokens + excluded.input_tokens,
            cached_tokens = old.cached_tokens + excluded.cached_tokens,
            output_tokens = old.output_tokens + excluded.output_tokens,
            reasoning_tokens = old.reasoning_tokens + excluded.reasoning_tokens,
+           cache_write_tokens = old.cache_write_tokens + excluded.cache_write_tokens,
+           nano_usd = old.nano_usd + excluded.nano_usd;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.write_lines(lines json)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    has_labels boolean;
+BEGIN
+    SELECT bool_or(customer <> '' OR tags <> '{}') INTO has_labels FROM gateway.lines_in(lines);
+    IF has_labels IS NULL THEN
+        RETURN;
+    END IF;
+    -- The lock of gateway.settle. Without it, two writers could lock the same rows in different orders.
+    PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
+    INSERT INTO gateway.ledger AS old (
+        day, tenant, team, model, model_group, tier, is_labelled, is_zero_checked, requests, estimated_requests,
+        input_tokens, cached_tokens, output_tokens, reasoning_tokens, cache_write_tokens, nano_usd)
+    SELECT day, key, team, model, "group", tier, customer <> '' OR tags <> '{}', true, sum(requests),
+           sum(estimated_requests), sum(input_tokens), sum(cached_tokens), sum(output_tokens), sum(reasoning_tokens),
+           sum(cache_write_tokens), sum(nano_usd)
+      FROM gateway.lines_in(lines) GROUP BY 1, 2, 3, 4, 5, 6, 7
+        ON CONFLICT (day, tenant, team, model, model_group, tier, is_labelled) DO UPDATE SET
+           requests = old.requests + excluded.requests,
+           estimated_requests = old.estimated_requests + excluded.estimated_requests,
+           input_tokens = old.input_tokens + excluded.input_tokens,
+           cached_tokens = old.cached_tokens + excluded.cached_tokens,
+           output_tokens = old.output_tokens + excluded.output_tokens,
+           reasoning_tokens = old.reasoning_tokens + excluded.reasoning_tokens,
+           cache_write_tokens = old.cache_write_tokens + excluded.cache_write_tokens,
            nano_usd = old.nano_usd + excluded.nano_usd,
-           is_zero_checked = old.is_zero_checked OR excluded.is_zero_checked;
+           is_zero_checked = true;
+    IF has_labels THEN
+        PERFORM gateway.write_labelled_lines(lines);
+    END IF;
 END
 $function$;

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
-from plugins.gateway.budgets.ledger import DayLine
+from plugins.gateway.budgets.ledger import Line
 
 ALIVE_S: Final = 15.0
 """A process that has not written to the book for this long counts as killed, until it writes again."""
@@ -33,7 +33,7 @@ class Batch:
     """What a process has billed since its last batch. It is sent until a book answers, and written once."""
 
     number: int
-    lines: Sequence[DayLine]
+    lines: Sequence[Line]
     charges: Sequence[Charge]
 
 

@@ -1,9 +1,12 @@
 """One amount on a key's bill."""
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from plugins.gateway.core.labels import NO_LABELS, Labels
 from plugins.gateway.core.usage import Usage
+
+_STANDARD: Final = ("default", "standard", "standard_only", "on_demand")
+"""What the providers call their ordinary service."""
 
 
 class Bill(NamedTuple):
@@ -21,3 +24,9 @@ class Bill(NamedTuple):
     request_id: str = ""
     group: str = ""
     labels: Labels = NO_LABELS
+
+    @property
+    def tier(self) -> str:
+        """The service tier and the speed that were billed, such as "priority" or "flex". The standard one is ""."""
+        tier = self.usage.tier
+        return "+".join(value for _, value in sorted(tier) if value not in _STANDARD) if tier else ""
