@@ -208,18 +208,15 @@ def _prices(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet gateway prices update"
     order = _subcommands(parser)
     order("show", "show the price lists, and the models without a price", lambda given: ("GET", "/prices", None))
-    update = order(
-        "update",
-        "load the newest prices",
-        lambda given: ("POST", "/prices/update", None) if given.file is None else ("PUT", "/prices", given.file),
-    )
-    update.add_argument("--file", type=_content_of, help="your own list, in the format of genai-prices; it comes first")
+    update = order("update", "load the newest prices", lambda given: given.file or ("POST", "/prices/update", None))
+    update.add_argument("--file", type=_upload_of, help="your own list, in the format of genai-prices; it comes first")
     order("reset", "delete the uploaded and the downloaded list", lambda given: ("DELETE", "/prices", None))
 
 
-def _content_of(path: str) -> bytes:
+def _upload_of(path: str) -> _Request:
+    query = urlencode({"path": Path(path).absolute()}, errors="replace")
     try:
-        return Path(path).read_bytes()
+        return "PUT", f"/prices?{query}", Path(path).read_bytes()
     except OSError as error:
         raise ArgumentTypeError(f"cannot read {path}: {error.strerror}") from None
 

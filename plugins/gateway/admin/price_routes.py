@@ -7,6 +7,7 @@ from typing import Final
 
 from host.api import HostError, HttpProblem, Operation, PluginContext, Request, Response, SideJob, json_response
 from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.providers.price_copies import UPLOADED
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX, PriceListError, PriceUpdates
 from plugins.gateway.providers.targets import PRICES_NOT_LOADED, Targets
@@ -20,6 +21,12 @@ NOTICES_SHOWN: Final = 20
 _STATE: Final = {200: "The prices in use"}
 _RESET: Final = _STATE | {503: "A worker or Postgres does not answer"}
 _CHANGED: Final = _RESET | {422: "The list cannot be fetched or read; nothing has changed"}
+_PATH: Final = {
+    "name": "path",
+    "in": "query",
+    "description": "The file that the list comes from. The gateway compares it with price_updates.file",
+    "schema": {"type": "string", "pattern": r"^/[^\x00]*$", "maxLength": 4096, "description": "an absolute path"},
+}
 
 
 class PriceRoutes:
@@ -75,6 +82,7 @@ class PriceRoutes:
         PRICES,
         "Load the body, a price list in the format of genai-prices",
         responses=_CHANGED,
+        parameters=(_PATH,),
         admin=True,
         raw_body=True,
     )
@@ -82,7 +90,7 @@ class PriceRoutes:
         """Load the list in the body."""
         self._ctx.require_admin(request.scope)
         content = await request.body(LIST_BYTES_MAX)
-        return await self._changed(self._updates.load("own", "the uploaded file", content))
+        return await self._changed(self._updates.upload(request.query.get("path") or UPLOADED, content))
 
     @Operation("DELETE", PRICES, "Delete the uploaded and the downloaded list", responses=_RESET, admin=True)
     async def reset(self, request: Request) -> Response:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 LIST_BYTES_MAX: Final = 16 * 2**20
 FETCH_S_MAX: Final = 20.0
-_REMEDY: Final = "Check plugins.gateway.price_updates, or load a file with `quartet gateway prices update --file`."
+_REMEDY: Final = "Check plugins.gateway.price_updates. Without internet access, set its `file` to a copy of the list."
 
 
 class NoSuchFile(PriceListError):

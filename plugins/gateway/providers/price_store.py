@@ -28,6 +28,7 @@ _REPLACE: Final = f"""
 {_INSERT} ON CONFLICT (kind)
     DO UPDATE SET source = excluded.source, at = excluded.at, content = excluded.content, package = excluded.package
 """
+_RENAME: Final = "UPDATE gateway.price_list SET source = %s, at = %s WHERE kind = %s AND at = %s"
 
 
 class PriceListError(HostError):
@@ -59,6 +60,9 @@ class PriceStore(Protocol):
     async def write(self, kind: str, loaded: Loaded) -> None:
         """Replace the stored list."""
 
+    async def rename(self, kind: str, known: Loaded, source: str) -> None:
+        """Give the stored list another source, unless it is no longer `known`."""
+
 
 class FolderStore:
     """The lists of one host."""
@@ -80,6 +84,10 @@ class FolderStore:
             await trio.to_thread.run_sync(_write_file, self._folder, kind, loaded, limiter=self._threads)
         except OSError as error:
             raise PriceListError(f"Cannot store the prices in the data folder: {error.strerror}.") from None
+
+    async def rename(self, kind: str, known: Loaded, source: str) -> None:
+        if (await self.read(kind, known)).at == known.at:
+            await self.write(kind, _renamed(known, source))
 
 
 class PostgresStore:
@@ -118,6 +126,9 @@ class PostgresStore:
         await self._postgres.execute(_REPLACE, (kind, *loaded))
         await self._copy(kind, loaded)
 
+    async def rename(self, kind: str, known: Loaded, source: str) -> None:
+        await self._postgres.execute(_RENAME, (source, _renamed(known, source).at, kind, known.at))
+
     async def _copy(self, kind: str, loaded: Loaded) -> None:
         if self._copied_at.get(kind) == loaded.at:
             return
@@ -139,6 +150,11 @@ def last_seen(folder: Path, kind: str, *, in_postgres: bool) -> Loaded | None:
             with suppress(PriceListError):
                 return _read_file(place, kind)
     return None
+
+
+def _renamed(loaded: Loaded, source: str) -> Loaded:
+    """Readers notice a change by its time."""
+    return loaded._replace(source=source, at=loaded.at + 0.001)
 
 
 def _file_of(folder: Path, kind: str) -> Path:

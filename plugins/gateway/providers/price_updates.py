@@ -1,11 +1,13 @@
 """Keeps a worker's prices equal to the stored lists and the named file, and loads new ones on command or by a timer.
 
 The operator's `own` list comes first. The `fetched` list follows: the file that `price_updates.file` names, or else
-the last download. The file is never stored, so each host reads its own.
+the last download. The file is never stored, so each host reads its own. An upload that is only a copy of the `fetched`
+list does not count beside that list.
 """
 
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from importlib.metadata import version
 from typing import TYPE_CHECKING, Final
@@ -13,9 +15,10 @@ from typing import TYPE_CHECKING, Final
 import trio
 from packaging.version import Version
 
-from host.api import HttpProblem, PluginContext, SideJob, next_tick
+from host.api import HttpProblem, PluginContext, ServiceError, SideJob, next_tick
 from plugins.gateway.config.prices import PriceUpdateSettings
 from plugins.gateway.providers.list_checks import Notice, check_list
+from plugins.gateway.providers.price_copies import COPY, has_same_entries, is_copy, is_published
 from plugins.gateway.providers.price_list import AwaitedPrices, PriceList
 from plugins.gateway.providers.price_sources import LIST_BYTES_MAX as LIST_BYTES_MAX
 from plugins.gateway.providers.price_sources import (
@@ -41,6 +44,15 @@ AWAIT_INTERVAL_S: Final = 0.5
 """How often it tries while requests are refused, because a list is not loaded."""
 RETRY_S: Final = 300.0
 """The timer's longest pause after a failure."""
+_HIDES_FILE: Final = (
+    "which price_updates.file names. Replace that file and run `quartet gateway prices update`, "
+    "or load a list that has only the models with prices of your own."
+)
+_IS_COPY: Final = "The uploaded list is a copy of {0}, so only the current prices of {0} apply."
+_IS_PUBLISHED: Final = (
+    "The uploaded list has most of the published models, and downloads do not change their prices. "
+    "To follow the downloads, load a list that has only the models with prices of your own."
+)
 _NO_LIST: Final = ParsedList(Loaded(), [])
 
 
@@ -62,6 +74,8 @@ class PriceUpdates:
         self._use = use
         self._lock = trio.Lock()
         self._stored = dict.fromkeys(KINDS, _NO_LIST)
+        self._copy_at: float | None = None
+        """The `at` of the upload that was last found to be a copy."""
         self._is_store_open = False
         self._awaits_store = True
         self._file: ParsedList | None = None
@@ -130,10 +144,10 @@ class PriceUpdates:
         self._take_file(self._read_file())
 
     async def update(self) -> None:
-        """Load the list from the configured source. Raises like `load`."""
+        """Load the list from the configured source. Raises like `upload`."""
         settings = self._settings()
         if not settings.file:
-            await self.load("fetched", *await download(settings))
+            await self._publish({"fetched": await self._parse(*await download(settings))})
             return
         await self._workers.require_all()
         await self._read_file_again()
@@ -141,18 +155,29 @@ class PriceUpdates:
         if failure := next(filter(None, failures), ""):
             raise HttpProblem(503, f"Another worker keeps its old prices. {failure}")
 
-    async def load(self, kind: str, source: str, content: bytes) -> None:
-        """Check a list, store it, and use it in all workers.
+    async def upload(self, source: str, content: bytes) -> None:
+        """Check the operator's list, store it, and use it in all workers.
 
         Raises:
             PriceListError, ServiceError: the list is refused, or cannot be stored.
             HttpProblem: 503, a worker does not answer.
         """
+        parsed = await self._parse(source, content)
+        # The upload may be the named file, with changes that no reload has read yet.
+        file = await self._read_file_in_thread()
+        if isinstance(file, ParsedList) and is_copy(parsed, file, is_file=True):
+            if not has_same_entries(parsed, file):
+                raise PriceListError(f"This is another version of {file.loaded.source}, {_HIDES_FILE}")
+            await self.update()
+            parsed = ParsedList(parsed.loaded._replace(source=COPY), parsed.providers)
+        await self._publish({"own": parsed})
+
+    async def _parse(self, source: str, content: bytes) -> ParsedList:
         providers = await trio.to_thread.run_sync(parse_new_list, source, content, limiter=self._ctx.threads)
-        await self._publish({kind: ParsedList(Loaded(source, time.time(), content, self.package), providers)})
+        return ParsedList(Loaded(source, time.time(), content, self.package), providers)
 
     async def reset(self) -> None:
-        """Delete the stored lists. Raises like `load`."""
+        """Delete the stored lists. Raises like `upload`."""
         deleted = ParsedList(Loaded(at=time.time(), package=self.package), [])
         await self._publish(dict.fromkeys(KINDS, deleted))
 
@@ -165,6 +190,10 @@ class PriceUpdates:
             if providers:
                 checked = (loaded.content, providers, others)
                 notices += await trio.to_thread.run_sync(check_list, *checked, limiter=self._ctx.threads)
+        if in_use["own"] is not self._stored["own"]:
+            notices.append(Notice(_IS_COPY.format(in_use["fetched"].loaded.source)))
+        elif in_use["own"].providers and is_published(in_use["own"]):
+            notices.append(Notice(_IS_PUBLISHED))
         if self.has_file and self._stored["fetched"].providers:
             text = f"The stored list from {self._stored['fetched'].loaded.source} applies again if the named file goes."
             notices.append(Notice(f"{text} `quartet gateway prices reset` deletes all stored lists."))
@@ -178,9 +207,22 @@ class PriceUpdates:
                 self._is_store_open = True
             found = {kind: await self._read_stored(kind) for kind in KINDS}
             if self._awaits_store or any(found[kind] is not self._stored[kind] for kind in KINDS):
+                is_new_upload = not self._awaits_store and found["own"].loaded.content != self._own.loaded.content
+                if is_new_upload and found["own"].loaded.source == COPY:
+                    # Whoever loads the named file on another host expects its prices here too.
+                    await self._follow_file()
                 self._stored = found
                 self._awaits_store = False
                 self._renew()
+            await self._mark_copy()
+
+    async def _mark_copy(self) -> None:
+        """Record in the store that the upload is a copy. A comparison cannot tell that once the original changes."""
+        own = self._own.loaded
+        if own.at == self._copy_at and own.source != COPY:
+            # A full disk is no reason to refuse a list. The next `follow` tries again.
+            with suppress(PriceListError):
+                await self._store.rename("own", own, COPY)
 
     async def _read_stored(self, kind: str) -> ParsedList:
         """A list that cannot be used counts as none, and leaves a fault."""
@@ -226,6 +268,7 @@ class PriceUpdates:
                 self._stored[kind] = parsed
                 self._end_faults(kind)
                 self._renew()
+            await self._mark_copy()
         await self._workers.change_others("follow prices")
 
     def _read_file(self) -> ParsedList | PriceListError | None:
@@ -276,7 +319,7 @@ class PriceUpdates:
         elif found is not None:
             self._faults.pop("timer", None)
         has_changed = self._in_use()["fetched"].providers is not providers_before
-        if has_changed or self.is_loaded != was_loaded:
+        if has_changed or self.is_loaded != was_loaded or self._finds_copy():
             self._renew()
         if has_changed and self.has_file:
             self._file_has_changed.set()
@@ -287,6 +330,8 @@ class PriceUpdates:
             await self._file_has_changed.wait()
             self._file_has_changed = trio.Event()
             await self._workers.call_others("read price file")
+            with suppress(ServiceError):
+                await self.follow()
 
     async def _update_if_due(self) -> None:
         interval_s = self._settings().interval
@@ -308,10 +353,23 @@ class PriceUpdates:
             return self._file_read_at + interval_s if self.has_file else 0.0
         return 0.0 if self.is_outdated else self._stored["fetched"].loaded.at + interval_s
 
+    @property
+    def _own(self) -> ParsedList:
+        return self._stored["own"]
+
     def _in_use(self) -> dict[str, ParsedList]:
-        return {"own": self._stored["own"], "fetched": self._file or self._stored["fetched"]}
+        fetched = self._file or self._stored["fetched"]
+        is_replaced = self._own.loaded.at == self._copy_at and fetched.providers
+        return {"own": _NO_LIST if is_replaced else self._own, "fetched": fetched}
+
+    def _finds_copy(self) -> bool:
+        """Whether the upload is a copy that was not known as one."""
+        fetched = self._file or self._stored["fetched"]
+        return self._own.loaded.at != self._copy_at and is_copy(self._own, fetched, is_file=self.has_file)
 
     def _renew(self) -> None:
+        if self._finds_copy():
+            self._copy_at = self._own.loaded.at
         own = self.providers["own"]
         fetched = self.providers["fetched"]
         if not self.is_loaded:

@@ -10,6 +10,7 @@ from packaging.version import Version
 from host.api import Remark
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.providers.list_checks import unusual_prices
+from plugins.gateway.providers.price_copies import is_copy
 from plugins.gateway.providers.price_list import PriceList
 from plugins.gateway.providers.price_sources import NoSuchFile, ParsedList, parse_list, read_named_file
 from plugins.gateway.providers.price_store import Loaded, PriceListError, last_seen
@@ -27,7 +28,10 @@ class ReviewedLists:
         self._folder = folder
         self.remarks: list[Remark] = []
         own = self._stored("own")
-        fetched = self._named_file() or self._stored("fetched")
+        file = self._named_file()
+        fetched = file or self._stored("fetched")
+        if is_copy(own, fetched, is_file=file is not None):
+            own = ParsedList(Loaded(), [])
         if Version(fetched.loaded.package) < Version(version("genai-prices")):
             self.price_list = PriceList(own.providers, outdated=fetched.providers)
         else:
