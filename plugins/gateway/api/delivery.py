@@ -164,6 +164,8 @@ class ClientSink:
         assert self.meta is not None
         exchange = self._exchange
         headers = headers_of(self.meta, exchange.cache, exchange.bypass_reason)
+        if exchange.allowance is not None and whole.usage is not None:
+            exchange.allowance.unbilled_tokens = whole.usage.total_tokens
         if self._has_promised_events():
             # The provider has ignored `stream`. Its answer becomes the only event.
             await exchange.begin(headers)

@@ -5,7 +5,7 @@ once and written in normal form. It then runs in a flight if it is cacheable, or
 """
 
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Awaitable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -14,6 +14,7 @@ from cachetools import LRUCache
 from pydantic_core import to_json
 
 from host.api import HttpProblem, Receive, Scope, Send, person_of, read_body
+from plugins.gateway.api.allowance_headers import AllowanceHeaders, has_allowance
 from plugins.gateway.api.canary import place_of_caller
 from plugins.gateway.api.delivery import Delivery
 from plugins.gateway.api.exchange import Exchange, abort_stream, is_leaving
@@ -154,7 +155,8 @@ class Api:
             exchange.failed(error)
             # The call keeps its failures, and the traceback keeps the call with its whole prompt.
             error.__traceback__ = None
-            if exchange.send is not send:
+            send = exchange.unfiltered_send or exchange.send
+            if exchange.unfiltered_send is not None:
                 # A filter reads the answers, and the details can hold one, such as a `failed_generation`.
                 error.details = {}
             await (
@@ -163,7 +165,7 @@ class Api:
         except HttpProblem as problem:
             refused = ApiError(problem.status, None, problem.detail or problem.title)
             exchange.status, exchange.error = refused.status, "request"
-            await send_error(send, refused, endpoint, request_id)
+            await send_error(exchange.unfiltered_send or exchange.send, refused, endpoint, request_id)
         except BaseException as error:
             if not exchange.status:
                 exchange.status = 499 if is_leaving(error) else 500
@@ -185,7 +187,8 @@ class Api:
             self._request_log.append_of_stranger(record, exchange.scope)
         else:
             raw = b"" if exchange.guards else exchange.raw
-            failures = _failures(exchange, may_quote=exchange.send is capture and self._request_log.settings.bodies)
+            may_quote = capture is not None and exchange.unfiltered_send is None and self._request_log.settings.bodies
+            failures = _failures(exchange, may_quote=may_quote)
             self._request_log.append(record, exchange.headers, raw, capture, failures, person_of(exchange.scope))
 
     async def _serve_others(self, exchange: Exchange, path: str) -> None:
@@ -193,7 +196,7 @@ class Api:
         is_models = path == MODELS or path.startswith(f"{MODELS}/")
         if is_models and method in ("GET", "HEAD"):
             key = self._admission.identify(exchange.headers, scope=exchange.scope)
-            await self._limits.charge(key, now_ms())
+            await self._charge(exchange, key)
             name = path.removeprefix(MODELS).lstrip("/")
             if not self._is_visitor(key, exchange):
                 await (self.search.resolve(name) if name else self.search.lists.refresh())
@@ -206,7 +209,7 @@ class Api:
             return
         if path.startswith(RESPONSES) and not exchange.endpoint:
             key = self._admission.identify(exchange.headers, scope=exchange.scope)
-            await self._limits.charge(key, now_ms())
+            await self._charge(exchange, key)
             if self._filters is not None and method != "DELETE":
                 exchange.key, exchange.team = key.tenant, key.team_name
                 filter_stored(exchange, await self._filters.ready_for(key))
@@ -216,7 +219,7 @@ class Api:
             key = self._admission.identify(exchange.headers, scope=exchange.scope)
             if key.is_open:
                 raise ApiError(401, "key_required", "Only a key has a balance. Send a key of this gateway.")
-            await self._limits.charge(key, now_ms())
+            await self._charge(exchange, key)
             body = to_json(await balance_of(key, self._limits.budgets))
             await send_whole(exchange.send, body, ((b"cache-control", b"no-store"),))
             return
@@ -279,11 +282,19 @@ class Api:
         exchange.raw = decoded(await read_body(exchange.receive, bytes_max), headers, bytes_max)
         if key.has_limits:
             # A client that leaves meanwhile is noticed by the engine, or when the answer's turn comes.
-            await self._limits.charge(key, now_ms())
+            await self._charge(exchange, key)
         if filters is not None and exchange.guards:
             # A reload may have changed them while the body arrived.
             exchange.guards = await filters.ready_for(key)
         return key
+
+    def _charge(self, exchange: Exchange, key: Key) -> Awaitable[None]:
+        """Count the request against the key's rates. Its answer says what is left of them."""
+        if has_allowance(key):
+            is_anthropic = exchange.endpoint.startswith("messages") or b"anthropic-version" in exchange.headers
+            exchange.allowance = AllowanceHeaders(exchange.send, self._limits, key, is_anthropic)
+            exchange.send = exchange.allowance.send
+        return self._limits.charge(key, now_ms())
 
     async def _parse(
         self, exchange: Exchange, key: Key, controls: Controls, digest: bytes

@@ -8,6 +8,7 @@ from typing import Final
 import trio
 
 from host.api import ClientDisconnected, Message, Receive, Scope, Send
+from plugins.gateway.api.allowance_headers import AllowanceHeaders
 from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.parsed_request import ParsedRequest
 from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_stream, error_frame, joined
@@ -46,6 +47,9 @@ class Exchange:
     """The call behind the answer. Unlike `call`, it stays for the request log."""
     usage: Usage | None = None
     labels = NO_LABELS
+    allowance: AllowanceHeaders | None = None
+    unfiltered_send: Send | None = None
+    """While a filter reads the answer: the `send` that goes past the filters."""
     guards: tuple[Guard, ...] = ()
     """The filters that `raw` has yet to pass. Until then it must not be logged."""
 

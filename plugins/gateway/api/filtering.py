@@ -106,6 +106,7 @@ class _FilteredSend:
     def __init__(self, exchange: Exchange, answer: AnswerFilter) -> None:
         self._exchange = exchange
         self._send = exchange.send
+        exchange.unfiltered_send = exchange.unfiltered_send or exchange.send
         self._answer = answer
         self._head: Message | None = None
         self._events: EventDecoder | None = None

@@ -3,6 +3,7 @@
 from collections.abc import Awaitable, Callable
 
 from host.api import Receive, Request, Response, Router, Scope, Send, problem_from
+from plugins.gateway.api.allowance_headers import AllowanceHeaders, has_allowance
 from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
@@ -35,17 +36,18 @@ class KeyedRoutes:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request."""
         method, path = scope["method"], scope["path"]
+        request = Request(scope, receive, send)
         try:
-            handler, params, methods = self._router.match(method, path)
+            handler, request.params, methods = self._router.match(method, path)
             if handler is None and methods:
                 raise ApiError(405, "method_not_allowed", f"{path} does not take {method}")
             if handler is None:
                 raise ApiError(404, "unknown_url", f"Unknown request URL: {method} {path}")
-            answer = await handler(Request(scope, receive, send, params))
+            answer = await handler(request)
             if answer is not None:
-                await answer.send(send, head=method == "HEAD")
+                await answer.send(request.send, head=method == "HEAD")
         except ApiError as error:
-            await send_error(send, error, "", scope.get("quartet.request_id") or "")
+            await send_error(request.send, error, "", scope.get("quartet.request_id") or "")
         except Exception as error:
             problem = problem_from(error)
             if problem is None:
@@ -54,13 +56,15 @@ class KeyedRoutes:
             # OpenAI's API has no 422.
             status = 400 if problem.status == 422 else problem.status
             refused = ApiError(status, None, problem.detail or problem.title, retry_after_s=wait_s)
-            await send_error(send, refused, "", scope.get("quartet.request_id") or "")
+            await send_error(request.send, refused, "", scope.get("quartet.request_id") or "")
 
     async def _admit(self, request: Request) -> Key:
         headers = dict(request.scope["headers"])
         key = self._admission.identify(headers, scope=request.scope)
         if key.is_open and not self._admission.may_spend(request.scope, headers):
             raise ApiError(401, "key_required", f"This needs a key of this gateway. {FIRST_KEY}")
+        if has_allowance(key):
+            request.send = AllowanceHeaders(request.send, self._limits, key, b"anthropic-version" in headers).send
         if key.has_limits:
             await self._limits.charge(key, now_ms())
         return key

@@ -4,12 +4,14 @@
 -- 5 requests to charge, 6 further requests to charge in advance if both buckets stay half full.
 -- Returning gives back what was charged for a request that was not made.
 -- Charging takes as many of the requests as fit. It returns what the others lack, for how many milliseconds, and how
--- many it took. Every verb bills the tokens first.
+-- many it took. Every verb bills the tokens first, and ends its answer with the levels of both buckets.
 local MINUTE_MS = 60000
 local time = redis.call('TIME')
 local now_ms = time[1] * 1000 + math.floor(time[2] / 1000)
 
-local function level_of(bucket, per_minute)
+local levels = {}
+
+local function stored_level(bucket, per_minute)
   local stored = redis.call('HMGET', KEYS[1], bucket, bucket .. '_at_ms')
   if not stored[1] then
     return per_minute
@@ -18,8 +20,14 @@ local function level_of(bucket, per_minute)
   return math.min(per_minute, tonumber(stored[1]) + elapsed_ms * per_minute / MINUTE_MS)
 end
 
+local function level_of(bucket, per_minute)
+  levels[bucket] = levels[bucket] or stored_level(bucket, per_minute)
+  return levels[bucket]
+end
+
 local function take(bucket, per_minute, amount)
   local level = level_of(bucket, per_minute) - amount
+  levels[bucket] = level
   redis.call('HSET', KEYS[1], bucket, string.format('%.6f', level), bucket .. '_at_ms', string.format('%d', now_ms))
   -- A bucket that is full again need not be remembered.
   local full_in_ms = math.ceil((per_minute - level) * MINUTE_MS / per_minute) + 1000
@@ -36,6 +44,12 @@ local requests, tokens = tonumber(ARGV[2]), tonumber(ARGV[3])
 local billed, wanted = tonumber(ARGV[4]), tonumber(ARGV[5] or 1)
 local advance = tonumber(ARGV[6] or 0)
 
+local function answer(lacking, lacking_ms, taken)
+  local requests_level = requests > 0 and level_of('requests', requests) or 0
+  local tokens_level = tokens > 0 and level_of('tokens', tokens) or 0
+  return {lacking, lacking_ms, taken, string.format('%.6f', requests_level), string.format('%.6f', tokens_level)}
+end
+
 if tokens > 0 and billed > 0 then
   take('tokens', tokens, billed)
 end
@@ -44,13 +58,13 @@ if ARGV[1] == 'return' and requests > 0 then
   take('requests', requests, -1)
 end
 if ARGV[1] ~= 'charge' then
-  return {'', 0, 0}
+  return answer('', 0, 0)
 end
 
 if tokens > 0 then
   local level = level_of('tokens', tokens)
   if level < 1 then
-    return {'tokens', wait_ms(tokens, level), 0}
+    return answer('tokens', wait_ms(tokens, level), 0)
   end
   if level < tokens / 2 then
     advance = 0
@@ -66,7 +80,7 @@ if requests > 0 then
     take('requests', requests, taken)
   end
   if taken < wanted then
-    return {'requests', wait_ms(requests, level - taken), taken}
+    return answer('requests', wait_ms(requests, level - taken), taken)
   end
 end
-return {'', 0, wanted + advance}
+return answer('', 0, wanted + advance)

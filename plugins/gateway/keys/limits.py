@@ -7,7 +7,7 @@ Redis counts every request before it starts. The requests of one account that ar
 account that is far from its limits, that call also charges the next requests in advance.
 """
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -15,9 +15,12 @@ from typing import Any, Final
 
 import trio
 
+from host.api import TokenBucket
 from plugins.gateway.budgets.refusals import limits_unavailable, refusal
 from plugins.gateway.budgets.reservations import Budgets, Reservation
+from plugins.gateway.clock import now_ms as clock_ms
 from plugins.gateway.config.settings import LimitsSettings
+from plugins.gateway.core.allowances import Allowance, allowance_of
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
 from plugins.gateway.keys.key import per_minute_of
@@ -33,6 +36,9 @@ ADVANCE_MS: Final = 100
 """An advance ends after this time. It is at most what the account's bucket gains meanwhile."""
 BUSY_REQUESTS: Final = 10
 """An account with so many requests within `ADVANCE_MS` gets an advance."""
+_MIRRORS_MAX: Final = 20_000
+type _Buckets = tuple[TokenBucket | None, TokenBucket | None]
+"""An account's requests and tokens."""
 
 
 class LocalLimits:
@@ -68,6 +74,22 @@ class LocalLimits:
             account.spending.add(cost_nano_usd, period_of(account.budget_period))
             if account.tokens is not None:
                 account.tokens.take(usage.total_tokens, now_ms / 1000)
+
+    def allowances(self, key: Key, now_ms: int, unbilled_tokens: int = 0) -> Iterable[Allowance]:
+        """What is left of the key's rates. Of its own limit and its team's, the one with less left counts."""
+        tightest: dict[str, Allowance] = {}
+        for account in key.accounts:
+            requests, tokens = self._buckets_of(account)
+            for name, bucket, unbilled in (("requests", requests, 0), ("tokens", tokens, unbilled_tokens)):
+                if bucket is None:
+                    continue
+                allowance = allowance_of(name, int(bucket.burst), bucket.level(now_ms / 1000) - unbilled)
+                if name not in tightest or allowance.remaining < tightest[name].remaining:
+                    tightest[name] = allowance
+        return tightest.values()
+
+    def _buckets_of(self, account: Key) -> _Buckets:
+        return account.requests, account.tokens
 
 
 def _check(account: Key, now_ms: int) -> None:
@@ -140,6 +162,8 @@ class SharedLimits(LocalLimits):
         self._span = 0
         self._advances: dict[str, _Advance] = {}
         self._earlier: dict[str, _Advance] = {}
+        self._mirrors: dict[str, _Buckets] = {}
+        """Each account's buckets as Redis last reported them, less the tokens that this process has billed since."""
 
     def configure(self, settings: LimitsSettings) -> None:
         self._settings = settings
@@ -155,7 +179,7 @@ class SharedLimits(LocalLimits):
         Raises:
             ApiError: also 503, Redis is away and `without_redis` is "closed".
         """
-        limited = [account for account in key.accounts if _has_rates(account)]
+        limited = [account for account in key.accounts if has_rates(account)]
         for index, account in enumerate(limited):
             advance = self._advance_of(account, now_ms)
             if advance.take(now_ms):
@@ -187,6 +211,8 @@ class SharedLimits(LocalLimits):
     async def _charge_here(self, key: Key, now_ms: int) -> None:
         """Do without Redis, as the settings say."""
         self.unavailable_count += 1
+        for account in key.accounts:
+            self._mirrors.pop(account.tenant, None)
         if self._settings.without_redis == "closed":
             raise limits_unavailable()
         await super().charge(key, now_ms)
@@ -224,10 +250,23 @@ class SharedLimits(LocalLimits):
         try:
             # The other requests and the bill need the call even if this request is cancelled.
             with trio.move_on_after(self._settings.redis_timeout, shield=group.count > 1 or tokens > 0):
-                what, wait_ms, group.taken = await self._call(verb, group.account, tokens, group.count, group.advance)
+                answer = await self._call(verb, group.account, tokens, group.count, group.advance)
+                what, wait_ms, group.taken, requests_level, tokens_level = answer
+                self._mirror(group.account, float(requests_level), float(tokens_level))
                 group.lack = what.decode() if isinstance(what, bytes) else what, wait_ms
         except FAILURES as error:
             self._redis.failed(error)
+
+    def _mirror(self, account: Key, requests_level: float, tokens_level: float) -> None:
+        if len(self._mirrors) >= _MIRRORS_MAX:
+            self._mirrors.clear()
+        if unwritten := self._bills.get(account.tenant):
+            tokens_level -= unwritten.tokens
+        self._mirrors[account.tenant] = _at(account.requests, requests_level), _at(account.tokens, tokens_level)
+
+    def _buckets_of(self, account: Key) -> _Buckets:
+        mirror = self._mirrors.get(account.tenant) if has_rates(account) else None
+        return mirror or super()._buckets_of(account)
 
     def bill(self, key: Key, usage: Usage, cost_nano_usd: int, now_ms: int) -> None:
         """See `LocalLimits`; also has it written to Redis soon."""
@@ -236,6 +275,9 @@ class SharedLimits(LocalLimits):
             if account.tokens is not None:
                 self._bills.setdefault(account.tenant, _Bill(account)).tokens += usage.total_tokens
                 self._has_bills.set()
+                _, mirrored = self._mirrors.get(account.tenant, (None, None))
+                if mirrored is not None:
+                    mirrored.take(usage.total_tokens, now_ms / 1000)
 
     async def run(self) -> None:
         """Write tokens to Redis as they arrive. When cancelled, flush the rest within `LAST_WRITE_S`."""
@@ -267,5 +309,16 @@ class SharedLimits(LocalLimits):
         return await self._script((f"{LIMITS_PREFIX}{{{key.tenant}}}",), (verb, *limits, tokens, count, advance))
 
 
-def _has_rates(account: Key) -> bool:
+def _at(bucket: TokenBucket | None, level: float) -> TokenBucket | None:
+    """A bucket of the same size that has this level now."""
+    if bucket is None:
+        return None
+    now_s = clock_ms() / 1000
+    mirror = TokenBucket(bucket.per_s, bucket.burst, now_s)
+    mirror.take(bucket.burst - level, now_s)
+    return mirror
+
+
+def has_rates(account: Key) -> bool:
+    """Whether a key or a team has a limit of its own on requests or tokens per minute."""
     return account.requests is not None or account.tokens is not None

@@ -13,6 +13,7 @@ from host.api import WebSocket
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.budgets.refusals import refusal
 from plugins.gateway.clock import now_ms
+from plugins.gateway.core.allowances import realtime_limits
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import files_in
@@ -155,6 +156,11 @@ class Session:
                 return
             event = _event_in(message)
             self._follow(event)
+            if event.get("type") == "rate_limits.updated":
+                if (key := await self._key_or_close(client)) is None:
+                    return
+                if own := realtime_limits(self._limits.allowances(key, now_ms())):
+                    message = orjson.dumps(event | {"rate_limits": own}).decode()
             await client.send(redact(message) if isinstance(message, str) and '"error"' in message else message)
             if event.get("type") not in ("response.created", "response.done", "error"):
                 continue

@@ -10,6 +10,7 @@ import httpx
 import trio
 
 from host.api import Reply, clock_of
+from plugins.gateway.core.allowances import HEADER_PREFIXES
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.relayed import NoDecoder
 from plugins.gateway.core.errors import Failure, failure_of_answer, failure_of_clock, failure_of_connection
@@ -32,8 +33,7 @@ _PASSED_ON: Final = (
     b"openai-processing-ms",
     b"openai-version",
     b"openai-organization",
-    b"x-ratelimit-",
-    b"anthropic-ratelimit-",
+    *HEADER_PREFIXES,
 )
 CLOSE_S: Final = 1.0
 _STATUS_OF_TYPE: Final = {"invalid_request_error": 400, "rate_limit_error": 429, "rate_limit_exceeded": 429}

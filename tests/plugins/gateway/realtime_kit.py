@@ -46,6 +46,9 @@ class SimulatedRealtime:
                         "output_token_details": {"text_tokens": 10, "audio_tokens": 0},
                     }
                     await self._send(socket, "response.done", response={"status": "completed", "usage": usage})
+                elif event["type"] == "test.limits":
+                    limit = {"name": "tokens", "limit": 40_000, "remaining": 39_000, "reset_seconds": 1.5}
+                    await self._send(socket, "rate_limits.updated", rate_limits=[limit])
                 elif event["type"] == "test.close":
                     await socket.aclose(4000, "session_expired")
         except ConnectionClosed as closed:

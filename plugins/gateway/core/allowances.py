@@ -1,0 +1,68 @@
+"""What is left of a key's rate limits, in the forms in which OpenAI and Anthropic report theirs.
+
+Sources: OpenAI, "Rate limits in headers"; Anthropic, "Rate limits: response headers".
+"""
+
+import math
+from collections.abc import Iterable
+from datetime import UTC, datetime
+from typing import Any, Final, NamedTuple
+
+HEADER_PREFIXES: Final = (b"x-ratelimit-", b"anthropic-ratelimit-")
+
+
+class Allowance(NamedTuple):
+    """A limit on "requests" or "tokens" per minute. After `reset_s` without a request, all of it is available."""
+
+    name: str
+    limit: int
+    remaining: int
+    reset_s: float
+
+
+def allowance_of(name: str, limit: int, level: float) -> Allowance:
+    """The allowance of a token bucket. A debt makes its level negative."""
+    return Allowance(name, limit, max(0, int(level + 1e-6)), (limit - level) * 60 / limit)
+
+
+def openai_headers(allowances: Iterable[Allowance]) -> list[tuple[bytes, bytes]]:
+    """The reset is a duration."""
+    headers = []
+    for name, limit, remaining, reset_s in allowances:
+        unit = name.encode()
+        headers.append((b"x-ratelimit-limit-" + unit, b"%d" % limit))
+        headers.append((b"x-ratelimit-remaining-" + unit, b"%d" % remaining))
+        headers.append((b"x-ratelimit-reset-" + unit, _duration(reset_s)))
+    return headers
+
+
+def anthropic_headers(allowances: Iterable[Allowance], unix_s: float) -> list[tuple[bytes, bytes]]:
+    """The reset is a time in the format of RFC 3339."""
+    headers = []
+    for name, limit, remaining, reset_s in allowances:
+        prefix = b"anthropic-ratelimit-" + name.encode()
+        reset_at = datetime.fromtimestamp(math.ceil(unix_s + min(reset_s, 1e9)), UTC)
+        headers.append((prefix + b"-limit", b"%d" % limit))
+        headers.append((prefix + b"-remaining", b"%d" % remaining))
+        headers.append((prefix + b"-reset", reset_at.isoformat().replace("+00:00", "Z").encode()))
+    return headers
+
+
+def realtime_limits(allowances: Iterable[Allowance]) -> list[dict[str, Any]]:
+    """The member `rate_limits` of the event `rate_limits.updated`."""
+    return [
+        {"name": name, "limit": limit, "remaining": remaining, "reset_seconds": round(reset_s, 3)}
+        for name, limit, remaining, reset_s in allowances
+    ]
+
+
+def _duration(seconds: float) -> bytes:
+    """As Go writes it: 0s, 12ms, 1.5s, 6m0s, 1h0m2s."""
+    total_ms = round(seconds * 1000)
+    if 0 < total_ms < 1000:
+        return b"%dms" % total_ms
+    minutes, rest_ms = divmod(total_ms, 60_000)
+    text = b"%gs" % (rest_ms / 1000)
+    if minutes >= 60:
+        return b"%dh%dm%b" % (*divmod(minutes, 60), text)
+    return b"%dm%b" % (minutes, text) if minutes else text
