@@ -1,11 +1,6 @@
-"""What is left of a key's rate limits, in the forms in which OpenAI and Anthropic report theirs.
+"""What is left of a key's rate limits, in the forms of OpenAI's guide "Rate limits" and of its Realtime API."""
 
-Sources: OpenAI, "Rate limits in headers"; Anthropic, "Rate limits: response headers".
-"""
-
-import math
 from collections.abc import Iterable
-from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
 HEADER_PREFIXES: Final = (b"x-ratelimit-", b"anthropic-ratelimit-")
@@ -33,18 +28,6 @@ def openai_headers(allowances: Iterable[Allowance]) -> list[tuple[bytes, bytes]]
         headers.append((b"x-ratelimit-limit-" + unit, b"%d" % limit))
         headers.append((b"x-ratelimit-remaining-" + unit, b"%d" % remaining))
         headers.append((b"x-ratelimit-reset-" + unit, _duration(reset_s)))
-    return headers
-
-
-def anthropic_headers(allowances: Iterable[Allowance], unix_s: float) -> list[tuple[bytes, bytes]]:
-    """The reset is a time in the format of RFC 3339."""
-    headers = []
-    for name, limit, remaining, reset_s in allowances:
-        prefix = b"anthropic-ratelimit-" + name.encode()
-        reset_at = datetime.fromtimestamp(math.ceil(unix_s + min(reset_s, 1e9)), UTC)
-        headers.append((prefix + b"-limit", b"%d" % limit))
-        headers.append((prefix + b"-remaining", b"%d" % remaining))
-        headers.append((prefix + b"-reset", reset_at.isoformat().replace("+00:00", "Z").encode()))
     return headers
 
 
