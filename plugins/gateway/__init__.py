@@ -26,6 +26,8 @@ from host.api import (
     hookimpl,
     operations_of,
 )
+from plugins.gateway.admin.key_history import HistoryRoutes
+from plugins.gateway.admin.key_routes import KeyRoutes
 from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.routes import BASE, AdminRoutes
@@ -162,7 +164,9 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
             rate_limit="none",
             workers="one" if state.mcp.needs_leader else "every",
         )
-    own = operations_of(AdminRoutes, RequestLogRoutes, SettleRoutes, SpendRoutes, ProviderRoutes)
+    own = operations_of(
+        AdminRoutes, KeyRoutes, HistoryRoutes, RequestLogRoutes, SettleRoutes, SpendRoutes, ProviderRoutes
+    )
     if not state.settings.demo:
         # These two then answer 404 to everybody.
         own = tuple(replace(each, admin=False) if each.path.endswith(("/fault", "/heal")) else each for each in own)
@@ -184,6 +188,7 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
         "/gateway/requests/{number}", "Request", WEB, "admin/request.html", request_context=state.requests.one_page
     )
     yield Page("/gateway/keys", "Keys and teams", WEB, "admin/keys.html", request_context=state.admin.keys_page)
+    yield Page("/gateway/keys/{name}", "Key", WEB, "admin/key.html", request_context=state.history.key_page)
     yield Page("/gateway/spend", "Spend", WEB, "admin/spend.html", request_context=state.spend.page)
     yield Page("/gateway/providers", "Providers", WEB, "admin/providers.html", request_context=state.providers.page)
 

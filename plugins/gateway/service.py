@@ -26,6 +26,8 @@ from host.api import (
 from plugins.gateway.admin.card import CardFigures
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.groups import check_groups, publish_groups
+from plugins.gateway.admin.key_history import HistoryRoutes
+from plugins.gateway.admin.key_routes import KeyRoutes
 from plugins.gateway.admin.price_routes import PriceRoutes
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
@@ -117,7 +119,16 @@ class Gateway:
         seat = f"{socket.gethostname()}:{ctx.data_dir.resolve()}"
         stored_mark = ctx.shared_dir / KEYS_MARK
         self._summary = SummaryWriter(ctx, self.admission)
-        self.keys = KeyManager(self.admission, self.limits, postgres, workers, seat, stored_mark, settings.tool_servers)
+        self.keys = KeyManager(
+            self.admission,
+            self.limits,
+            postgres,
+            workers,
+            seat,
+            stored_mark,
+            settings.tool_servers,
+            shares_redis=settings.use_redis,
+        )
         self.keys.on_change = self._summary.write_as_leader
         self.owned_keys = OwnedKeys(self.admission, self.keys)
         # Several workers set `use_postgres` too. A gateway that would refuse its stored keys must not look ready.
@@ -143,7 +154,7 @@ class Gateway:
         self.observers.owner_of = self.keys.owner_of
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
         self.request_log.observers = self.observers
-        self.keyed = KeyedRoutes(self.admission, self.limits)
+        self.keyed = KeyedRoutes(self.admission, self.limits, self.request_log)
         self.batches = Batches(ctx, self.keyed, self.serve_v1, self._has_keys_and_prices)
         self._shared = SharedState(
             self.transport,
@@ -211,6 +222,8 @@ class Gateway:
         )
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
         settling = SettleRoutes(ctx, Settler(self.admission, self.keys, workers))
+        self.history = HistoryRoutes(ctx, self.keys)
+        self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history)
         self.admin.router.include(settling, self.spend, self.prices, self.providers)
         ctx.metrics.read_at_scrape(self._read_metrics)
 

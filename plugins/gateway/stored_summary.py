@@ -35,7 +35,7 @@ class StoredAccount(BaseModel):
 
 
 class Details(BaseModel):
-    """The keys and teams of this host's last run, by tenant. `clashing` are configured ones with a stored twin."""
+    """The keys and teams of this host's last run, by name. `clashing` are configured ones with a stored twin."""
 
     stored: dict[str, StoredAccount] = {}
     configured: list[str] = []
@@ -163,14 +163,14 @@ class SummaryWriter:
             configured = [*admission.configured, *(TEAM + name for name in admission.configured_teams)]
             self._details = Details(configured=sorted(configured))
             if self._uses_postgres:
-                self._details.clashing = sorted(account.tenant for account in admission.clashing())
+                self._details.clashing = sorted(account.name for account in admission.clashing())
                 self._details.stored = _described([*admission.stored_keys.values(), *admission.stored_teams.values()])
         return self._details
 
 
 def _described(accounts: Iterable[Key]) -> dict[str, StoredAccount]:
     return {
-        account.tenant: StoredAccount(fingerprint=fingerprint_of(account), models=account.models, tools=account.tools)
+        account.name: StoredAccount(fingerprint=fingerprint_of(account), models=account.models, tools=account.tools)
         for account in accounts
     }
 

@@ -78,6 +78,7 @@ GET /frontrow/runs/{run_id}
 GET /frontrow/shop/{name}
 GET /gateway
 GET /gateway/keys
+GET /gateway/keys/{name}
 GET /gateway/providers
 GET /gateway/requests
 GET /gateway/requests/{number}
@@ -243,6 +244,12 @@ GET /api/gateway/spend.csv
 GET /api/gateway/teams
 PATCH /api/gateway/keys/{name}
 POST /api/gateway/keys
+POST /api/gateway/keys/{name}/pause
+POST /api/gateway/keys/{name}/resume
+POST /api/gateway/keys/{name}/rotate
+DELETE /api/gateway/keys/{name}/overlap
+GET /api/gateway/keys/{name}/history
+GET /api/gateway/teams/{name}/history
 """
 """For administrators. The signed-in members of a gateway's team get their own part."""
 

@@ -25,6 +25,15 @@ CREATE TABLE gateway.batches (
 );
 CREATE INDEX batches_by_tenant ON gateway.batches USING btree (tenant, number);
 
+-- Migrations: 0033_life_of_keys.sql
+CREATE TABLE gateway.configured (
+    name text NOT NULL,
+    id text NOT NULL,
+    settings text,
+    digest bytea NOT NULL,
+    CONSTRAINT configured_pkey PRIMARY KEY (name)
+);
+
 -- Migrations: 0010_files_and_batches.sql
 CREATE TABLE gateway.files (
     id text NOT NULL,
@@ -45,6 +54,21 @@ CREATE TABLE gateway.has_had_keys (
     CONSTRAINT has_had_keys_pkey PRIMARY KEY (only_row),
     CONSTRAINT has_had_keys_only_row_check CHECK (only_row)
 );
+
+-- Migrations: 0033_life_of_keys.sql
+CREATE TABLE gateway.history (
+    number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+    account text NOT NULL,
+    action text NOT NULL,
+    by_id text NOT NULL,
+    by_name text NOT NULL,
+    differences json NOT NULL,
+    entries text[] NOT NULL,
+    CONSTRAINT history_pkey PRIMARY KEY (number)
+);
+CREATE INDEX history_by_account ON gateway.history USING btree (account, number);
+CREATE INDEX history_by_entry ON gateway.history USING gin (entries);
 
 -- Migrations: 0013_reservations.sql
 CREATE TABLE gateway.holders (
@@ -98,7 +122,8 @@ CREATE TABLE gateway.issuers (
 );
 CREATE INDEX issuers_by_expiry ON gateway.issuers USING btree (expires_at);
 
--- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql, 0032_one_settle.sql
+-- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql, 0032_one_settle.sql,
+--   0033_life_of_keys.sql
 CREATE TABLE gateway.keys (
     name text NOT NULL,
     digest bytea NOT NULL,
@@ -107,8 +132,12 @@ CREATE TABLE gateway.keys (
     maker_id text,
     maker_name text,
     provider_objects jsonb NOT NULL DEFAULT '[]'::jsonb,
+    id text NOT NULL,
+    former_secrets jsonb NOT NULL DEFAULT '[]'::jsonb,
+    paused_by text NOT NULL DEFAULT ''::text,
     CONSTRAINT keys_pkey PRIMARY KEY (name),
-    CONSTRAINT keys_digest_key UNIQUE (digest)
+    CONSTRAINT keys_digest_key UNIQUE (digest),
+    CONSTRAINT keys_id_key UNIQUE (id)
 );
 
 -- Migrations: 0034_customers_and_traces.sql
@@ -184,12 +213,13 @@ CREATE TABLE gateway.owners (
 );
 CREATE INDEX owners_by_expiry ON gateway.owners USING btree (expires_at);
 
--- Migrations: 0021_people.sql, 0030_people_seen.sql
+-- Migrations: 0021_people.sql, 0030_people_seen.sql, 0033_life_of_keys.sql
 CREATE TABLE gateway.people (
     tag text NOT NULL,
     id text NOT NULL,
     name text NOT NULL,
     seen_at double precision NOT NULL DEFAULT EXTRACT(epoch FROM now()),
+    removed_at timestamp with time zone,
     CONSTRAINT people_pkey PRIMARY KEY (tag)
 );
 
@@ -248,6 +278,20 @@ CREATE TABLE gateway.responses (
 CREATE INDEX responses_by_age ON gateway.responses USING btree (made_at);
 CREATE INDEX responses_by_item ON gateway.responses USING gin (items);
 
+-- Migrations: 0033_life_of_keys.sql
+CREATE TABLE gateway.revocations (
+    number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    at timestamp with time zone NOT NULL DEFAULT now(),
+    digest bytea NOT NULL,
+    name text NOT NULL,
+    key_id text NOT NULL,
+    team text NOT NULL,
+    is_rotation boolean NOT NULL,
+    CONSTRAINT revocations_pkey PRIMARY KEY (number)
+);
+CREATE INDEX revocations_by_digest ON gateway.revocations USING btree (digest);
+CREATE INDEX revocations_by_name ON gateway.revocations USING btree (name);
+
 -- Migrations: 0001_keys_and_ledger.sql
 CREATE TABLE gateway.spent (
     tenant text NOT NULL,
@@ -278,6 +322,13 @@ CREATE TABLE gateway.teams (
 -- Migrations: 0028_grants.sql
 CREATE TABLE gateway.tools_to_keep (
     tenant text
+);
+
+-- Migrations: 0033_life_of_keys.sql
+CREATE TABLE gateway.used_names (
+    name text NOT NULL,
+    was_stored boolean NOT NULL,
+    CONSTRAINT used_names_pkey PRIMARY KEY (name)
 );
 
 CREATE OR REPLACE FUNCTION gateway.add_to_week()

@@ -11,6 +11,7 @@ from urllib.parse import quote, urlencode
 import httpx
 
 from host.api import Command, PluginContext, open_client, print_result
+from plugins.gateway.admin.key_commands import add_history_command, add_life_commands
 
 API: Final = "/api/gateway"
 _LIMITS: Final = (
@@ -114,6 +115,7 @@ def _keys(parser: ArgumentParser) -> None:
     _removals(edit, _OF_A_KEY)
     revoke = order("revoke", "refuse a key from now on", lambda given: ("DELETE", _path("keys", given), None))
     revoke.add_argument("name", help="the key's name")
+    add_life_commands(order)
     _settle("keys", order)
 
 
@@ -177,6 +179,7 @@ def _teams(parser: ArgumentParser) -> None:
         lambda given: ("DELETE", _path("teams", given), None),
     )
     delete.add_argument("name", help="the team's name")
+    add_history_command("teams", order)
     _settle("teams", order)
 
 
@@ -252,7 +255,7 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
     return 0
 
 
-KEYS: Final = Command("keys", "Create, edit, list and revoke the keys of a running gateway.", _run, _keys, frozenset())
+KEYS: Final = Command("keys", "Create, change, rotate and revoke a running gateway's keys.", _run, _keys, frozenset())
 TEAMS: Final = Command("teams", "Create, change and list the teams of a running gateway.", _run, _teams, frozenset())
 SPEND: Final = Command("spend", "Show the spend by day, key, team and model.", _run, _spend, frozenset())
 PRICES: Final = Command("prices", "Show and update the prices of a running gateway.", _run, _prices, frozenset())

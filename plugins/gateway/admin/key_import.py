@@ -2,21 +2,23 @@
 
 import json
 import re
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from datetime import UTC, datetime
 from typing import Any, Final, NamedTuple
 
 import psycopg
-from pydantic import ValidationError
+from pydantic import BaseModel, ValidationError
 
 from host.api import HostError, PluginContext
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.config.settings import Settings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
+from plugins.gateway.keys.history import Change, differences, settings_of
 from plugins.gateway.keys.key import Maker, digest_of
-from plugins.gateway.keys.manager import KEYS_MAX
-from plugins.gateway.keys.stored_keys import RECORD_THAT_KEYS_EXISTED, NewKey, insert_key
+from plugins.gateway.keys.life import KEYS_MAX
+from plugins.gateway.keys.postgres_records import PostgresRecords
+from plugins.gateway.keys.stored_keys import NewKey, StoredKey
 from plugins.gateway.keys.teams import LIMITS_SQL, TEAMS_MAX, stored
 from plugins.gateway.litellm.accounts import Account, Accounts
 from plugins.gateway.litellm.proxy_settings import PROXY_TEAM
@@ -29,10 +31,10 @@ _BUDGET: Final = frozenset({"budget_usd", "budget_period"})
 _COUNTS_IN: Final = {"day": {"day", "week", "month"}, "week": {"week", "month"}, "month": {"month"}, "total": set()}
 """By a budget's period, the renewing periods that its spend counts for."""
 
-# Files and responses belong to a name, so a revoked key's name is taken too.
+# An imported key gets a name that no key has had, so its id is its name.
 _TAKEN: Final = """
-SELECT name FROM gateway.keys UNION SELECT 'team:' || name FROM gateway.teams UNION SELECT tenant FROM gateway.imported
- UNION SELECT tenant FROM gateway.ledger UNION SELECT tenant FROM gateway.files UNION SELECT tenant FROM gateway.spent
+SELECT name FROM gateway.used_names UNION SELECT 'team:' || name FROM gateway.teams
+ UNION SELECT tenant FROM gateway.imported UNION SELECT tenant FROM gateway.spent
 """
 _RECALL: Final = """
 SELECT source, tenant, limits, nano_usd, resets, lifetime_nano_usd, revoked_limits FROM gateway.imported
@@ -45,35 +47,13 @@ ON CONFLICT (source) DO UPDATE SET limits = excluded.limits, nano_usd = excluded
 """
 _CHARGE: Final = """INSERT INTO gateway.spent VALUES (%s, %s, %s, %s)
 ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd"""
-_REVOKE: Final = f"""WITH gone AS (
-DELETE FROM gateway.keys WHERE encode(digest, 'hex') = ANY(%s) RETURNING digest, {LIMITS_SQL} AS had
-) UPDATE gateway.imported SET revoked_limits = had FROM gone WHERE source = encode(digest, 'hex') RETURNING tenant"""
-_INSERT_TEAM: Final = "INSERT INTO gateway.teams (name, limits) VALUES (%(name)s, %(limits)s) ON CONFLICT DO NOTHING"
+_NOTE_REVOKED: Final = "UPDATE gateway.imported SET revoked_limits = %s WHERE source = %s"
+_SELECT_TEAM: Final = f"SELECT {LIMITS_SQL} FROM gateway.teams WHERE name = %s FOR UPDATE"
+_INSERT_TEAM: Final = "INSERT INTO gateway.teams (limits, name) VALUES (%s, %s) ON CONFLICT DO NOTHING"
+_UPDATE_TEAM: Final = "UPDATE gateway.teams SET limits = %s WHERE name = %s"
 _MAKER: Final = Maker("", "the import from LiteLLM")
 _TOO_MANY: Final = (
     "SELECT 1 WHERE (SELECT count(*) FROM gateway.keys) > %s OR (SELECT count(*) FROM gateway.teams) > %s"
-)
-
-
-@dataclass(frozen=True, slots=True)
-class _Kind:
-    """How keys or teams are stored. `prefix` makes a tenant from a name."""
-
-    prefix: str
-    select: str
-    update: str
-
-
-_THIS_KEY: Final = "name = %(name)s AND digest = decode(%(source)s, 'hex')"
-_KEYS: Final = _Kind(
-    prefix="",
-    select=f"SELECT {LIMITS_SQL} FROM gateway.keys WHERE {_THIS_KEY} FOR UPDATE",
-    update=f"UPDATE gateway.keys SET limits = %(limits)s WHERE {_THIS_KEY}",
-)
-_TEAMS: Final = _Kind(
-    prefix=TEAM,
-    select=f"SELECT {LIMITS_SQL} FROM gateway.teams WHERE name = %(name)s FOR UPDATE",
-    update="UPDATE gateway.teams SET limits = %(limits)s WHERE name = %(name)s",
 )
 
 
@@ -117,12 +97,12 @@ async def import_accounts(ctx: PluginContext, accounts: Accounts, *, applies: bo
         else:
             keys.append(key)
     async with ctx.postgres.transaction() as connection:
-        run = _Import(connection, ctx.config)
+        run = _Import(connection, await PostgresRecords.locked(connection), ctx.config)
         await run.begin()
         for team in accounts.teams.values():
-            await run.store(team, _TEAMS)
+            await run.store(team, TEAM)
         for key in keys:
-            await run.store(key, _KEYS)
+            await run.store(key, "")
         await run.revoke_all_but(keys)
         await run.check_counts()
         if not applies:
@@ -134,9 +114,10 @@ async def import_accounts(ctx: PluginContext, accounts: Accounts, *, applies: bo
 class _Import:
     """The steps of one import, inside its transaction."""
 
-    def __init__(self, connection: Any, settings: Settings) -> None:
+    def __init__(self, connection: Any, records: PostgresRecords, settings: Settings) -> None:
         self.lines: list[str] = []
         self._connection = connection
+        self._records = records
         self._settings = settings
         self._charges: list[_Charge] = []
         self._imported: dict[str, _Imported] = {}
@@ -149,10 +130,11 @@ class _Import:
             self._imported[imported.source] = imported
         self._taken.update(tenant for (tenant,) in await self._fetch(_TAKEN))
 
-    async def store(self, account: Account, kind: _Kind) -> None:
+    async def store(self, account: Account, prefix: str) -> None:
+        """`prefix` is `TEAM`, or "" for a key."""
         last = self._imported.get(account.source)
         if last is None:
-            last = _Imported(account.source, self._new_tenant(account, kind))
+            last = _Imported(account.source, self._new_tenant(account, prefix))
         limits = dict(account.limits)
         if account.team:
             limits["team"] = self._imported[account.team].tenant.removeprefix(TEAM)
@@ -162,7 +144,7 @@ class _Import:
             self._add_spend(account, last, period, last_period=period)
         else:
             if last.revoked_limits or limits != last.limits:
-                await self._write_limits(account, kind, last, limits)
+                await (self._write_team if prefix else self._write_key)(account, last, limits)
             period = limits["budget_period"]
             self._add_spend(account, last, period, last_period=last.limits.get("budget_period", period))
         now = _Imported(
@@ -179,24 +161,27 @@ class _Import:
     async def revoke_all_but(self, keys: list[Account]) -> None:
         """Revoke the keys of earlier imports that are gone, or that stay out now."""
         gone = self._imported.keys() - {key.source for key in keys}
-        for (name,) in await self._fetch(_REVOKE, [list(gone)]):
-            self.lines.append(f"revoke {name}")
+        for source, last in self._imported.items():
+            if source in gone and not last.tenant.startswith(TEAM) and (key := await self._stored_key(last)):
+                await self._records.revoke(key, _MAKER)
+                await self._connection.execute(_NOTE_REVOKED, (key.settings.model_dump_json(exclude_none=True), source))
+                self.lines.append(f"revoke {last.tenant}")
 
     async def check_counts(self) -> None:
         if await self._fetch(_TOO_MANY, [KEYS_MAX, TEAMS_MAX]):
             raise HostError(f"the gateway holds at most {KEYS_MAX} keys and {TEAMS_MAX} teams — delete some first")
 
     async def finish(self) -> None:
-        await self._connection.execute(RECORD_THAT_KEYS_EXISTED)
+        await self._records.note_first_key()
         # Last, because running gateways wait for this lock.
         await self._connection.execute("SELECT pg_advisory_xact_lock(hashtext('gateway.settle'))")
         await self._connection.cursor().executemany(_CHARGE, self._charges)
 
-    def _new_tenant(self, account: Account, kind: _Kind) -> str:
+    def _new_tenant(self, account: Account, prefix: str) -> str:
         if account.source == PROXY_TEAM:
             return TEAM + PROXY_TEAM
         name = re.sub(r"[^A-Za-z0-9._]+", "-", account.name).strip("._-")
-        tenant = unused(kind.prefix + (name[:_NAME_CHARS_MAX] or "imported"), self._taken, "-")
+        tenant = unused(prefix + (name[:_NAME_CHARS_MAX] or "imported"), self._taken, "-")
         self._taken.add(tenant)
         return tenant
 
@@ -205,36 +190,61 @@ class _Import:
             raise HostError(f"the team {PROXY_TEAM} is missing — use the configuration that import-litellm prints")
         return self._settings.teams[PROXY_TEAM].budget_period
 
-    async def _write_limits(self, account: Account, kind: _Kind, last: _Imported, limits: _Limits) -> None:
-        name = last.tenant.removeprefix(kind.prefix)
-        identity = {"name": name, "source": account.source}
-        current = None
+    async def _stored_key(self, last: _Imported) -> StoredKey | None:
+        """The key that an import has created, also if it has another secret by now."""
+        key = await self._records.find(last.tenant)
+        if key is None or key.id != last.tenant:
+            return None
+        return key if key.digest.hex() == last.source or await self._was_rotated(last) else None
+
+    async def _was_rotated(self, last: _Imported) -> bool:
+        revocations = await self._records.revocations_of(last.tenant, bytes.fromhex(last.source))
+        return any(each.is_rotation for each in revocations)
+
+    async def _write_key(self, account: Account, last: _Imported, limits: _Limits) -> None:
+        current = await self._stored_key(last) if last.limits else None
         if last.limits:
-            current = await self._current_limits(kind, identity)
-            ours = current or last.revoked_limits
+            ours = (
+                last.revoked_limits if current is None else current.settings.model_dump(mode="json", exclude_none=True)
+            )
             if ours is None:
                 # An administrator has removed it since the last import.
                 return
             limits = _merged(ours, last.limits, limits)
-        try:
-            checked = NewKey(name=name, **limits) if kind is _KEYS else TeamSettings(**limits)
-        except ValidationError as error:
-            limit = error.errors()[0]["loc"][0]
-            raise HostError(f"{limit} of {last.tenant} is out of range — change it in LiteLLM") from None
-        if isinstance(checked, NewKey) and not current:
-            is_written = await insert_key(self._connection, checked, bytes.fromhex(account.source), _MAKER)
+        settings = _checked(NewKey, {**limits, "name": last.tenant}, last.tenant)
+        if current is not None:
+            await self._records.replace(current, replace(current, settings=settings), "edit", _MAKER)
+        elif last.limits and await self._was_rotated(last):
+            self.lines.append(f"leave out {last.tenant}: it was rotated here, so LiteLLM's secret stays revoked")
+            return
         else:
-            text, _ = stored(checked)
-            statement = kind.update if current else _INSERT_TEAM
-            cursor = await self._connection.execute(statement, {**identity, "limits": text})
-            is_written = cursor.rowcount > 0
-        if is_written:
-            verb = "change" if current else "create"
-            self.lines.append(f"{verb} {last.tenant} {json.dumps(limits)} {account.remark}".strip())
+            await self._records.claim_name(last.tenant, is_stored=True)
+            key = StoredKey(last.tenant, settings, bytes.fromhex(account.source), _MAKER)
+            if not await self._records.create(key, _MAKER):
+                return
+        self._report(account, last, limits, is_new=current is None)
 
-    async def _current_limits(self, kind: _Kind, identity: dict[str, str]) -> _Limits | None:
-        rows = await self._fetch(kind.select, identity)
-        return next((limits for (limits,) in rows), None)
+    async def _write_team(self, account: Account, last: _Imported, limits: _Limits) -> None:
+        name = last.tenant.removeprefix(TEAM)
+        before = None
+        if last.limits:
+            rows = await self._fetch(_SELECT_TEAM, (name,))
+            if not rows:
+                # An administrator has removed it since the last import.
+                return
+            before = TeamSettings(**rows[0][0])
+            limits = _merged(rows[0][0], last.limits, limits)
+        after = _checked(TeamSettings, limits, last.tenant)
+        text, _ = stored(after)
+        cursor = await self._connection.execute(_INSERT_TEAM if before is None else _UPDATE_TEAM, (text, name))
+        if cursor.rowcount:
+            changed = differences(settings_of(before), settings_of(after))
+            await self._records.record(Change(last.tenant, "create" if before is None else "edit", _MAKER, changed))
+            self._report(account, last, limits, is_new=before is None)
+
+    def _report(self, account: Account, last: _Imported, limits: _Limits, *, is_new: bool) -> None:
+        verb = "create" if is_new else "change"
+        self.lines.append(f"{verb} {last.tenant} {json.dumps(limits)} {account.remark}".strip())
 
     def _add_spend(self, account: Account, last: _Imported, period: str, *, last_period: str) -> None:
         counted = _already_counted(account, last)
@@ -254,6 +264,14 @@ class _Import:
     async def _fetch(self, query: str, parameters: Any = None) -> list[Any]:
         cursor = await self._connection.execute(query, parameters)
         return list(await cursor.fetchall())
+
+
+def _checked[Model: BaseModel](model: type[Model], limits: _Limits, tenant: str) -> Model:
+    try:
+        return model.model_validate(limits)
+    except ValidationError as error:
+        limit = error.errors()[0]["loc"][0]
+        raise HostError(f"{limit} of {tenant} is out of range — change it in LiteLLM") from None
 
 
 def _already_counted(account: Account, last: _Imported) -> int:

@@ -12,6 +12,7 @@ OF_A_TEAM: Final = ("name", "configured", "clash", "keys", "spent_usd", "unsettl
 OF_A_KEY: Final = (
     *("name", "configured", "clash", "spent_usd", "unsettled_usd"),
     *("person", "person_name", "owner_has_left", "owner_is_absent", "made_by"),
+    *("id", "paused", "paused_by", "overlap_ends_at"),
 )
 
 

@@ -1,4 +1,4 @@
-"""`/api/gateway`: dashboard data, fault controls for the simulated providers, and virtual keys."""
+"""`/api/gateway`: dashboard data, fault controls for the simulated providers, and teams."""
 
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
@@ -14,40 +14,31 @@ from host.api import (
     Router,
     json_response,
 )
-from plugins.gateway.admin.change_warnings import filter_warnings, removed_limits, replacement_warnings, sentences_of
+from plugins.gateway.admin.change_warnings import removed_limits, replacement_warnings, sentences_of
 from plugins.gateway.admin.dashboard import Dashboard
-from plugins.gateway.admin.key_change import KeyChange, TeamChange, WholeTeam, changed
-from plugins.gateway.admin.listed_members import OF_A_KEY, OF_A_TEAM, check_name, ignored_members
+from plugins.gateway.admin.key_change import TeamChange, WholeTeam, changed
+from plugins.gateway.admin.listed_members import OF_A_TEAM, check_name, ignored_members
 from plugins.gateway.admin.spend import SpendQuery
+from plugins.gateway.admin.storing import NOT_CHANGED, require_shared_store, storage_warnings, warning
 from plugins.gateway.admin.usage import usage_of
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
 from plugins.gateway.cache.store import Store
-from plugins.gateway.config.settings import GRANTS, LimitedSettings, Settings, TeamSettings
-from plugins.gateway.keys.key import SIGN_IN_PREFIX
-from plugins.gateway.keys.manager import KeyLimits, KeyManager, NewKey
-from plugins.gateway.keys.people import make_own_key, maker_of
+from plugins.gateway.config.settings import LimitedSettings, Settings, TeamSettings
+from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.keys.people import maker_of
 from plugins.gateway.keys.teams import NAME
 from plugins.gateway.simulated.faults import Fault
 from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.workers import Workers
 
 BASE: Final = "/api/gateway"
-NOT_STORED: Final = (
-    "Storage is switched off, so a restart deletes this {}. Set plugins.gateway.use_postgres = true to keep it."
-)
 NO_PROVIDER: Final = "No such simulated provider"
-_NOT_CHANGED: Final = "It is in the configuration. Or type “edit-conflict”: a changed member is no longer as `shown`"
 
 
 def require_demo(settings: Settings) -> None:
     """Raise `HttpProblem` 404 if the gateway runs for real work only."""
     if not settings.demo:
         raise HttpProblem(404, "the demo is off: plugins.gateway.demo is false")
-
-
-def _warning(*sentences: str) -> dict[str, Any]:
-    """The member `warning` of an answer, which the commands and the page show."""
-    return {"warning": " ".join(sentences)} if sentences else {}
 
 
 class AdminRoutes:
@@ -173,126 +164,6 @@ class AdminRoutes:
     async def _clear_memory(self) -> int:
         return sum(store.memory.clear() for store in (self._store, self._visitors_store) if store is not None)
 
-    @Operation("GET", f"{BASE}/keys", "The virtual keys and their use", responses={200: "Keys"}, admin_or=MEMBERS)
-    async def list_keys(self, request: Request) -> Response:
-        """The keys, never their texts."""
-        viewer = Viewer(self._ctx, self._keys, request)
-        await self._keys.refresh()
-        return json_response({"keys": viewer.keys()}, headers={"Cache-Control": "no-store"})
-
-    @Operation(
-        "POST",
-        f"{BASE}/keys",
-        "Create a virtual key; it is shown only once",
-        request=NewKey,
-        responses={201: "The key", 409: "The name is taken"},
-        admin_or=MEMBERS,
-    )
-    async def make_key(self, request: Request) -> Response:
-        """Make a key."""
-        viewer = Viewer(self._ctx, self._keys, request)
-        wanted = await request.json(NewKey)
-        self._require_shared_store()
-        warnings = sentences_of(self._review(wanted), wanted)
-        async with self._keys.changing():
-            if viewer.is_admin:
-                name = wanted.name
-                text = await self._keys.make(wanted, maker_of(viewer.person))
-            elif wanted.name.startswith(SIGN_IN_PREFIX):
-                raise HttpProblem(422, "name: the gateway makes the keys that begin with sign-in-. Choose another name")
-            elif viewer.person is not None and wanted.team in viewer.own_teams:
-                name, text = await make_own_key(self._keys, viewer.person, wanted)
-                warnings += self._grant_warnings(wanted)
-            else:
-                raise HttpProblem(403, f"team: name one of your teams ({', '.join(viewer.own_teams) or 'none'})")
-        document = {"name": name, "key": text} | _warning(*warnings, *self._storage_warnings("key"))
-        return json_response(document, 201, {"Cache-Control": "no-store"})
-
-    @Operation(
-        "PATCH",
-        f"{BASE}/keys/{{name}}",
-        "Change some limits of a key; its text and its spend stay",
-        request=KeyChange,
-        responses={200: "The key as it is listed", 404: "No such key", 409: _NOT_CHANGED},
-        admin_or="the leads of the key's team",
-    )
-    async def change_key(self, request: Request) -> Response:
-        """Change some limits of a key."""
-        viewer = Viewer(self._ctx, self._keys, request)
-        name = request.params["name"]
-        change = await request.json(KeyChange)
-        check_name(change, name)
-        self._require_shared_store()
-        warnings: list[str] = []
-
-        def revise(before: KeyLimits) -> KeyLimits:
-            refusal = HttpProblem(403, "only the team's lead can edit this key, and only an administrator can move it")
-            if not viewer.manages(before.team):
-                raise refusal
-            wanted = changed(before, change)
-            if wanted.team != before.team and not viewer.is_admin:
-                raise refusal
-            is_personal = any(self._keys.owner_of(name))
-            is_granting = any(getattr(wanted, grant) != getattr(before, grant) for grant in GRANTS)
-            if is_granting and not is_personal and not viewer.is_admin:
-                raise HttpProblem(403, "only an administrator can change the tools and provider objects of this key")
-            warnings[:] = sentences_of(self._review(wanted), change)
-            if is_personal:
-                warnings.extend(self._grant_warnings(wanted))
-            warnings.extend(filter_warnings(self._ctx.config.filters, name, before.team, wanted.team))
-            return wanted
-
-        # Another host may have made the key, or its next team, a moment ago.
-        await self._keys.refresh()
-        async with self._keys.changing():
-            viewer.key(name)
-            await self._keys.edit(name, revise)
-            listed = viewer.key(name)
-        warnings += ignored_members(change, listed, OF_A_KEY)
-        return json_response(listed | _warning(*warnings), headers={"Cache-Control": "no-store"})
-
-    @Operation(
-        "DELETE",
-        f"{BASE}/keys/{{name}}",
-        "Revoke a key",
-        responses={
-            200: "Revoked, and a `warning` says that a configured key of this name remains",
-            204: "Revoked",
-            404: "Unknown",
-            409: "It is in the configuration",
-        },
-        admin_or=MEMBERS,
-    )
-    async def revoke_key(self, request: Request) -> Response:
-        """Revoke a key."""
-        viewer = Viewer(self._ctx, self._keys, request)
-        name = request.params["name"]
-        if not viewer.is_admin:
-            await self._keys.refresh()
-            viewer.key(name)
-        elif configured := self._keys.configured_as(name):
-            raise HttpProblem(409, self._where_configured(configured))
-        self._require_shared_store()
-        async with self._keys.changing():
-            await self._keys.revoke(name)
-        if viewer.is_admin and name in self._ctx.config.virtual_keys:
-            return json_response(_warning(f"The stored key is revoked, but {self._where_configured(name)}."))
-        return Response(204)
-
-    def _grant_warnings(self, personal: KeyLimits) -> list[str]:
-        """A person's key gets only what its team is granted."""
-        team = next((each for each in self._keys.teams.listed() if each["name"] == personal.team), {})
-        lacking = [grant for grant in GRANTS if getattr(personal, grant) and not team.get(grant)]
-        return [f"The key gets no {grant} until an administrator grants some to its team." for grant in lacking]
-
-    def _where_configured(self, name: str) -> str:
-        """Name every source of a configured key. A variable keeps the key alive when its table is deleted."""
-        sources = self._ctx.sources_of(("virtual_keys", name))
-        text = f"the key {name} is in the configuration: remove it from {' and from '.join(map(str, sources))}"
-        if self._keys.is_also_stored(name):
-            text += ", reload, and then revoke the stored key that has the same secret"
-        return text
-
     @Operation("GET", f"{BASE}/teams", "The teams and their use", responses={200: "Teams"}, admin_or=MEMBERS)
     async def list_teams(self, request: Request) -> Response:
         """The teams."""
@@ -316,27 +187,27 @@ class AdminRoutes:
             raise HttpProblem(422, "a team's name must have 1 to 64 characters: letters, digits and ._-")
         given = await request.json(WholeTeam)
         check_name(given, name)
-        self._require_shared_store()
+        require_shared_store(self._ctx, self._keys)
         limits = TeamSettings.model_validate(given.model_dump(exclude_unset=True))
         warnings = sentences_of(self._review(limits), limits)
         before = TeamSettings()
         async with self._keys.changing():
             if request.headers.get("if-none-match") == "*":
-                await self._keys.teams.create(name, limits)
+                await self._keys.teams.create(name, limits, maker_of(request.person))
             else:
-                before = await self._keys.teams.put(name, limits) or before
+                before = await self._keys.teams.put(name, limits, maker_of(request.person)) or before
             listed = self._listed_team(name)
         document = {"teams": self._keys.teams.listed(), "removed": removed_limits(before, limits)}
         warnings = [*replacement_warnings(before, limits), *warnings, *ignored_members(given, listed, OF_A_TEAM)]
-        warnings += self._storage_warnings("team")
-        return json_response(document | _warning(*warnings), headers={"Cache-Control": "no-store"})
+        warnings += storage_warnings(self._keys, "team")
+        return json_response(document | warning(*warnings), headers={"Cache-Control": "no-store"})
 
     @Operation(
         "PATCH",
         f"{BASE}/teams/{{name}}",
         "Change some limits or groups of a team; its spend stays",
         request=TeamChange,
-        responses={200: "The team as it is listed", 404: "No such team", 409: _NOT_CHANGED},
+        responses={200: "The team as it is listed", 404: "No such team", 409: NOT_CHANGED},
         admin=True,
     )
     async def change_team(self, request: Request) -> Response:
@@ -345,7 +216,7 @@ class AdminRoutes:
         name = request.params["name"]
         change = await request.json(TeamChange)
         check_name(change, name)
-        self._require_shared_store()
+        require_shared_store(self._ctx, self._keys)
         warnings: list[str] = []
 
         def revise(before: TeamSettings) -> TeamSettings:
@@ -356,21 +227,13 @@ class AdminRoutes:
         # The answer lists the keys and the spend of all hosts.
         await self._keys.refresh()
         async with self._keys.changing():
-            await self._keys.teams.edit(name, revise)
+            await self._keys.teams.edit(name, revise, maker_of(request.person))
             listed = self._listed_team(name)
         warnings += ignored_members(change, listed, OF_A_TEAM)
-        return json_response(listed | _warning(*warnings), headers={"Cache-Control": "no-store"})
+        return json_response(listed | warning(*warnings), headers={"Cache-Control": "no-store"})
 
     def _listed_team(self, name: str) -> dict[str, Any]:
         return next(team for team in self._keys.teams.listed() if team["name"] == name)
-
-    def _require_shared_store(self) -> None:
-        if self._ctx.siblings.count > 1 and not self._keys.is_stored:
-            remedy = "Set plugins.gateway.use_postgres = true, or change keys and teams in the configuration"
-            raise HttpProblem(409, f"Without Postgres, this change would reach only one of the workers. {remedy}")
-
-    def _storage_warnings(self, kind: str) -> list[str]:
-        return [] if self._keys.is_stored else [NOT_STORED.format(kind)]
 
     @Operation(
         "DELETE",
@@ -382,7 +245,7 @@ class AdminRoutes:
     async def delete_team(self, request: Request) -> Response:
         """Delete a team."""
         self._ctx.require_admin(request.scope)
-        self._require_shared_store()
+        require_shared_store(self._ctx, self._keys)
         name = request.params["name"]
         settings: Settings = self._ctx.config
         guards = [guard for guard, required in settings.filters.items() if name in required.teams]
@@ -390,7 +253,7 @@ class AdminRoutes:
             if guards and name not in settings.teams and self._keys.teams.exists(name):
                 remedy = f"remove the name from plugins.gateway.filters.{guards[0]}.teams first"
                 raise HttpProblem(409, f"the filter {guards[0]} guards the team {name}: {remedy}")
-            await self._keys.teams.delete(name)
+            await self._keys.teams.delete(name, maker_of(request.person))
         return Response(204)
 
     @Operation("GET", f"{BASE}/usage", "Tokens and money by key, team and model", responses={200: "Usage"}, admin=True)

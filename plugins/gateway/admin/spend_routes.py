@@ -103,7 +103,7 @@ class SpendRoutes:
 
     async def _lines(self, query: SpendQuery, viewer: Viewer) -> list[DayLine]:
         lines = map(self._with_owner, await self._keys.ledger.by_day(*query.period()))
-        seen = [line for line in lines if viewer.sees(line.team, line.person)]
+        seen = [line for line in lines if viewer.sees(line.team, line.key)]
         await self._check_names(query, viewer, seen)
         return [self._judged(line) for line in seen if query.finds(line)]
 
@@ -138,7 +138,7 @@ class SpendRoutes:
         if not NAME.fullmatch(name):
             return False
         payers = await self._keys.ledger.payers(**{column: name})
-        return any(viewer.sees(payer.team, self._keys.owner_of(payer.key)[0]) for payer in payers)
+        return any(viewer.sees(payer.team, payer.key) for payer in payers)
 
     def _with_owner(self, line: DayLine) -> DayLine:
         person, name = self._keys.owner_of(line.key)

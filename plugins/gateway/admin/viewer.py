@@ -4,6 +4,7 @@ from typing import Any, Final
 
 from host.api import HttpProblem, PluginContext, Request
 from plugins.gateway.keys.manager import KeyManager
+from plugins.gateway.keys.people import maker_of
 
 MEMBERS: Final = "the signed-in members of a team"
 
@@ -15,6 +16,8 @@ class Viewer:
         self.person = person = request.person
         self.own_teams = keys.teams.of(person) if person else []
         self.led_teams = keys.teams.of(person, "lead_groups") if person else []
+        self.tag = keys.tags_of(person.id)[-1] if person else ""
+        self.maker = maker_of(person)
         self.is_admin = True
         self._keys = keys
         try:
@@ -28,13 +31,19 @@ class Viewer:
         """Whether the caller may change all keys of the team."""
         return self.is_admin or team in self.led_teams
 
-    def sees(self, team: str, owner: str) -> bool:
-        """Whether the caller may see a key or its spend."""
-        return self.manages(team) or (self.person is not None and self.person.id == owner)
+    def role_for(self, team: str, key_id: str) -> str:
+        """The caller's highest role for the key with this id or name. See `life.ROLES`."""
+        if self.manages(team):
+            return "administrator" if self.is_admin else "lead"
+        return "member" if self.person is not None and self._keys.owns(self.person.id, key_id) else ""
+
+    def sees(self, team: str, key_id: str) -> bool:
+        """Whether the caller may see a key, its spend and its history."""
+        return bool(self.role_for(team, key_id))
 
     def keys(self) -> list[dict[str, Any]]:
         """The keys that the caller may see and revoke."""
-        return [key for key in self._keys.listed() if self.sees(key["team"], key["person"])]
+        return [key for key in self._keys.listed() if self.sees(key["team"], key["id"])]
 
     def key(self, name: str) -> dict[str, Any]:
         """One of `keys`. Raises `HttpProblem` 404 for any other."""

@@ -37,6 +37,7 @@ from plugins.gateway.api.parsed_request import (
     requested_model,
     variant_of,
 )
+from plugins.gateway.api.refused_keys import log_refusal
 from plugins.gateway.api.response_routes import PATH as RESPONSES
 from plugins.gateway.api.response_routes import VISITORS
 from plugins.gateway.api.sending import send_error, send_whole, send_with_id
@@ -49,6 +50,7 @@ from plugins.gateway.core.cache_key import digest_of_body, narrowed_key
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, media_parts
+from plugins.gateway.core.key_refusals import KeyRefusedError, UnknownSecretError
 from plugins.gateway.core.labels import customer_in, labels_in_headers, with_customer
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
@@ -153,6 +155,8 @@ class Api:
                 await self._serve_others(exchange, path)
         except ApiError as error:
             exchange.failed(error)
+            if not endpoint and isinstance(error, KeyRefusedError):
+                log_refusal(self._request_log, error, scope, receive, send)
             # The call keeps its failures, and the traceback keeps the call with its whole prompt.
             error.__traceback__ = None
             send = exchange.unfiltered_send or exchange.send
@@ -195,7 +199,7 @@ class Api:
         method = exchange.scope["method"]
         is_models = path == MODELS or path.startswith(f"{MODELS}/")
         if is_models and method in ("GET", "HEAD"):
-            key = self._admission.identify(exchange.headers, scope=exchange.scope)
+            key = await self._admission.authenticate(exchange.headers, exchange.scope)
             await self._charge(exchange, key)
             name = path.removeprefix(MODELS).lstrip("/")
             if not self._is_visitor(key, exchange):
@@ -208,7 +212,7 @@ class Api:
             await send_whole(exchange.send, b"" if method == "HEAD" else body, ())
             return
         if path.startswith(RESPONSES) and not exchange.endpoint:
-            key = self._admission.identify(exchange.headers, scope=exchange.scope)
+            key = await self._admission.authenticate(exchange.headers, exchange.scope)
             await self._charge(exchange, key)
             if self._filters is not None and method != "DELETE":
                 exchange.key, exchange.team = key.tenant, key.team_name
@@ -216,7 +220,7 @@ class Api:
             await self._responses.serve(exchange, key.tenant, is_visitor=self._is_visitor(key, exchange))
             return
         if path == BALANCE and method == "GET":
-            key = self._admission.identify(exchange.headers, scope=exchange.scope)
+            key = await self._admission.authenticate(exchange.headers, exchange.scope)
             if key.is_open:
                 raise ApiError(401, "key_required", "Only a key has a balance. Send a key of this gateway.")
             await self._charge(exchange, key)
@@ -271,7 +275,10 @@ class Api:
         exchange.is_form = kind == "multipart/form-data" and exchange.endpoint in RELAYED
         if not exchange.is_form and not kind.startswith("application/json"):
             raise ApiError(415, "unsupported_media_type", "send the request as application/json")
-        key = self._admission.identify(headers, exchange.scope.get(TENANT), exchange.scope)
+        try:
+            key = self._admission.identify(headers, exchange.scope.get(TENANT), exchange.scope)
+        except UnknownSecretError:
+            key = await self._admission.authenticate(headers, exchange.scope, exchange.scope.get(TENANT))
         exchange.key, exchange.team = key.tenant, key.team_name
         exchange.labels = labels_in_headers(headers)
         exchange.is_stranger = key.tenant == VISITORS

@@ -14,6 +14,7 @@ from plugins.gateway.api.parsed_request import ParsedRequest
 from plugins.gateway.api.sending import EVENTS, Header, as_comments, begin_stream, error_frame, joined
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.core.key_refusals import KeyRefusedError
 from plugins.gateway.core.labels import NO_LABELS
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.filters.chain import Guard
@@ -122,6 +123,8 @@ class Exchange:
     def failed(self, error: ApiError) -> None:
         """Record the error that the client gets in place of the response or its remainder."""
         self.status, self.error = error.status, error.code or error.type
+        if isinstance(error, KeyRefusedError):
+            self.key, self.team, self.error = error.key_id, self.team or error.team, error.reason
 
     @property
     def paid_call(self) -> Call | None:

@@ -4,11 +4,14 @@ from collections.abc import Awaitable, Callable
 
 from host.api import Receive, Request, Response, Router, Scope, Send, problem_from
 from plugins.gateway.api.allowance_headers import AllowanceHeaders, has_allowance
+from plugins.gateway.api.refused_keys import log_refusal
 from plugins.gateway.api.sending import send_error
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.key_refusals import KeyRefusedError
 from plugins.gateway.keys.admission import FIRST_KEY, Admission, Key
 from plugins.gateway.keys.limits import LocalLimits
+from plugins.gateway.request_log.log import RequestLog
 
 Handler = Callable[[Request, Key], Awaitable[Response | None]]
 """Returns None when it has sent its answer itself."""
@@ -17,7 +20,8 @@ Handler = Callable[[Request, Key], Awaitable[Response | None]]
 class KeyedRoutes:
     """An ASGI app. Each request is charged to its key; an open gateway serves its administrator alone."""
 
-    def __init__(self, admission: Admission, limits: LocalLimits) -> None:
+    def __init__(self, admission: Admission, limits: LocalLimits, request_log: RequestLog) -> None:
+        self._request_log = request_log
         self._admission = admission
         self._limits = limits
         self._router = Router()
@@ -47,6 +51,8 @@ class KeyedRoutes:
             if answer is not None:
                 await answer.send(request.send, head=method == "HEAD")
         except ApiError as error:
+            if isinstance(error, KeyRefusedError):
+                log_refusal(self._request_log, error, scope, receive, send)
             await send_error(request.send, error, "", scope.get("quartet.request_id") or "")
         except Exception as error:
             problem = problem_from(error)
@@ -60,7 +66,7 @@ class KeyedRoutes:
 
     async def _admit(self, request: Request) -> Key:
         headers = dict(request.scope["headers"])
-        key = self._admission.identify(headers, scope=request.scope)
+        key = await self._admission.authenticate(headers, request.scope)
         if key.is_open and not self._admission.may_spend(request.scope, headers):
             raise ApiError(401, "key_required", f"This needs a key of this gateway. {FIRST_KEY}")
         if has_allowance(key):

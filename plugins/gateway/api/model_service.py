@@ -22,11 +22,11 @@ class ModelService(Models):
         if body.get("stream"):
             raise ModelError("Models.chat returns a whole answer. Remove 'stream'.", 400, "unsupported_parameter")
         try:
-            tenant = self._admission.identify({b"x-api-key": key.encode()}).tenant
+            found = await self._admission.authenticate({b"x-api-key": key.encode()})
         except ApiError as error:
             text = "This gateway needs a key. Pass key= to chat." if error.status == 401 and not key else error.message
             raise ModelError(text, error.status, error.code) from None
-        client = InnerClient(dict(body), f"plugin-{token_hex(8)}", tenant, uses_cache=True)
+        client = InnerClient(dict(body), f"plugin-{token_hex(8)}", found.tenant, uses_cache=True)
         await client.ask(self._app)
         document = client.last_document()
         if client.status != 200 or not client.is_complete:

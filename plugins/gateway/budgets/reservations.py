@@ -122,6 +122,8 @@ class Budgets:
         self, book: Book, ledger: Ledger, account_named: Callable[[str], Account | None] | None = None
     ) -> None:
         self._account_named = account_named
+        self.refusal_of: Callable[[str], ApiError] = lambda tenant: revoked()
+        """The error for a waiting request whose account `account_named` no longer finds."""
         self.wait_s = 0.0
         self.unavailable_count = 0
         self._book = book
@@ -298,7 +300,7 @@ class Budgets:
             parts = waiter.reservation.parts
             for index, (share, _, _) in enumerate(parts):
                 if (account := current[share]) is None:
-                    self._end_wait(waiter, revoked())
+                    self._end_wait(waiter, self.refusal_of(share.account.tenant))
                 else:
                     parts[index] = (self._share(account), *_limited(account, *waiter.asked))
 

@@ -184,6 +184,7 @@ class KeySettings(LimitedSettings):
     key: Secret = Field(description="The key that clients send.")
     team: str = Field(default="", description="The team that it belongs to.")
     expires: str = Field(default="", description="A date, 2027-01-31, after which it is refused.")
+    paused: bool = Field(default=False, description="Refuse its requests for now. Its running batches wait.")
 
 
 class LimitsSettings(Part):

@@ -129,7 +129,7 @@ class Filters:
 
 
 def _guards(settings: FilterSettings, key: Key) -> bool:
-    return any(settings.guards(each.tenant, each.team_name) for each in (key, *key.twins))
+    return any(settings.guards(each.name, each.team_name) for each in (key, *key.twins))
 
 
 def expect_none(result: object) -> None:

@@ -4,14 +4,27 @@ The configuration and the store each fill tables of their own. What is in effect
 the order of starts, reloads and edits makes no difference.
 """
 
-from collections.abc import Mapping
+import time
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
+
+from cachetools import FIFOCache
 
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
 from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.keys.clashes import with_twins
-from plugins.gateway.keys.key import GROUPS, SIGN_IN_PREFIX, Key, digest_of, key_of, team_of
+from plugins.gateway.keys.key import (
+    GROUPS,
+    REVOCATIONS_MAX,
+    SIGN_IN_PREFIX,
+    Key,
+    Revocation,
+    digest_of,
+    key_of,
+    team_of,
+)
+from plugins.gateway.keys.tags import tag_in, tags_of
 
 
 class Accounts:
@@ -28,11 +41,21 @@ class Accounts:
         self.stored_teams: dict[str, Key] = {}
         self._configured_by_digest: dict[bytes, str] = {}
         self._stored_by_digest: dict[bytes, str] = {}
+        self._by_former_digest: dict[bytes, tuple[str, float]] = {}
+        """The secrets of an overlap: the name of their key, and when they end."""
+        self.revocations: FIFOCache[bytes, Revocation] = FIFOCache(REVOCATIONS_MAX)
+        """The newest secrets that have ended, by their digests."""
+        self.configuration: tuple[Mapping[str, KeySettings], Mapping[str, TeamSettings]] = ({}, {})
+        self.on_configuration: Callable[[], None] = lambda: None
+        self._has_configured_ids = False
+        """Until the store has first answered, each configured key has its name as its id."""
         self.configured: frozenset[str] = frozenset()
         self.configured_teams: frozenset[str] = frozenset()
         self.revision = 0
         """Grows with each change of a key or a team."""
         self.owners: dict[str, tuple[str, str]] = {}
+        """The id and the name of each person who has had a key, by their tag."""
+        self.retired_tags: frozenset[str] = frozenset()
         self.owner_groups: Mapping[str, frozenset[str]] = {}
         """The newest known groups of the keys' owners, by their ids."""
         self.owner_seen_days: Mapping[str, int] = {}
@@ -51,7 +74,23 @@ class Accounts:
         """The key that has this secret."""
         digest = digest_of(secret)
         name = self._configured_by_digest.get(digest) or self._stored_by_digest.get(digest)
-        return None if name is None else self.by_name[name]
+        if name is None:
+            name, ends_at = self._by_former_digest.get(digest, ("", 0))
+            if ends_at <= time.time():
+                return None
+        return self.by_name[name]
+
+    def note_revocations(self, revocations: Iterable[Revocation]) -> None:
+        """Remember these secrets, so that a refusal can name their keys."""
+        self.revocations.update((each.digest, each) for each in revocations)
+
+    def set_configured_ids(self, ids: Mapping[str, str]) -> None:
+        """The store has given these ids to the configured keys."""
+        self._has_configured_ids = True
+        for name, key in list(self.configured_keys.items()):
+            if key.tenant != ids[name] or key.awaits_id:
+                self.configured_keys[name] = key_of(ids[name], self.configuration[0][name], key.digest)
+                self._renew_key(name)
 
     def with_id(self, key_id: str) -> Key | None:
         """The key that has this id, whether it is valid or not."""
@@ -63,13 +102,16 @@ class Accounts:
         return self._configured_by_digest.get(stored.digest, "")
 
     def add(self, key: Key) -> None:
-        """The store has this key from now on. What one of its name has used of the same limits, it has used."""
-        former = self.stored_keys.get(key.tenant)
-        self.stored_keys[key.tenant] = key
+        """The store has this key from now on. It keeps what its id has used of the same limits."""
+        name = key.name
+        former = self.stored_keys.get(name)
+        self.stored_keys[name] = key
         if former is not None:
             self._forget_secret(former)
-        self._stored_by_digest[key.digest] = key.tenant
-        self._renew_key(key.tenant)
+        self._stored_by_digest[key.digest] = name
+        for secret in key.former_secrets:
+            self._by_former_digest[secret.digest] = name, secret.ends_at
+        self._renew_key(name)
         self._renew_key(self.configured_as(key))
 
     def remove(self, name: str) -> bool:
@@ -100,7 +142,18 @@ class Accounts:
 
     def owner_of(self, name: str) -> tuple[str, str]:
         """The id and the name of the person who has or had the key of this name or id, or two empty texts."""
-        return self.owners.get(name_of(name).rpartition(".")[2], ("", ""))
+        return self.owners.get(tag_in(name), ("", ""))
+
+    def tags_of(self, person_id: str) -> list[str]:
+        """The tags of all people who have had this id. The last one is the present person's."""
+        return tags_of(person_id, self.retired_tags)
+
+    def set_retired_tags(self, tags: Iterable[str]) -> None:
+        """Replace `retired_tags`. Keys with such a tag stop at once."""
+        if (retired := frozenset(tags)) != self.retired_tags:
+            self.retired_tags = retired
+            for key in self.by_name.values():
+                self._check_owner(key)
 
     def set_owner_groups(self, groups: Mapping[str, frozenset[str]]) -> None:
         """Replace `owner_groups`. Keys stop, or work again, at once."""
@@ -137,10 +190,12 @@ class Accounts:
     def _configure_keys(self, keys: Mapping[str, KeySettings]) -> None:
         former = self.configured
         self.configured = frozenset(keys)
+        ids = {name: key.tenant for name, key in self.configured_keys.items() if not key.awaits_id}
         self.configured_keys = {}
         for name, settings in keys.items():
             digest = digest_of(settings.key.reveal().encode())
-            self.configured_keys[name] = key_of(name, settings, digest)
+            key = self.configured_keys[name] = key_of(ids.get(name, name), settings, digest)
+            key.awaits_id = self._has_configured_ids and name not in ids
         self._configured_by_digest = {key.digest: name for name, key in self.configured_keys.items()}
         for name in (*(former - self.configured), *keys):
             self._renew_key(name)
@@ -154,8 +209,10 @@ class Accounts:
 
     def _forget_secret(self, former: Key) -> None:
         # A load may have given the secret to another key already.
-        if self._stored_by_digest.get(former.digest) == former.tenant:
+        if self._stored_by_digest.get(former.digest) == former.name:
             del self._stored_by_digest[former.digest]
+        for secret in former.former_secrets:
+            self._by_former_digest.pop(secret.digest, None)
         self._renew_key(self.configured_as(former))
 
     def _renew_key(self, name: str) -> None:
@@ -184,8 +241,9 @@ class Accounts:
         if account is None:
             in_effect.pop(name, None)
             return
-        if name in in_effect:
-            account.inherit_usage(in_effect[name])
+        before = in_effect.get(name)
+        if before is not None and before is not account and before.tenant == account.tenant:
+            account.inherit_usage(before)
         in_effect[name] = account
 
     def _link(self, key: Key) -> None:
@@ -195,6 +253,7 @@ class Accounts:
     def _check_owner(self, key: Key) -> None:
         person_id, _ = self.owner_of(key.tenant)
         key.is_personal = bool(person_id)
+        tag = tag_in(key.tenant)
         has_secret = not key.tenant.startswith(SIGN_IN_PREFIX)
         key.owner_seen_day = self.owner_seen_days.get(person_id) if has_secret else None
-        key.owner_has_left = self.has_left(person_id, key.team_name)
+        key.owner_has_left = tag in self.retired_tags or self.has_left(person_id, key.team_name)

@@ -4,7 +4,7 @@ A gateway that needs no keys lets the host's administrator use all models, and e
 `require_keys = "auto"`, keys are needed once one has existed, also after a restart.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
@@ -12,17 +12,20 @@ from typing import Any, Final
 from host.api import Scope, is_jwt, is_stranger, sign_in_outage
 from plugins.gateway.budgets.periods import period_of as period_of
 from plugins.gateway.budgets.refusals import TEAM as TEAM
+from plugins.gateway.budgets.refusals import revoked
 from plugins.gateway.config.settings import KeySettings, RequireKeys, TeamSettings
 from plugins.gateway.core.errors import UPGRADE_STEPS, ApiError
+from plugins.gateway.core.key_refusals import UnknownSecretError
 from plugins.gateway.core.providers import model_choices
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.core.usage import nested
+from plugins.gateway.keys import stops
 from plugins.gateway.keys.accounts import Accounts
 from plugins.gateway.keys.administrator import Administrator
-from plugins.gateway.keys.key import ABSENCE_DAYS_MAX
 from plugins.gateway.keys.key import GROUPS as GROUPS
 from plugins.gateway.keys.key import Key as Key
 from plugins.gateway.keys.key import account_of as account_of
+from plugins.gateway.keys.key import digest_of
 from plugins.gateway.keys.key import key_of as key_of
 from plugins.gateway.providers.price_list import REMEDY
 from plugins.gateway.providers.targets import Route
@@ -32,7 +35,7 @@ PREFIX: Final = "sk-quartet-"
 TENANT: Final = "quartet.gateway.tenant"
 """In the scope of a request that the gateway makes to itself: the key that it is for, "" for the administrator's."""
 SIGNED_IN: Final = "quartet.gateway.signed_in"
-"""In the scope of a person's request without a key: the name of the person's key, or the `ApiError` instead."""
+"""In the scope of a person's request without a key: the id of the person's key, or the `ApiError` instead."""
 WAIT_S: Final = "quartet.gateway.wait_s"
 """In the scope of such a request: the longest that it waits for open reservations."""
 _MAY_SPEND: Final = "quartet.gateway.may_spend"
@@ -45,7 +48,7 @@ _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
 
 
 class Admission(Accounts):
-    """Admits the requests of one run. Synchronous: nothing here waits for anything.
+    """Admits the requests of one run. Only `authenticate` waits for anything.
 
     `mark` is a file that says of later runs that there has been a key. `open_tenant` names requests without a key.
     """
@@ -64,6 +67,8 @@ class Admission(Accounts):
         self._open = Key(open_tenant, is_open=True)
         self.awaits_stored_keys = False
         """The run began without Postgres, whose keys, teams and spend are still unknown."""
+        self.look_up: Callable[[bytes], Awaitable[None]] | None = None
+        """Loads the key with this digest, if the store has one."""
         self.configure(keys, require_keys, teams or {})
 
     @property
@@ -76,13 +81,27 @@ class Admission(Accounts):
     ) -> None:
         """Have these keys and teams of the configuration, beside those made at run time."""
         self._require_keys = require_keys
+        self.configuration = keys, teams
         self._configure_teams(teams)
         self._configure_keys(keys)
+        self.on_configuration()
 
     def shows_key(self, headers: Mapping[bytes, bytes]) -> bool:
         """Whether a request shows a key, good or bad, which then counts instead of its person."""
         shown = shown_key(headers)
         return bool(shown) and (not is_jwt(shown) or self.with_secret(shown) is not None)
+
+    async def authenticate(
+        self, headers: Mapping[bytes, bytes], scope: Scope | None = None, tenant: str | None = None
+    ) -> Key:
+        """Like `identify`, but first ask the store about a secret that this process does not know."""
+        try:
+            return self.identify(headers, tenant, scope)
+        except UnknownSecretError:
+            if self.look_up is None:
+                raise
+        await self.look_up(digest_of(shown_key(headers)))
+        return self.identify(headers, tenant, scope)
 
     def identify(self, headers: Mapping[bytes, bytes], tenant: str | None = None, scope: Scope | None = None) -> Key:
         """Identify a request's key. `tenant` identifies it for the gateway's internal requests.
@@ -95,39 +114,50 @@ class Admission(Accounts):
                 raise scope[SIGNED_IN]
             tenant = scope[SIGNED_IN]
         if tenant is not None:
-            named = (self.by_name.get(tenant) or self.temporary.get(tenant)) if tenant else self._open
+            named = self.with_id(tenant) if tenant else self._open
             if named is None or not named.is_valid:
-                if named is not None and named.owner_has_left:
-                    raise _owner_has_left(named)
-                if named is not None and named.owner_is_absent:
-                    raise _owner_is_absent()
-                raise ApiError(401, "invalid_api_key", f"The key {tenant} was revoked, or it has expired")
+                raise self.refusal_of(tenant)
             return named
         shown = shown_key(headers)
         key = self.with_secret(shown) if shown and self.by_name else None
         if self.awaits_stored_keys and (key is None or key.needs_reservations or (key.team_name and key.team is None)):
             raise ApiError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
-        if key is None and scope is not None and is_jwt(shown) and (outage := sign_in_outage(scope)):
+        if key is None:
+            return self._without_key(shown, scope)
+        if not key.is_valid:
+            raise self.refusal_of(key.tenant)
+        return key
+
+    def refusal_of(self, tenant: str) -> ApiError:
+        """The error for an account that is gone or not valid."""
+        key = self.with_id(tenant)
+        if key is None:
+            return revoked() if ":" in tenant else stops.key_revoked(tenant, "")
+        if key.awaits_id:
+            return UnknownSecretError(503, "keys_unavailable", NOT_LOADED, retry_after_s=NOT_LOADED_RETRY_S)
+        return stops.why_stopped(key)
+
+    def _without_key(self, shown: bytes, scope: Scope | None) -> Key:
+        """The open gateway's key, for a request whose secret is no key's. Raises like `identify`."""
+        if scope is not None and is_jwt(shown) and (outage := sign_in_outage(scope)):
             raise ApiError(503, "sign_in_unavailable", f"This token cannot be checked: {outage}.", retry_after_s=5)
-        if key is None and not self.needs_keys and not shown.startswith(PREFIX.encode()):
+        is_made_here = shown.startswith(PREFIX.encode())
+        if not self.needs_keys and not is_made_here:
             if scope is not None and is_stranger(scope) and not self.administrator.has_sent(scope):
                 raise ApiError(401, "key_required", "This site is private. Sign in, or send a key of this gateway.")
             # Clients that cannot do without a key send anything.
             return self._open
         if not shown:
             raise ApiError(401, "invalid_api_key", "You did not provide an API key: send Authorization: Bearer KEY")
-        if key is None and is_jwt(shown):
+        if ended := self.revocations.get(digest_of(shown)):
+            key = self.with_id(ended.key_id)
+            raise stops.key_rotated(key) if key and ended.is_rotation else stops.key_revoked(ended.key_id, ended.team)
+        if is_jwt(shown):
             raise ApiError(401, "invalid_api_key", "This token signs nobody in. Send it to /-/person for the reason.")
-        if key is None or key.has_expired:
-            message = "Incorrect API key provided, or it has expired. Send a key of this gateway, not of a provider."
-            raise ApiError(401, "invalid_api_key", message)
-        if key.team is None and key.team_name:
-            raise ApiError(401, "invalid_api_key", f"The team {key.team_name} of this key no longer exists")
-        if key.owner_has_left:
-            raise _owner_has_left(key)
-        if key.owner_is_absent:
-            raise _owner_is_absent()
-        return key
+        message = "Incorrect API key provided. Send a key of this gateway, not of a provider."
+        if is_made_here:
+            raise UnknownSecretError(401, "invalid_api_key", message)
+        raise ApiError(401, "invalid_api_key", message)
 
     def check(self, key: Key, name: str, route: Route, scope: Scope, headers: Mapping[bytes, bytes]) -> Route:
         """The part of a model's route that this key may use. With a budget, a target needs a price.
@@ -190,22 +220,6 @@ class Admission(Accounts):
             message = f"Real providers need a key of this gateway. {FIRST_KEY}"
             raise ApiError(401, "key_required", message)
         scope[_MAY_SPEND] = True
-
-
-def _owner_has_left(key: Key) -> ApiError:
-    message = (
-        f"This key has stopped, because its owner is no longer in the team {key.team_name}. "
-        "It works again when the owner signs in with one of the team's groups."
-    )
-    return ApiError(401, "invalid_api_key", message)
-
-
-def _owner_is_absent() -> ApiError:
-    message = (
-        f"This key has stopped, because its owner has not signed in for {ABSENCE_DAYS_MAX} days. "
-        f"It works again when the owner opens /gateway/keys. See {UPGRADE_STEPS}"
-    )
-    return ApiError(401, "invalid_api_key", message)
 
 
 def shown_key(headers: Mapping[bytes, bytes]) -> bytes:

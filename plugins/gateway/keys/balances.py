@@ -18,7 +18,7 @@ async def balance_of(key: Key, budgets: Budgets | None) -> dict[str, Any]:
         if budgets is not None:
             await budgets.flush(*key.accounts)
         is_current = True
-    own, team = _balance(key.tenant, key), key.team and _balance(key.team_name, key.team)
+    own, team = _balance(key.name, key), key.team and _balance(key.team_name, key.team)
     left = [each["remaining_usd"] for each in (own, team) if each and each["remaining_usd"] is not None]
     return {"remaining_usd": min(left, default=None), "key": own, "team": team, "is_current": is_current}
 

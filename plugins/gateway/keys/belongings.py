@@ -9,7 +9,7 @@ import trio
 from cachetools import LRUCache
 
 from host.api import Belongings, Holder, Person
-from plugins.gateway.keys.admission import Admission
+from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.manager import KeyManager
 
 _LEARNING_S_MAX: Final = 2.0
@@ -33,8 +33,7 @@ class OwnedKeys(Belongings):
         for key in self._admission.by_name.values():
             owner_id, owner_name = self._admission.owner_of(key.tenant)
             people = {owner_id: owner_name}
-            if key.maker is not None:
-                people.setdefault(key.maker.person_id, key.maker.name)
+            people = _who_has_seen(key) | people
             counts.update(people.keys())
             names |= people
         return [
@@ -48,14 +47,13 @@ class OwnedKeys(Belongings):
         # First, so that a token from before the removal cannot make another key.
         await self.learn(Person(person_id), time.time())
         owned = [name for name in self._admission.by_name if self._owner_id(name) == person_id]
-        revoked = [name for name in owned if not self._keys.configured_as(name)]
-        async with self._keys.changing():
-            await self._keys.revoke_all(revoked)
+        revoked = [name for name in owned if not self._keys.life.configured_as(name)]
+        await self._keys.remove_owner(person_id, revoked)
         sentences = []
         if revoked:
             sentences.append(f"Revoked these keys: {', '.join(revoked)}. Their spend keeps its owner.")
         for name in owned:
-            if configured := self._keys.configured_as(name):
+            if configured := self._keys.life.configured_as(name):
                 sentences.append(f"The key {configured} is in the configuration. Remove it there.")
         return [*sentences, *self._sentences_on_known_secrets(person_id)]
 
@@ -66,11 +64,13 @@ class OwnedKeys(Belongings):
         for name, key in sorted(self._admission.stored_keys.items()):
             if key.maker is None and not self._owner_id(name):
                 of_unknown_makers.append(name)
-            elif key.maker is not None and key.maker.person_id == person_id:
+            elif person_id in _who_has_seen(key):
                 made.append(name)
         sentences = []
         if made:
-            sentences.append(f"These keys keep working, although the person has created them: {', '.join(made)}.")
+            sentences.append(
+                f"These keys keep working, although the person has created or rotated them: {', '.join(made)}."
+            )
         if of_unknown_makers:
             names = ", ".join(of_unknown_makers)
             sentences.append(f"The gateway does not know who has created these keys, which keep working: {names}.")
@@ -98,3 +98,9 @@ class OwnedKeys(Belongings):
     def _owner_id(self, name: str) -> str:
         person_id, _ = self._admission.owner_of(name)
         return person_id
+
+
+def _who_has_seen(key: Key) -> dict[str, str]:
+    """The ids and names of the people who have made the key's working secrets."""
+    makers = [each.maker for each in key.former_secrets if each.ends_at > time.time()]
+    return dict(maker for maker in (*makers, key.maker) if maker is not None)

@@ -61,6 +61,9 @@ def with_twins(configured: Key, twins: Sequence[Key]) -> Key:
         # Two lists of patterns cannot be joined, so `Key` asks its twins too.
         strictest.models = strictest.models or twin.models
         strictest.team_name = strictest.team_name or twin.team_name
+        strictest.paused_by = strictest.paused_by or twin.paused_by
+        if twin.name == configured.name:
+            strictest.tenant = twin.tenant
     if requests_per_minute := _lowest(each.requests_per_minute for each in both):
         strictest.requests = bucket_of(requests_per_minute)
     if tokens_per_minute := _lowest(each.tokens_per_minute for each in both):
@@ -75,7 +78,7 @@ def with_twins(configured: Key, twins: Sequence[Key]) -> Key:
 
 def is_mere_copy(stored: Key, configured: Key) -> bool:
     """Whether a stored key has the configured key's name and secret, and adds no limit to it."""
-    if stored.tenant != configured.tenant or stored.digest != configured.digest:
+    if stored.tenant != configured.tenant or stored.digest != configured.digest or stored.paused_by:
         return False
     if stored.team_name not in ("", configured.team_name):
         return False
@@ -88,19 +91,19 @@ def sentence_about(account: Key) -> str:
     """What the operator must know about a key or a team that is in effect, or "" if it has no twin."""
     if not account.twins:
         return ""
-    name = account.tenant.removeprefix(TEAM)
-    if name != account.tenant:
+    name = account.name.removeprefix(TEAM)
+    if name != account.name:
         return f"The team {name} is both configured and stored, so the stricter limits apply. Delete the stored team."
     sentences = []
     for twin in account.twins:
         if twin.digest != account.digest:
             sentences.append(f"A stored key is named {name} too. Both secrets work, with the stricter limits.")
             sentences.append("Revoke the stored key, or rename the configured key.")
-        elif twin.tenant == name:
+        elif twin.name == name:
             sentences.append(f"The key {name} is both configured and stored, so the stricter limits apply.")
             sentences.append("Remove it from the configuration, or copy the stored limits there.")
         else:
-            sentences.append(f"The configured key {name} has the secret of the stored key {twin.tenant}.")
+            sentences.append(f"The configured key {name} has the secret of the stored key {twin.name}.")
             sentences.append("The stricter limits apply.")
             sentences.append("Remove the configured key, or give it the name and the limits of the stored key.")
     return " ".join(sentences)

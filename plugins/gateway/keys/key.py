@@ -22,16 +22,35 @@ ABSENCE_DAYS_MAX: Final = 30
 """A person's keys stop after this many days without a sign-in. No identity provider reports that somebody has left."""
 SIGN_IN_PREFIX: Final = "sign-in-"
 """How the names of the keys begin that stand for a person's sign-in token. Nobody has their secrets."""
+REVOCATIONS_MAX: Final = 20_000
+"""How many ended secrets a process remembers. An older one counts as a wrong secret."""
 
 
 class Maker(NamedTuple):
-    """Who has created a stored key, and so has seen its secret. `person_id` is "" if nobody was signed in."""
+    """Who has made a change, or a stored key's secret. `person_id` is "" if nobody was signed in."""
 
     person_id: str
     name: str
 
 
 ADMINISTRATOR: Final = Maker("", "an administrator")
+
+
+class FormerSecret(NamedTuple):
+    """A secret that works until the Unix time `ends_at`, although its key has a newer one."""
+
+    digest: bytes
+    ends_at: float
+    maker: Maker | None
+
+
+class Revocation(NamedTuple):
+    """A secret that has ended with its key, or that a rotation has replaced. The key was in `team` then."""
+
+    digest: bytes
+    key_id: str
+    team: str
+    is_rotation: bool
 
 
 @dataclass(slots=True)
@@ -65,6 +84,11 @@ class Key:
     """The `day_of` its owner's last sign-in, if the key depends on that. `Accounts` keeps this current."""
     maker: Maker | None = None
     """None for a configured key, and for a key that an earlier release has stored."""
+    former_secrets: tuple[FormerSecret, ...] = ()
+    paused_by: str = ""
+    """The role that has paused it, which is one of `life.ROLES`, or "configuration"."""
+    awaits_id: bool = False
+    """Whether a reload has added it, and the store has yet to say which id it has."""
     twins: "tuple[Key, ...]" = ()
     """Of a configured key or team: the stored ones that have its name or its secret. See `clashes`."""
 
@@ -116,8 +140,8 @@ class Key:
 
     @property
     def is_valid(self) -> bool:
-        """Whether it has not expired, its team still exists, and its owner is still in that team."""
-        if self.has_expired or self.owner_has_left or self.owner_is_absent:
+        """Whether it is not paused or expired, its team still exists, and its owner is still in that team."""
+        if self.paused_by or self.awaits_id or self.has_expired or self.owner_has_left or self.owner_is_absent:
             return False
         return self.team is not None or not self.team_name
 
@@ -155,11 +179,12 @@ class Key:
         return all(_is_among(getattr(each, grant), name) for each in limiting)
 
 
-def key_of(name: str, settings: KeySettings, digest: bytes) -> Key:
+def key_of(key_id: str, settings: KeySettings, digest: bytes) -> Key:
     """The key that a section of the configuration, or a request to the admin API, describes."""
-    key = account_of(name, settings)
+    key = account_of(key_id, settings)
     key.digest = digest
     key.team_name = settings.team
+    key.paused_by = "configuration" if settings.paused else ""
     key.expires = date.fromisoformat(settings.expires) if settings.expires else None
     return key
 

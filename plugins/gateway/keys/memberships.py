@@ -31,7 +31,7 @@ WHERE stored.known_at < excluded.known_at
 """
 _CHANGES: Final = "SELECT person, changed_at FROM gateway.memberships JOIN gateway.people ON id = person"
 _SEEN: Final = """
-SELECT id, greatest(seen_at, known_at) FROM gateway.people LEFT JOIN gateway.memberships ON id = person
+SELECT id, max(greatest(seen_at, known_at)) FROM gateway.people LEFT JOIN gateway.memberships ON id = person GROUP BY id
 """
 _GROUPS: Final = "SELECT person, groups FROM gateway.memberships WHERE person = ANY(%s)"
 _PRUNE: Final = "DELETE FROM gateway.memberships WHERE known_at < %s AND person NOT IN (SELECT id FROM gateway.people)"

@@ -1,7 +1,7 @@
 """Gives signed-in people keys of their own, so that their calls meet every check of a key.
 
-Spend, files and responses belong to a key's name. The names of a person's keys end with a tag that follows from the
-person's id. So nobody can take over the name of another's key, and the spend of a revoked key keeps its owner.
+The names of a person's keys end with the person's tag (`tags.py`). So nobody can take the name of another's key, and
+the spend of a revoked key keeps its owner.
 """
 
 from collections.abc import Awaitable
@@ -12,7 +12,9 @@ from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import SIGNED_IN, Admission
 from plugins.gateway.keys.belongings import OwnedKeys
 from plugins.gateway.keys.key import ADMINISTRATOR, SIGN_IN_PREFIX, Maker
-from plugins.gateway.keys.manager import TAG_CHARS, KeyManager, NewKey, tag_of
+from plugins.gateway.keys.life import Made
+from plugins.gateway.keys.manager import KeyManager, NewKey
+from plugins.gateway.keys.tags import TAG_CHARS
 
 _KEYS_PER_PERSON_MAX: Final = 50
 _LIMITS_CHARS_MAX: Final = 8192
@@ -24,19 +26,19 @@ def maker_of(person: Person | None) -> Maker:
     return ADMINISTRATOR if person is None else Maker(person.id, person.name)
 
 
-async def make_own_key(keys: KeyManager, person: Person, wanted: NewKey) -> tuple[str, str]:
-    """Create a key of the person, inside `keys.changing`. Return its name and its text. Raises like `keys.make`."""
+async def make_own_key(keys: KeyManager, person: Person, wanted: NewKey) -> Made:
+    """Create a key of the person, inside `keys.changing`. Raises like `KeyLife.create`."""
     if len(wanted.name) > _NAME_CHARS_MAX:
         raise HttpProblem(422, f"name: use at most {_NAME_CHARS_MAX} characters")
     if len(wanted.model_dump_json()) > _LIMITS_CHARS_MAX:
         raise HttpProblem(422, "the lists of models, tools and objects are too long: use * in their names")
     if sum(key["person"] == person.id for key in keys.listed()) >= _KEYS_PER_PERSON_MAX:
         raise HttpProblem(429, f"you have {_KEYS_PER_PERSON_MAX} keys already: revoke one")
-    await keys.note_owner(tag_of(person), person)
+    tag = await keys.note_owner(person)
     if keys.has_left(person.id, wanted.team):
         raise HttpProblem(403, f"You have left the team {wanted.team}. If you are back, sign in again in a minute.")
-    name = f"{wanted.name}.{tag_of(person)}"
-    return name, await keys.make(wanted.model_copy(update={"name": name}), maker_of(person))
+    tagged = wanted.model_copy(update={"name": f"{wanted.name}.{tag}"})
+    return await keys.life.create(tagged, maker_of(person), is_for_sign_in=wanted.name.startswith(SIGN_IN_PREFIX))
 
 
 def with_people(app: ASGIApp, admission: Admission, keys: KeyManager, owned: OwnedKeys | None = None) -> ASGIApp:
@@ -48,31 +50,32 @@ def with_people(app: ASGIApp, admission: Admission, keys: KeyManager, owned: Own
         if not admission.shows_key(headers) and (teams or asked or admission.needs_keys):
             try:
                 keys.require_loaded()
-                scope[SIGNED_IN] = await key_name(person, _choose_team(teams, asked))
+                scope[SIGNED_IN] = await key_id(person, _choose_team(teams, asked))
             except HttpProblem as problem:
                 scope[SIGNED_IN] = ApiError(problem.status, "sign_in_refused", problem.detail)
             except ServiceError:
                 scope[SIGNED_IN] = ApiError(503, "keys_unavailable", "Your key cannot be read now.", retry_after_s=1)
         await app(scope, receive, send)
 
-    async def key_name(person: Person, team: str) -> str:
+    async def key_id(person: Person, team: str) -> str:
         stem = f"{SIGN_IN_PREFIX}{team}"[:_NAME_CHARS_MAX]
-        name = f"{stem}.{tag_of(person)}"
         if owned is not None:
             await owned.wait_for_groups(person, team)
+        name = f"{stem}.{keys.tags_of(person.id)[-1]}"
         if name not in admission.by_name:
             try:
                 async with keys.changing():
-                    await make_own_key(keys, person, NewKey(name=stem, team=team))
+                    name = (await make_own_key(keys, person, NewKey(name=stem, team=team))).name
             except HttpProblem:
                 # Another request, worker or host may have made it first.
                 await keys.refresh()
+                name = f"{stem}.{keys.tags_of(person.id)[-1]}"
                 if name not in admission.by_name:
                     raise
         key = admission.by_name.get(name)
         if key is None or key.team_name != team or keys.owner_of(name)[0] != person.id:
             raise HttpProblem(403, f"The key {name} has another team or owner. Ask the administrator to revoke it.")
-        return name
+        return key.tenant
 
     # A plain function saves other requests a coroutine.
     def serve(scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:

@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, Final
 from host.api import HttpProblem, Person
 from plugins.gateway.config.settings import LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.keys.admission import GROUPS, Admission, Key, period_of
+from plugins.gateway.keys.admission import GROUPS, TEAM, Admission, Key, period_of
 from plugins.gateway.keys.clashes import sentence_about
-from plugins.gateway.keys.key import per_minute_of
+from plugins.gateway.keys.history import Change, History, differences, settings_of, write_change
+from plugins.gateway.keys.key import Maker, per_minute_of
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -28,6 +29,7 @@ _LOCK: Final = f"SELECT {_SETTINGS_SQL} FROM gateway.teams WHERE name = %s FOR U
 _INSERT: Final = """INSERT INTO gateway.teams (limits, provider_objects, groups, name)
 VALUES (%s, %s, %s, %s) ON CONFLICT DO NOTHING"""
 _UPDATE: Final = f"UPDATE gateway.teams SET {SET_LIMITS_SQL}, groups = %s WHERE name = %s"
+_DELETE: Final = f"DELETE FROM gateway.teams WHERE name = %s RETURNING {_SETTINGS_SQL}"
 _KEYS_NAMED_MAX: Final = 10
 
 _Revise = Callable[[TeamSettings | None], TeamSettings]
@@ -41,14 +43,16 @@ class TeamManager:
         self,
         admission: Admission,
         postgres: "Postgres | None",
+        history: History,
         read_spend: Callable[[Key], Awaitable[None]] | None = None,
     ) -> None:
+        self._history = history
         self._read_spend = read_spend
         self._admission = admission
         self._postgres = postgres
         self._loaded: dict[str, str] = {}
 
-    async def put(self, name: str, limits: TeamSettings) -> TeamSettings | None:
+    async def put(self, name: str, limits: TeamSettings, by: Maker) -> TeamSettings | None:
         """Create a team, or replace all its limits if one is given. Its spend stays, and so do groups not given.
 
         Returns the former settings, or None for a new team.
@@ -64,9 +68,9 @@ class TeamManager:
                 kept = TeamSettings(member_groups=kept.member_groups, lead_groups=kept.lead_groups)
             return kept.model_copy(update=limits.model_dump(exclude_unset=True))
 
-        return await self._write(name, replace)
+        return await self._write(name, replace, by)
 
-    async def create(self, name: str, limits: TeamSettings) -> None:
+    async def create(self, name: str, limits: TeamSettings, by: Maker) -> None:
         """Create a team. Raises like `put`, and `HttpProblem` 412 if the name is taken."""
 
         def only_new(before: TeamSettings | None) -> TeamSettings:
@@ -74,9 +78,9 @@ class TeamManager:
                 raise HttpProblem(412, f"there is a team named {name}: edit it, or choose another name")
             return limits
 
-        await self._write(name, only_new)
+        await self._write(name, only_new, by)
 
-    async def edit(self, name: str, revise: Callable[[TeamSettings], TeamSettings]) -> None:
+    async def edit(self, name: str, revise: Callable[[TeamSettings], TeamSettings], by: Maker) -> None:
         """Store what `revise` makes of a team's stored settings. No other host can change them in between.
 
         Raises like `put` and like `revise`, and `HttpProblem` 404 if there is no such team.
@@ -87,14 +91,16 @@ class TeamManager:
                 raise _no_team(name)
             return revise(before)
 
-        await self._write(name, only_known)
+        await self._write(name, only_known, by)
 
-    async def _write(self, name: str, revise: _Revise) -> TeamSettings | None:
+    async def _write(self, name: str, revise: _Revise, by: Maker) -> TeamSettings | None:
         """Change a team in the storage and in memory, and return its former settings."""
         self._check_own(name)
         if self._postgres is None:
             before = self._in_memory(name)
             after = self._revised(before, revise)
+            if settings_of(after) != settings_of(before) or before is None:
+                await self._history.record(_change(name, before, after, by))
         else:
             async with self._postgres.transaction() as connection:
                 is_written = False
@@ -108,6 +114,8 @@ class TeamManager:
                     query = _INSERT if row is None else _UPDATE
                     cursor = await connection.execute(query, (*stored(after), groups, name))
                     is_written = cursor.rowcount > 0
+                if settings_of(after) != settings_of(before) or before is None:
+                    await write_change(connection, _change(name, before, after, by))
         self._admission.add_team(name, after)
         # Another host may restore the loaded text, and the next load must not skip it.
         self._loaded.pop(name, None)
@@ -137,7 +145,7 @@ class TeamManager:
         own, teams = set(person.groups), self._admission.teams.items()
         return [name for name, team in teams if any(own.intersection(team.groups[role]) for role in roles or GROUPS)]
 
-    async def delete(self, name: str) -> None:
+    async def delete(self, name: str, by: Maker) -> None:
         """Delete a stored team. If the configuration has a team of that name too, the keys stay in that one.
 
         Raises:
@@ -145,25 +153,30 @@ class TeamManager:
         """
         if name in self._admission.configured_teams and name in self._admission.stored_teams:
             if self._postgres is not None:
-                await self._postgres.execute("DELETE FROM gateway.teams WHERE name = %s", (name,))
+                async with self._postgres.transaction() as connection:
+                    await connection.execute("DELETE FROM gateway.teams WHERE name = %s", (name,))
+                    await write_change(connection, Change(TEAM + name, "move", by, []))
         else:
             self._check_own(name)
-            await self._delete_if_empty(name)
+            await self._delete_if_empty(name, by)
         self._admission.remove_team(name)
         self._loaded.pop(name, None)
 
-    async def _delete_if_empty(self, name: str) -> None:
+    async def _delete_if_empty(self, name: str, by: Maker) -> None:
         keys = self._admission.keys_of(name)
         if self._postgres is None:
             if name not in self._admission.teams:
                 raise _no_team(name)
             _check_empty(name, keys)
+            await self._history.record(_change(name, self._in_memory(name), None, by))
         else:
             async with self._postgres.transaction() as connection:
                 # This waits for a host that is giving the team a key, so the next statement sees that key.
-                cursor = await connection.execute("DELETE FROM gateway.teams WHERE name = %s", (name,))
-                if not cursor.rowcount:
+                cursor = await connection.execute(_DELETE, (name,))
+                row = await cursor.fetchone()
+                if row is None:
                     raise _no_team(name)
+                await write_change(connection, _change(name, TeamSettings.model_validate_json(row[0]), None, by))
                 cursor = await connection.execute("SELECT name FROM gateway.keys WHERE limits->>'team' = %s", (name,))
                 stored_keys = [key for (key,) in await cursor.fetchall()]
                 configured_keys = [key for key in keys if key in self._admission.configured]
@@ -201,6 +214,11 @@ class TeamManager:
         # Postgres refuses some texts that are no names.
         if not NAME.fullmatch(name):
             raise _no_team(name)
+
+
+def _change(name: str, before: TeamSettings | None, after: TeamSettings | None, by: Maker) -> Change:
+    action = "create" if before is None else "delete" if after is None else "edit"
+    return Change(TEAM + name, action, by, differences(settings_of(before), settings_of(after)))
 
 
 def _no_team(name: str) -> HttpProblem:

@@ -84,7 +84,7 @@ class Realtime:
         scope = exchange.scope
         offered = tuple(scope.get("subprotocols") or ())
         headers = _with_key(exchange.headers, offered)
-        key = self._admission.identify(headers, scope=scope)
+        key = await self._admission.authenticate(headers, scope)
         exchange.key, exchange.team = key.tenant, key.team_name
         exchange.labels = labels_in_headers(headers)
         if key.is_open:
@@ -108,6 +108,10 @@ class Realtime:
 
         def authorize() -> Key:
             current = self._admission.identify(headers, scope=scope)
+            if current.tenant != key.tenant:
+                raise ApiError(
+                    401, "invalid_api_key", "The secret of this session is another key's now. Connect again."
+                )
             # The key may have got a budget since, and the session cannot leave its target.
             used = tuple(each for each in route.members if each.target is target) or route.members
             self._admission.check(current, exchange.model, replace(route, members=used), scope, headers)

@@ -1,4 +1,4 @@
-// Creates, edits, settles and deletes keys and teams. The host renders the tables: after each change they are fetched anew.
+// Creates, edits, rotates, pauses, settles and deletes keys and teams. The host renders the tables: after each change they are fetched anew.
 
 import "/assets/components/copy-text.js";
 import { one } from "/assets/dom.js";
@@ -20,6 +20,8 @@ function send(form, name) {
       return requestJson(`${API}/keys`, { method: "POST", body: { name, ...filledIn(form) } });
     case "new-team":
       return requestJson(`${API}/teams/${path}`, { method: "PUT", body: filledIn(form), headers: { "if-none-match": "*" } });
+    case "rotate":
+      return requestJson(`${API}/keys/${path}/rotate`, { method: "POST", body: filledIn(form) });
     case "settle":
       return requestJson(`${API}/${form.dataset.kind}/${path}/settle`, { method: "POST", body: filledIn(form) });
     default:
@@ -35,17 +37,17 @@ async function save(form) {
   drafts.close(form);
   const { data } = answer;
   const made = one("[data-made]", HTMLElement);
-  const isNewKey = form.dataset.save === "new-key";
-  if (isNewKey) {
+  const hasSecret = ["new-key", "rotate"].includes(String(form.dataset.save));
+  if (hasSecret) {
     one("[data-name]", HTMLElement, made).textContent = data.name;
     one("pre", HTMLElement, made).textContent = data.key;
     made.hidden = false;
   }
   const done = form.dataset.save === "settle" ? "Settled" : "Saved";
-  const saved = tell([isNewKey ? "" : `${done} ${name}.`, data.warning ?? ""].join(" ").trim());
+  const saved = tell([hasSecret ? "" : `${done} ${name}.`, data.warning ?? ""].join(" ").trim());
   history.replaceState(null, "", location.pathname);
   await show(location.href);
-  (isNewKey ? made : saved).focus();
+  (hasSecret ? made : saved).focus();
 }
 
 /** @param {string} words */
@@ -70,6 +72,15 @@ function remove(button) {
   });
 }
 
+/** @param {HTMLElement} button */
+function act(button) {
+  void attempt(async () => {
+    await requestJson(String(button.dataset.actionUrl), { method: String(button.dataset.method) });
+    tell("");
+    await show(location.href);
+  });
+}
+
 document.addEventListener("submit", (event) => {
   const form = event.target;
   if (!(form instanceof HTMLFormElement) || form.dataset.save === undefined) return;
@@ -79,6 +90,7 @@ document.addEventListener("submit", (event) => {
 document.addEventListener("click", (event) => {
   const button = event.target instanceof Element ? event.target.closest("button") : null;
   if (button?.dataset.deleteUrl !== undefined) remove(button);
+  if (button?.dataset.actionUrl !== undefined) act(button);
   if (button?.dataset.editUrl !== undefined) {
     tell("");
     // Only Cancel is inside a form.

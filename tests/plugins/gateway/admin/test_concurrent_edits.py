@@ -14,7 +14,7 @@ from tests.waiting import eventually
 API = "/api/gateway"
 WAITING = """SELECT count(*) FROM pg_locks
 WHERE NOT granted AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-AND relation IN ('gateway.keys'::regclass, 'gateway.teams'::regclass)"""
+AND (relation IN ('gateway.keys'::regclass, 'gateway.teams'::regclass) OR objid = hashtext('gateway.keys')::oid)"""
 KINDS = pytest.mark.parametrize("kind", ["keys", "teams"])
 
 

@@ -31,7 +31,7 @@ async def test_a_removal_names_the_keys_that_an_administrator_made(tmp_path, pos
         # The second time, she has nothing but the key that she made as an administrator.
         for _ in range(2):
             result = await remove(host, "Eve")
-            assert "although the person has created them: notebook." in result
+            assert "although the person has created or rotated them: notebook." in result
             assert "website" not in result
         assert sorted(await listed(host, ROOT)) == ["notebook", "website"]
 

@@ -7,8 +7,7 @@ import pytest
 import trio
 from trio_websocket import open_websocket_url
 
-from host.api import Person
-from plugins.gateway.keys.manager import tag_of
+from plugins.gateway.keys.tags import tags_of
 from tests.host.sign_in.kit import ADMIN_TOKEN, signed_in, simulated_issuer
 from tests.plugins.gateway.extension.kit import MAIL
 from tests.plugins.gateway.keys.people_kit import (
@@ -132,7 +131,7 @@ async def test_a_token_uses_no_key_of_another_team(tmp_path):
 async def test_a_token_uses_no_key_of_another_owner(tmp_path):
     with simulated_issuer() as issuer:
         async with open_site(tmp_path, *issuer.sets) as host:
-            namesake = {"name": f"sign-in-a.{tag_of(Person('ada'))}", "team": "a"}
+            namesake = {"name": f"sign-in-a.{tags_of('ada', ())[0]}", "team": "a"}
             (await host.http.post(f"{API}/keys", json=namesake, headers=ROOT)).raise_for_status()
             refused = await chat(host, {"authorization": f"Bearer {issuer.token(groups=['a'])}"})
             assert refused.status_code == 403
