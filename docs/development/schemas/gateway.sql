@@ -300,6 +300,8 @@ CREATE TABLE gateway.spent (
     nano_usd bigint NOT NULL,
     CONSTRAINT spent_pkey PRIMARY KEY (tenant, kind, period)
 );
+CREATE INDEX spent_by_period ON gateway.spent USING btree (kind, period) WHERE NOT starts_with(tenant, 'customer:'::text);
+CREATE INDEX spent_of_customers ON gateway.spent USING btree (kind, period) WHERE starts_with(tenant, 'customer:'::text);
 CREATE TRIGGER add_to_week AFTER INSERT OR UPDATE ON gateway.spent FOR EACH ROW WHEN (new.kind = 'day'::text) EXECUTE FUNCTION gateway.add_to_week();
 
 -- Migrations: 0031_spend_from_redis.sql
@@ -339,6 +341,36 @@ BEGIN
     INSERT INTO gateway.spent VALUES (NEW.tenant, 'week', (NEW.period + 3) / 7, NEW.nano_usd - coalesce(OLD.nano_usd, 0))
         ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd;
     RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.count_earlier_spend(claims json)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    claim record;
+    earlier bigint;
+BEGIN
+    FOR claim IN
+        SELECT tenant, kind, period, customer[1] AS key, customer[2] AS name,
+               (to_timestamp(since) AT TIME ZONE 'UTC')::date AS first_day
+          FROM json_to_recordset(claims) AS given (tenant text, kind text, period integer, since float8, customer text[])
+         WHERE customer IS NOT NULL
+    LOOP
+        -- With the key in the WHERE clause, the planner could choose to read all of the key's customers.
+        SELECT coalesce(sum(nano_usd) FILTER (WHERE tenant = claim.key), 0) INTO earlier
+          FROM gateway.labelled_spend WHERE customer = claim.name AND day >= claim.first_day;
+        IF claim.name = '' THEN
+            SELECT earlier + coalesce(sum(nano_usd), 0) INTO earlier FROM gateway.ledger
+             WHERE tenant = claim.key AND NOT is_labelled
+               AND coalesce(day, (at AT TIME ZONE 'UTC')::date) >= claim.first_day;
+        END IF;
+        IF earlier > 0 THEN
+            INSERT INTO gateway.spent AS old VALUES (claim.tenant, claim.kind, claim.period, earlier)
+                ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = earlier WHERE old.nano_usd < earlier;
+        END IF;
+    END LOOP;
 END
 $function$;
 
@@ -387,6 +419,7 @@ BEGIN
     INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
     SELECT * FROM json_to_recordset(charges) AS charge (tenant text, kind text, period integer, nano_usd bigint)
         ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
+    PERFORM gateway.count_earlier_spend(claims);
     FOR claim IN SELECT * FROM json_to_recordset(claims) AS claim (
         tenant text, kind text, period integer, since float8, budget bigint, kept bigint, wanted bigint, last bigint,
         requests_max bigint, kept_requests bigint, wanted_requests bigint, waited_s float8, likely bigint, team text)

@@ -8,7 +8,8 @@ from pydantic import BaseModel
 
 from host.api import HttpProblem, Remark
 from plugins.gateway.config.filters import FilterSettings
-from plugins.gateway.config.settings import LimitedSettings, TeamSettings
+from plugins.gateway.config.settings import BUDGETS, TeamSettings
+from plugins.gateway.keys.key import GROUPS
 from plugins.gateway.keys.teams import names_a_limit
 
 
@@ -18,8 +19,8 @@ def removed_limits(before: TeamSettings, given: TeamSettings) -> dict[str, Any]:
         return {}
     kept = _limits_in(given)
     removed = {name: value for name, value in _limits_in(before).items() if name not in kept}
-    if "budget_period" in given.model_fields_set:
-        removed.pop("budget_period", None)
+    for period in given.model_fields_set.intersection(BUDGETS.values()):
+        removed.pop(period, None)
     return removed
 
 
@@ -29,7 +30,7 @@ def replacement_warnings(before: TeamSettings, given: TeamSettings) -> list[str]
     if removed:
         values = "; ".join(f"{name} = {json.dumps(value, ensure_ascii=False)}" for name, value in removed.items())
         return [f"Removed from the team: {values}. To change only some limits, use `teams edit` or PATCH."]
-    if _limits_in(before) and given.model_fields_set <= {"budget_period"}:
+    if _limits_in(before) and given.model_fields_set <= set(BUDGETS.values()):
         return ["You named no limit, so the team keeps its limits. To remove one, use `teams edit --remove` or PATCH."]
     return []
 
@@ -58,4 +59,4 @@ def filter_warnings(filters: Mapping[str, FilterSettings], key: str, former_team
 
 
 def _limits_in(team: TeamSettings) -> dict[str, Any]:
-    return team.model_dump(include=set(LimitedSettings.model_fields), exclude_defaults=True)
+    return team.model_dump(exclude=set(GROUPS), exclude_defaults=True)

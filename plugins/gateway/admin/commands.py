@@ -11,6 +11,7 @@ from urllib.parse import quote, urlencode
 import httpx
 
 from host.api import Command, PluginContext, open_client, print_result
+from plugins.gateway.admin.budget_options import add_budget_options, add_customer_options
 from plugins.gateway.admin.key_commands import add_history_command, add_life_commands
 
 API: Final = "/api/gateway"
@@ -24,8 +25,8 @@ _LIMITS: Final = (
     "budget_usd",
     "budget_period",
 )
-_OF_A_KEY: Final = ("team", "expires", *_LIMITS)
-_OF_A_TEAM: Final = (*_LIMITS, "member_groups", "lead_groups")
+_OF_A_KEY: Final = ("team", "expires", *_LIMITS, "customer_budget_usd", "customer_budget_period", "customer_exceptions")
+_OF_A_TEAM: Final = (*_LIMITS, "member_budget_usd", "member_budget_period", "member_groups", "lead_groups")
 
 _Request = tuple[str, str, dict[str, Any] | bytes | None]
 """Method, path and body of a request."""
@@ -112,6 +113,7 @@ def _keys(parser: ArgumentParser) -> None:
         one.add_argument("--team", help="the team that it belongs to")
         one.add_argument("--expires", metavar="DATE", help="its last day, 2027-01-31")
         _limits(one)
+        add_customer_options(one, is_edit=one is edit)
     _removals(edit, _OF_A_KEY)
     revoke = order("revoke", "refuse a key from now on", lambda given: ("DELETE", _path("keys", given), None))
     revoke.add_argument("name", help="the key's name")
@@ -130,7 +132,7 @@ def _settle(kind: str, order: Callable[[str, str, Callable[[Namespace], _Request
 
 
 def _removals(parser: ArgumentParser, fields: tuple[str, ...]) -> None:
-    removable = [field.replace("_", "-") for field in fields if field != "budget_period"]
+    removable = [field.replace("_", "-") for field in fields if not field.endswith("budget_period")]
     parser.add_argument(
         "--remove",
         action="append",
@@ -169,6 +171,7 @@ def _teams(parser: ArgumentParser) -> None:
     for one in (change, edit):
         one.add_argument("name", help="the team's name")
         _limits(one)
+        add_budget_options(one, "member")
         for role in ("member", "lead"):
             text = f"all sign-in groups of its {role}s, between spaces"
             one.add_argument(f"--{role}-groups", action="extend", nargs="*", metavar="GROUP", help=text)

@@ -56,7 +56,7 @@ from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
-from plugins.gateway.keys.balances import balance_of
+from plugins.gateway.keys.balances import balance_of, customer_asked_by
 from plugins.gateway.litellm.requests import with_own_fallbacks, without_own_members
 from plugins.gateway.media_types import media_type_of
 from plugins.gateway.providers.targets import Member, Route, Targets
@@ -68,7 +68,7 @@ from plugins.gateway.responses.guard import require_grants
 from plugins.gateway.upstream.attempt import RELAYED
 from plugins.gateway.upstream.billing import patience_s
 from plugins.gateway.upstream.calls import Call
-from plugins.gateway.upstream.cost_bounds import cost_max, free_part
+from plugins.gateway.upstream.cost_bounds import cost_max, free_part, has_free_part
 from plugins.gateway.upstream.pipeline import Pipeline, send_shadow
 
 MODELS: Final = "/v1/models"
@@ -224,7 +224,8 @@ class Api:
             if key.is_open:
                 raise ApiError(401, "key_required", "Only a key has a balance. Send a key of this gateway.")
             await self._charge(exchange, key)
-            body = to_json(await balance_of(key, self._limits.budgets))
+            customer = customer_asked_by(exchange.scope, exchange.headers)
+            body = to_json(await balance_of(key, self._limits.budgets, customer))
             await send_whole(exchange.send, body, ((b"cache-control", b"no-store"),))
             return
         if is_models or exchange.endpoint or path == BALANCE:
@@ -375,7 +376,11 @@ class Api:
     async def _deliver(
         self, exchange: Exchange, key: Key, call: Call, parsed: ParsedRequest, controls: Controls
     ) -> None:
-        if len(call.route.members) > 1 and key.is_spent:
+        customer = call.labels.customer
+        if key.has_subaccounts:
+            is_decided_early = call.body.get("background") or has_free_part(call)
+            await self._limits.read_spend(key, customer, if_spent=not is_decided_early)
+        if len(call.route.members) > 1 and key.is_spent(customer):
             call.route = free_part(call)
         if controls.only_if_cached:
             await self._only_from_cache(exchange, call, parsed, controls)
@@ -386,7 +391,7 @@ class Api:
             await self._count(exchange, call, parsed)
         elif exchange.endpoint == "responses" and call.body.get("background"):
             if key.has_budget and cost_max(call):
-                check_budgets(key.accounts)
+                check_budgets(key.payers(customer))
             await self._in_background(exchange, call, parsed)
         elif parsed.key is None:
             exchange.cache = "bypass"
@@ -473,9 +478,18 @@ class Api:
             raise ApiError(504, "not_cached", message, should_retry=False)
         if controls.no_cache:
             await self._store.forget_elsewhere(key)
-        await self.delivery.shared(exchange, key, call, parsed, single_flight=self._settings.cache.single_flight)
+        single_flight = self._settings.cache.single_flight and not self._is_on_another_budget(key, call)
+        await self.delivery.shared(exchange, key, call, parsed, single_flight=single_flight)
         if self._semantic is not None and probe is not None and self._store.get(key, now_ms(), None) is not None:
             self._semantic.remember(probe, key)
+
+    def _is_on_another_budget(self, cache_key: bytes, call: Call) -> bool:
+        """Whether another customer's budget can still refuse or delay the flight that this call would join."""
+        flight = self.delivery.flights.get(cache_key)
+        if flight is None or flight.meta is not None or flight.call.labels.customer == call.labels.customer:
+            return False
+        key = self._admission.with_id(call.tenant)
+        return key is not None and key.customer_named is not None
 
     async def _answered_exactly(
         self, exchange: Exchange, key: bytes, call: Call, parsed: ParsedRequest, controls: Controls
@@ -531,7 +545,7 @@ class Api:
             media=media,
             issuers=None if route.is_simulated else self._responses.store.issuers,
             targets=self._targets,
-            reserve=self._limits.reserver(key),
+            reserve=self._limits.reserver(key, exchange.labels.customer),
             is_repeat=headers.get(b"x-stainless-retry-count", b"0") != b"0",
             expects_events=expects_events(exchange.endpoint, body, route),
         )

@@ -70,7 +70,13 @@ V1: Final = (
         _post(f"/v1{path}", f"{path[1:].replace('/', ', ').capitalize()}: relayed", _RELAYED.get(path))
         for path in PATHS
     ),
-    Operation("GET", "/v1/balance", "What is left of the key's budget", responses={200: "Amounts", 401: ERRORS[401]}),
+    Operation(
+        "GET",
+        "/v1/balance",
+        "What is left of the budgets of the key, its team, its owner and one of its customers",
+        responses={200: "Amounts", 401: ERRORS[401]},
+        parameters=({"name": "customer", "in": "query", "schema": {"type": "string"}},),
+    ),
     Operation("GET", "/v1/models", "The models that can be asked for", responses={200: "A list", 401: ERRORS[401]}),
     Operation(
         "GET",

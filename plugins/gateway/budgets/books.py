@@ -10,7 +10,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
-from plugins.gateway.budgets.ledger import Line
+from plugins.gateway.budgets.ledger import Ledger, Line
+from plugins.gateway.budgets.periods import SECONDS_A_DAY
 
 ALIVE_S: Final = 15.0
 """A process that has not written to the book for this long counts as killed, until it writes again."""
@@ -44,7 +45,8 @@ class Claim(NamedTuple):
     room by `last`, the cost of one request. `since` is the period's start in Unix seconds. A limit of 0 is none.
     `waited_s` is how long its oldest starving request has waited, or 0. While another process has an older one, the
     book grants no room. `likely` is the most that stays of the hold if the process is killed.
-    `team` is the team whose requests a key's hold covers.
+    `team` is the team whose requests a key's hold covers. With `customer`, a key's id and a customer's name, the book
+    first raises the account's spend to what the ledger has for that customer in the period.
     """
 
     tenant: str
@@ -61,6 +63,7 @@ class Claim(NamedTuple):
     waited_s: float
     likely: int = 2**61
     team: str = ""
+    customer: tuple[str, str] | None = None
 
 
 class Grant(NamedTuple):
@@ -107,21 +110,35 @@ def _grant_alone(claim: Claim, spent: int) -> Grant:
 
 
 class MemoryBook:
-    """The book of one process that has no storage."""
+    """The book of one process that has no storage. It keeps only the present periods."""
 
-    def __init__(self) -> None:
-        self._spent: Counter[tuple[str, str, int]] = Counter()
+    def __init__(self, ledger: Ledger | None = None) -> None:
+        self._ledger = ledger
+        self._periods: dict[str, tuple[int, Counter[str]]] = {}
         self._written = 0
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:
         for charge in batch.charges if batch.number > self._written else ():
-            self._spent[charge.tenant, charge.kind, charge.period] += charge.nano_usd
+            self._spent_in(charge.kind, charge.period)[charge.tenant] += charge.nano_usd
         self._written = batch.number
-        return [_grant_alone(claim, self._spent[claim.tenant, claim.kind, claim.period]) for claim in claims]
+        return [_grant_alone(claim, self._spend_of(claim)) for claim in claims]
+
+    def _spend_of(self, claim: Claim) -> int:
+        spent = self._spent_in(claim.kind, claim.period)
+        if claim.customer is not None and self._ledger is not None:
+            earlier = self._ledger.spent_by_customer(*claim.customer, int(claim.since // SECONDS_A_DAY))
+            if earlier > spent[claim.tenant]:
+                spent[claim.tenant] = earlier
+        return spent[claim.tenant]
+
+    def _spent_in(self, kind: str, period: int) -> Counter[str]:
+        if kind not in self._periods or self._periods[kind][0] < period:
+            self._periods[kind] = period, Counter()
+        return self._periods[kind][1]
 
     async def forget(self, tenant: str) -> None:
-        for place in [place for place in self._spent if place[0] == tenant]:
-            del self._spent[place]
+        for _, spent in self._periods.values():
+            del spent[tenant]
 
     async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
         return {}

@@ -101,6 +101,8 @@ class Ledger:
         self._lines: dict[_Place, list[int]] = {}
         self._labelled: OrderedDict[_Place, None] = OrderedDict()
         """The places that count against `LABELLED_LINES_MAX`, the oldest first."""
+        self._of_customer: dict[tuple[str, str], list[_Place]] = {}
+        """Without Postgres: the places of each key's named customers."""
 
     @property
     def has_unwritten(self) -> bool:
@@ -147,6 +149,13 @@ class Ledger:
         query = f"SELECT DISTINCT tenant, team FROM gateway.ledger WHERE {'tenant' if key else 'team'} = %s"
         return {Payer(*row) for row in await self._postgres.fetch_all(query, (key or team,))}
 
+    def spent_by_customer(self, key: str, customer: str, first_day: int) -> int:
+        """Without Postgres: the nano-dollars of a key's customer from that day on, except those moved to `OTHERS`."""
+        places = self._of_customer.get((key, customer), [])
+        if not customer:
+            places = [place for place in self._lines if place[1] == key and not place[-1].customer]
+        return sum(self._lines[place][-1] for place in places if place[0] >= first_day)
+
     def _open(self, place: _Place) -> list[int]:
         if place[-1] != NO_LABELS:
             if len(self._labelled) >= LABELLED_LINES_MAX:
@@ -154,11 +163,16 @@ class Ledger:
                 customer, tags = oldest[-1]
                 self._move(oldest, Labels(OTHERS if customer else "", (OTHERS,) if tags else ()))
             self._labelled[place] = None
+            if self._postgres is None and place[-1].customer:
+                self._of_customer.setdefault((place[1], place[-1].customer), []).append(place)
         return self._lines.setdefault(place, [0] * _AMOUNTS)
 
     def _move(self, place: _Place, labels: Labels) -> None:
         """Give a line's amounts other labels."""
         self._labelled.pop(place, None)
+        owner = place[1], place[-1].customer
+        if others := [each for each in self._of_customer.pop(owner, ()) if each != place]:
+            self._of_customer[owner] = others
         amounts = self._lines.pop(place)
         sums = self._lines.setdefault((*place[:-1], labels), [0] * _AMOUNTS)
         for index, amount in enumerate(amounts):

@@ -35,6 +35,7 @@ _SPEND: Final = """
 WITH present AS (SELECT * FROM unnest(%s::text[], %s::integer[], %s::float8[]) AS present (kind, period, since))
 SELECT tenant, kind, sum(spent)::bigint, least(sum(unsettled), 9e18)::bigint FROM (
     SELECT tenant, kind, nano_usd AS spent, 0 AS unsettled FROM gateway.spent JOIN present USING (kind, period)
+     WHERE NOT starts_with(tenant, 'customer:')
     UNION ALL
     SELECT tenant, kind, 0, least(nano_usd, likely_nano_usd) FROM gateway.holds JOIN gateway.holders ON id = holder
       JOIN present ON alive_until >= to_timestamp(since) AND alive_until < clock_timestamp()
@@ -74,7 +75,7 @@ class PostgresBook:
         return dict[str, str](await self._postgres.fetch_all(query, (tenant,)))
 
     async def read_spend(self) -> Spend:
-        """The spend of all accounts."""
+        """The spend of all accounts but those of customers."""
         periods = [period_of(kind) for kind in KINDS]
         starts = [float(start_of(kind, period)) for kind, period in zip(KINDS, periods, strict=True)]
         rows = await self._postgres.fetch_all(_SPEND, (list(KINDS), periods, starts))

@@ -14,9 +14,10 @@ RETRY_S: Final = 1.0
 
 def refusal(account: Account, what: str, wait_ms: int) -> ApiError:
     """The 429 for a "budget" that is used up or "reserved", or a limit on "parallel", "tokens" or "requests"."""
-    who = "the team of this key" if account.tenant.startswith(TEAM) else "this key"
+    who = account.who
     if what == "budget":
-        message = f"{who.capitalize()} has used up its budget. An administrator can raise it."
+        holder = who[0].upper() + who[1:]
+        message = f"{holder} has used up its budget. An administrator can raise it."
         if account.spending.unsettled_nano_usd:
             message += " A part of the spend is an estimate for interrupted requests. An administrator can settle it."
         return ApiError(429, "insufficient_quota", message, type="insufficient_quota", should_retry=False)

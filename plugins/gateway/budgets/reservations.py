@@ -25,6 +25,7 @@ TICK_S: Final = 0.2
 """How often a busy process writes its bills, and how often waiting requests ask for room."""
 RENEW_S: Final = ALIVE_S / 5
 BOOK_TIMEOUT_S: Final = 10.0
+_READ_TIMEOUT_S: Final = 2.0
 RETRY_AFTER_MS: Final = 2000
 WAITERS_MAX: Final = 1024
 """Requests of one account that wait in one process."""
@@ -132,6 +133,9 @@ class Budgets:
         self._waiters: dict[_Waiter, None] = {}
         self._estimated: set[Reservation] = set()
         self._charges: Counter[str] = Counter()
+        self._kinds: dict[str, set[str]] = {}
+        """The kinds of periods to charge, for the accounts in `_charges` that do not need all."""
+        self._served = trio.Event()
         self._batch: Batch | None = None
         self._batch_count = 0
         self._settling = trio.Lock()
@@ -216,8 +220,11 @@ class Budgets:
                     return True
         return False
 
-    def bill(self, tenant: str, nano_usd: int) -> None:
-        """An account has spent so much."""
+    def bill(self, tenant: str, nano_usd: int, kind: str = "") -> None:
+        """An account has spent so much. The book needs to count it only for this kind of period, by default for all."""
+        if kind:
+            # Postgres derives a week from its days.
+            self._kinds.setdefault(tenant, set()).update((kind, "day") if kind == "week" else (kind,))
         self._charges[tenant] += nano_usd
         self._needed.set()
         if (share := self._shares.get(tenant)) is not None:
@@ -239,6 +246,15 @@ class Budgets:
             kind, tenant = account.budget_period, account.tenant
             spent, unsettled = spend.get((tenant, kind), (0, 0))
             account.spending.set(period_of(kind), spent + self._charges[tenant], unsettled)
+
+    async def read_spend(self, accounts: Sequence[Account]) -> None:
+        """Have `run` bring the spend of these accounts up to date. While the book is away, they keep what they have."""
+        for account in accounts:
+            self._share(account).renew_at = -math.inf
+        self._wake()
+        if not self._is_book_away:
+            with trio.move_on_after(_READ_TIMEOUT_S):
+                await self._served.wait()
 
     async def flush(self, *accounts: Account) -> None:
         """Write all bills, and bring the spend of these accounts up to date.
@@ -281,7 +297,9 @@ class Budgets:
             is_due = now >= self._wake_at or any(now >= share.renew_at for share in self._shares.values())
             if is_woken or is_due or self._has_news():
                 self._wake_at = math.inf
+                served, self._served = self._served, trio.Event()
                 await self._serve()
+                served.set()
 
     def _has_news(self) -> bool:
         is_unwritten = self._charges or self._batch is not None or self._ledger.has_unwritten
@@ -356,9 +374,15 @@ class Budgets:
                 del self._shares[claim.tenant]
 
     def _next_batch(self) -> Batch:
-        periods = [(kind, period_of(kind)) for kind in KINDS]
-        charges = [Charge(tenant, *each, nano) for tenant, nano in self._charges.items() if nano for each in periods]
+        periods = {kind: period_of(kind) for kind in KINDS}
+        charges = [
+            Charge(tenant, kind, periods[kind], nano_usd)
+            for tenant, nano_usd in self._charges.items()
+            if nano_usd
+            for kind in self._kinds.get(tenant, KINDS)
+        ]
         self._charges.clear()
+        self._kinds.clear()
         for share in self._shares.values():
             share.hand_over_bills()
         self._batch_count += 1
@@ -367,6 +391,7 @@ class Budgets:
     def _claims(self) -> tuple[list[Share], list[Claim]]:
         """Ask only for waiters that all their accounts have room for: the others must not keep money from anybody."""
         now = trio.current_time()
+        self._shares = {tenant: share for tenant, share in self._shares.items() if not share.can_be_dropped}
         shares = [share for share in self._shares.values() if now >= share.renew_at or not share.is_resting]
         for share in shares:
             share.renew_at = now + RENEW_S

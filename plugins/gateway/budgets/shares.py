@@ -6,6 +6,7 @@ from typing import Final, Protocol
 
 from plugins.gateway.budgets.books import Claim, Grant
 from plugins.gateway.budgets.periods import period_of, start_of
+from plugins.gateway.budgets.tenants import CUSTOMER
 from plugins.gateway.core.limits import Spending
 
 AMOUNT_MAX: Final = 2**61
@@ -21,13 +22,21 @@ _ADVANCE_TICKS: Final = 300
 
 
 class Account(Protocol):
-    """A key or a team."""
+    """A key, a team, a member of a team, or a customer of a key."""
 
     tenant: str
     team_name: str
     spending: Spending
     budget_period: str
     parallel_requests_max: int | None
+
+    @property
+    def who(self) -> str:
+        """How a refusal names it."""
+
+    @property
+    def uncounted_customer(self) -> tuple[str, str] | None:
+        """A key's id and a customer's name, until the book has counted what that customer spent without a budget."""
 
 
 @dataclass(slots=True)
@@ -73,10 +82,15 @@ class Share:
 
     A share that is not busy holds an `advance`: money for its next request, which then need not wait for the book.
     An unused advance does not count after a kill, so the book must hear at once of a request that uses it.
+
+    A key can have a million customers. So a customer's share takes no advance, and is claimed only when it changes.
     """
 
     def __init__(self, account: Account) -> None:
         self.account = account
+        self._is_customer = account.tenant.startswith(CUSTOMER)
+        self._is_answered = False
+        """Whether the book has answered the last claim, and has no waiting request of this share."""
         self.money = Quota(0)
         self.requests = Quota(0)
         self.unwritten = 0
@@ -106,8 +120,16 @@ class Share:
 
     @property
     def is_resting(self) -> bool:
-        """Whether it holds only its advance, and the book knows that."""
+        """Whether it holds only its advance, or a customer's open requests, and the book knows that."""
+        if self._is_customer:
+            return self._is_answered and not (self.waiters or self.has_surplus)
         return bool(self.advance) and not (self.reservations or self.waiters or self.has_surplus)
+
+    @property
+    def can_be_dropped(self) -> bool:
+        """Whether it is a customer's, and neither the book nor a request has anything to do with it."""
+        is_unused = self._is_customer and self.is_idle and not (self.count or self.is_busy)
+        return is_unused and self._is_answered and self.renew_at > -math.inf
 
     @property
     def has_surplus(self) -> bool:
@@ -119,6 +141,7 @@ class Share:
     def follow(self, account: Account) -> None:
         """Go by this account's limits. Until the book answers, the room is a guess and nothing spare is used."""
         self.account = account
+        self._is_answered = False
         spent = account.spending.spent(period_of(account.budget_period))
         self.money.room = (account.spending.budget_nano_usd or 0) - spent + self.unwritten
         self.requests.room = account.parallel_requests_max or 0
@@ -131,7 +154,8 @@ class Share:
 
         An account with a parallel limit gets none, because an idle process must not hold one of its few places.
         """
-        if not self.account.parallel_requests_max and 2 * nano_usd * _ADVANCE_PARTS <= self.money.room:
+        takes_advances = not (self._is_customer or self.account.parallel_requests_max)
+        if takes_advances and 2 * nano_usd * _ADVANCE_PARTS <= self.money.room:
             self.advance = max(self.advance, 2 * nano_usd)
 
     def bill(self, nano_usd: int) -> None:
@@ -161,6 +185,7 @@ class Share:
     def claim(self) -> Claim:
         """What to ask of the book."""
         account, kind = self.account, self.account.budget_period
+        self._is_answered = False
         period = period_of(kind)
         budget = min(account.spending.budget_nano_usd or 0, AMOUNT_MAX)
         advance = 0 if self.is_busy else self.advance
@@ -172,12 +197,13 @@ class Share:
         team = account.team_name if self.former_team is None else self.former_team
         rest = (self.waited_s, max(0, money[1] - advance - self.unlikely))
         claim = Claim(account.tenant, kind, period, since, budget, *money, self.last, requests_max, *requests, *rest)
-        return claim._replace(team=team)
+        return claim._replace(team=team, customer=account.uncounted_customer)
 
     def accept(self, grant: Grant) -> None:
         """Go by the book's answer."""
         self.money.room, self.money.held = grant.room, grant.held
         self.requests.room, self.requests.held = grant.request_room, grant.held_requests
         self.money.recorded = self._recording
+        self._is_answered = not self.waited_s
         if self.advance * _ADVANCE_PARTS > grant.room - self.money.used:
             self.advance = 0

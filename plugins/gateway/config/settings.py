@@ -9,6 +9,7 @@ from pydantic import Field, field_validator, model_validator
 from host.api import Duration, Retention, Secret, Size, refuse_truth_value
 from plugins.gateway.config.connectors import connector_of
 from plugins.gateway.config.connectors import known_environment as known_environment
+from plugins.gateway.config.customer_exceptions import UNLIMITED, CustomerExceptions, Period
 from plugins.gateway.config.filters import FilterSettings
 from plugins.gateway.config.part import Part
 from plugins.gateway.config.prices import PriceSettings, PriceUpdateSettings
@@ -26,7 +27,13 @@ LIMIT_MAX: Final = 10**18
 THINKING_S: Final = 300.0
 GRANTS: Final = ("tools", "provider_objects")
 """The lists of a key or a team that allow nothing while they are empty."""
-NUMBER_LIMITS: Final = ("requests_per_minute", "tokens_per_minute", "parallel_requests_max", "budget_usd")
+BUDGETS: Final = {
+    "budget_usd": "budget_period",
+    "customer_budget_usd": "customer_budget_period",
+    "member_budget_usd": "member_budget_period",
+}
+"""The settings with the amount of a budget, and those with its period."""
+NUMBER_LIMITS: Final = ("requests_per_minute", "tokens_per_minute", "parallel_requests_max", *BUDGETS)
 
 
 class ClockSettings(Part):
@@ -161,11 +168,18 @@ class LimitedSettings(Part):
     budget_usd: float | None = Field(
         default=None, ge=0, le=LIMIT_MAX, description="The most that may be spent in one budget period."
     )
-    budget_period: Literal["day", "week", "month", "total"] = Field(
+    budget_period: Period = Field(
         default="month", description="The budget applies per day, week (from Monday) or month in UTC, or in total."
     )
 
-    _numbers = field_validator(*NUMBER_LIMITS, mode="before")(refuse_truth_value)
+    _numbers = field_validator(*NUMBER_LIMITS, mode="before", check_fields=False)(refuse_truth_value)
+
+    @property
+    def has_budget(self) -> bool:
+        """Whether it, its members or some of its customers have a budget."""
+        exceptions = getattr(self, "customer_exceptions", {}).values()
+        has_amount = any(getattr(self, amount, None) is not None for amount in BUDGETS)
+        return has_amount or any(each != UNLIMITED for each in exceptions)
 
 
 _Group = Annotated[str, Field(min_length=1, max_length=255, pattern=r"^[^\x00]*$")]
@@ -176,9 +190,30 @@ class TeamSettings(LimitedSettings):
 
     member_groups: tuple[_Group, ...] = Field(default=(), description="The sign-in groups whose people are members.")
     lead_groups: tuple[_Group, ...] = Field(default=(), description="The groups whose people manage all of its keys.")
+    member_budget_usd: float | None = Field(
+        default=None, ge=0, le=LIMIT_MAX, description="The most that each member may spend with all of their keys."
+    )
+    member_budget_period: Period = Field(default="month", description="The period of each member's budget.")
 
 
-class KeySettings(LimitedSettings):
+class KeyBudgetSettings(LimitedSettings):
+    """The limits of a key, with the budgets of its customers."""
+
+    customer_budget_usd: float | None = Field(
+        default=None,
+        ge=0,
+        le=LIMIT_MAX,
+        description="The most that each customer may spend. The requests that name no customer count as one customer.",
+    )
+    customer_budget_period: Period = Field(default="month", description="The period of each customer's budget.")
+    customer_exceptions: CustomerExceptions = Field(
+        default={},
+        description='Other budgets for single customers, by name: US dollars, dollars with a period such as "5/day", '
+        'or "unlimited". The name "" stands for the requests that name no customer.',
+    )
+
+
+class KeySettings(KeyBudgetSettings):
     """A virtual key. What it uses counts for its team, too."""
 
     key: Secret = Field(description="The key that clients send.")

@@ -11,6 +11,7 @@ from pathlib import Path
 from cachetools import FIFOCache
 
 from plugins.gateway.budgets.refusals import TEAM
+from plugins.gateway.budgets.tenants import CUSTOMER, MEMBER
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
 from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.keys.clashes import with_twins
@@ -24,6 +25,7 @@ from plugins.gateway.keys.key import (
     key_of,
     team_of,
 )
+from plugins.gateway.keys.subaccounts import Subaccounts
 from plugins.gateway.keys.tags import tag_in, tags_of
 
 
@@ -62,6 +64,7 @@ class Accounts:
         """The day on which each owner was last seen, by their ids."""
         self.temporary: dict[str, Key] = {}
         """Keys for the gateway's own requests. They have no text, and no list shows them."""
+        self.subaccounts = Subaccounts(self.with_id, self.teams)
 
     def remember_keys_existed(self) -> None:
         """There is a key, or there was one."""
@@ -177,7 +180,9 @@ class Accounts:
         return all(groups.isdisjoint(team.groups[role]) for role in GROUPS)
 
     def account_named(self, tenant: str) -> Key | None:
-        """A key or a team as it is now. None if it was revoked or has expired."""
+        """An account as it is now. None if it was revoked or has expired."""
+        if tenant.startswith((CUSTOMER, MEMBER)):
+            return self.subaccounts.named(tenant)
         if tenant.startswith(TEAM):
             return self.teams.get(tenant.removeprefix(TEAM))
         key = self.with_id(tenant)
@@ -251,9 +256,10 @@ class Accounts:
         self._check_owner(key)
 
     def _check_owner(self, key: Key) -> None:
-        person_id, _ = self.owner_of(key.tenant)
+        person_id, person_name = self.owner_of(key.tenant)
         key.is_personal = bool(person_id)
         tag = tag_in(key.tenant)
+        self.subaccounts.link(key, tag if person_id else "", person_name)
         has_secret = not key.tenant.startswith(SIGN_IN_PREFIX)
         key.owner_seen_day = self.owner_seen_days.get(person_id) if has_secret else None
         key.owner_has_left = tag in self.retired_tags or self.has_left(person_id, key.team_name)

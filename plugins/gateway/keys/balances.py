@@ -3,24 +3,34 @@
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
+from urllib.parse import parse_qsl
 
-from host.api import ServiceError
+from host.api import Scope, ServiceError
 from plugins.gateway.budgets.periods import period_of, start_of
 from plugins.gateway.budgets.reservations import Budgets
+from plugins.gateway.core.labels import labels_in_headers, stored_name
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.keys.admission import TEAM, Admission, Key
+from plugins.gateway.keys.subaccounts import Subaccount
 
 
-async def balance_of(key: Key, budgets: Budgets | None) -> dict[str, Any]:
+def customer_asked_by(scope: Scope, headers: Mapping[bytes, bytes]) -> str:
+    """The customer that a request for the balance names in its query or its headers, or ""."""
+    query = dict(parse_qsl(scope["query_string"].decode(errors="backslashreplace")))
+    return stored_name(query.get("customer", "")) or labels_in_headers(headers).customer
+
+
+async def balance_of(key: Key, budgets: Budgets | None, customer: str = "") -> dict[str, Any]:
     """The document of `/v1/balance`. While the book is away, it has the last known spend and `is_current` is false."""
     is_current = False
+    payers = key.payers(customer)
     with suppress(ServiceError):
         if budgets is not None:
-            await budgets.flush(*key.accounts)
+            await budgets.flush(*payers)
         is_current = True
-    own, team = _balance(key.name, key), key.team and _balance(key.team_name, key.team)
-    left = [each["remaining_usd"] for each in (own, team) if each and each["remaining_usd"] is not None]
-    return {"remaining_usd": min(left, default=None), "key": own, "team": team, "is_current": is_current}
+    balances = {each.kind: balance_of_account(each) for each in payers}
+    left = [each["remaining_usd"] for each in balances.values() if each["remaining_usd"] is not None]
+    return {"remaining_usd": min(left, default=None), "team": None, **balances, "is_current": is_current}
 
 
 def publish_budgets(admission: Admission, exported: Mapping[str, Any]) -> None:
@@ -35,7 +45,9 @@ def publish_budgets(admission: Admission, exported: Mapping[str, Any]) -> None:
         exported["budgets_used_up"].labels(kind=kind).set(sum(share >= 1 for share in used))
 
 
-def _balance(name: str, account: Key) -> dict[str, Any]:
+def balance_of_account(account: Key) -> dict[str, Any]:
+    """An account's name, budget and spend."""
+    name = account.label if isinstance(account, Subaccount) else account.name.removeprefix(TEAM)
     kind, budget = account.budget_period, account.spending.budget_nano_usd
     spent = account.spending.spent(period := period_of(kind))
     return {

@@ -4,12 +4,15 @@ from dataclasses import replace
 from typing import Final
 
 from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.budgets.reservations import Budgets
+from plugins.gateway.budgets.tenants import member_tenant
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.bills import Bill
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.limits import LocalLimits
+from plugins.gateway.keys.tags import tag_in
 
 TEMPORARY: Final = "temporary:"
 """Begins the id of a key for the gateway's own requests, which has no lines in the ledger."""
@@ -26,18 +29,45 @@ class Billing:
 
     def add(self, bill: Bill) -> None:
         """The team that reserved pays, also if the key has left it since."""
-        admission, tenant, team = self._admission, bill.tenant, bill.team
-        key = admission.with_id(tenant) or Key(tenant)
-        if team is None:
-            team = key.team_name
-            bill = bill._replace(team=team)
-        elif team != key.team_name:
-            key = replace(key, team_name=team, team=admission.teams.get(team))
+        key = self._key_of(bill)
+        if bill.team is None:
+            bill = bill._replace(team=key.team_name)
         self._limits.bill(key, bill.usage, bill.nano_usd, now_ms())
-        if tenant:
+        for tenant in self._tenants_of(key):
             self._budgets.bill(tenant, bill.nano_usd)
-        if team:
-            self._budgets.bill(f"{TEAM}{team}", bill.nano_usd)
-        if not tenant.startswith(TEMPORARY):
+        if key.customer_named is not None and (customer := key.customer_named(key, bill.labels.customer)):
+            customer.spending.add(bill.nano_usd, period_of(customer.budget_period))
+            self._budgets.bill(customer.tenant, bill.nano_usd, customer.budget_period)
+        if not bill.tenant.startswith(TEMPORARY):
             self._ledger.add(bill)
             self._budgets.expect_lines()
+
+    def tenants_of(self, bill: Bill) -> list[str]:
+        """The accounts in the book that `add` charges: key, team, member and customer, as far as the bill has them."""
+        key = self._key_of(bill)
+        customer = key.customer_named and key.customer_named(key, bill.labels.customer)
+        return [*self._tenants_of(key), *([customer.tenant] if customer else [])]
+
+    def _key_of(self, bill: Bill) -> Key:
+        """The bill's key, in the bill's team."""
+        admission, team = self._admission, bill.team
+        key = admission.with_id(bill.tenant) or Key(bill.tenant)
+        if team is None or team == key.team_name:
+            return key
+        member = admission.subaccounts.named(self._member_tenant(bill.tenant, team))
+        return replace(key, team_name=team, team=admission.teams.get(team), member=member)
+
+    def _tenants_of(self, key: Key) -> list[str]:
+        """A member's spend is booked without a budget too, so that a later budget finds it."""
+        tenants = [key.tenant] if key.tenant else []
+        if key.team_name:
+            tenants.append(f"{TEAM}{key.team_name}")
+            if member := self._member_tenant(key.tenant, key.team_name):
+                tenants.append(member)
+        return tenants
+
+    def _member_tenant(self, key_id: str, team: str) -> str:
+        """Empty for a key that nobody owns."""
+        if "." not in key_id or not any(self._admission.owner_of(key_id)):
+            return ""
+        return member_tenant(team, tag_in(key_id))

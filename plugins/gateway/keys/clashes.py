@@ -13,6 +13,7 @@ from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.config.settings import GRANTS
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.key import Key, bucket_of, per_minute_of
+from plugins.gateway.keys.sub_budgets import Budget, strictest_budget, strictest_customer_budgets
 
 _Limit = TypeVar("_Limit", int, date)
 _PERIODS: Final = ("day", "week", "month", "total")
@@ -32,10 +33,14 @@ class Limits(NamedTuple):
     expires: date | None
     team: str
     groups: list[list[str]]
+    member_budget: Budget | None
+    customer_budget: Budget | None
+    customer_exceptions: dict[str, Budget]
 
     @classmethod
     def of(cls, account: Key) -> "Limits":
         budget = account.spending.budget_nano_usd
+        customers = account.customer_budgets
         return cls(
             models=sorted(account.models),
             tools=sorted(account.tools),
@@ -48,6 +53,9 @@ class Limits(NamedTuple):
             expires=account.expires,
             team=account.team_name,
             groups=[sorted(names) for names in account.groups.values()],
+            member_budget=_if_limited(account.member_budget),
+            customer_budget=_if_limited(customers.default),
+            customer_exceptions={name: customers.of(name) for name in customers.exceptions},
         )
 
 
@@ -73,6 +81,8 @@ def with_twins(configured: Key, twins: Sequence[Key]) -> Key:
     strictest.spending = Spending(_lowest(each.budget_nano_usd for each in both))
     periods = [each.budget_period for each in both if each.budget_period]
     strictest.budget_period = max(periods, key=_PERIODS.index, default=configured.budget_period)
+    strictest.member_budget = strictest_budget([each.member_budget for each in (configured, *twins)])
+    strictest.customer_budgets = strictest_customer_budgets([each.customer_budgets for each in (configured, *twins)])
     return strictest
 
 
@@ -107,6 +117,10 @@ def sentence_about(account: Key) -> str:
             sentences.append("The stricter limits apply.")
             sentences.append("Remove the configured key, or give it the name and the limits of the stored key.")
     return " ".join(sentences)
+
+
+def _if_limited(budget: Budget) -> Budget | None:
+    return None if budget.usd is None else budget
 
 
 def _lowest(limits: Iterable[_Limit | None]) -> _Limit | None:

@@ -2,7 +2,7 @@
 
 import hashlib
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from fnmatch import fnmatchcase
@@ -12,10 +12,11 @@ from host.api import TokenBucket
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.clock import now_ms
-from plugins.gateway.config.settings import KeySettings, LimitedSettings
+from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
 from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.core.usage import NANO
+from plugins.gateway.keys.sub_budgets import NO_BUDGET, NO_CUSTOMER_BUDGETS, Budget, CustomerBudgets
 
 GROUPS: Final = ("member_groups", "lead_groups")
 ABSENCE_DAYS_MAX: Final = 30
@@ -91,6 +92,13 @@ class Key:
     """Whether a reload has added it, and the store has yet to say which id it has."""
     twins: "tuple[Key, ...]" = ()
     """Of a configured key or team: the stored ones that have its name or its secret. See `clashes`."""
+    customer_budgets: CustomerBudgets = NO_CUSTOMER_BUDGETS
+    member_budget: Budget = NO_BUDGET
+    """Of a team: the budget of each member."""
+    member: "Key | None" = None
+    """The account of its owner, if its team has a budget per member. `Subaccounts` sets this and the next field."""
+    customer_named: "Callable[[Key, str], Key | None] | None" = None
+    """Gives the account of a customer who has a budget. None if no customer of this key has one."""
 
     @property
     def name(self) -> str:
@@ -99,8 +107,37 @@ class Key:
 
     @property
     def accounts(self) -> "tuple[Key, ...]":
-        """The accounts whose limits apply to this key's requests: the key and its team."""
-        return (self,) if self.team is None else (self, self.team)
+        """The accounts whose limits apply to this key's requests: the key, its team, and its owner in that team."""
+        if self.team is None:
+            return (self,)
+        return (self, self.team) if self.member is None else (self, self.team, self.member)
+
+    def payers(self, customer: str) -> "tuple[Key, ...]":
+        """The accounts whose budgets apply to a request of this customer."""
+        if self.customer_named is None or (account := self.customer_named(self, customer)) is None:
+            return self.accounts
+        return (*self.accounts, account)
+
+    @property
+    def kind(self) -> str:
+        """One of "key", "team", "member" and "customer"."""
+        prefix, colon, _ = self.tenant.partition(":")
+        return prefix if colon and prefix in ("team", "member", "customer") else "key"
+
+    @property
+    def who(self) -> str:
+        """How a refusal names this account to the client."""
+        return "the team of this key" if self.tenant.startswith(TEAM) else "this key"
+
+    @property
+    def uncounted_customer(self) -> tuple[str, str] | None:
+        """See `budgets.shares.Account`."""
+        return None
+
+    @property
+    def has_subaccounts(self) -> bool:
+        """Whether its owner or some of its customers have a budget."""
+        return self.member is not None or self.customer_named is not None
 
     @property
     def has_limits(self) -> bool:
@@ -114,17 +151,19 @@ class Key:
 
     @property
     def has_budget(self) -> bool:
-        """Whether it, or its team, may spend so much and no more."""
-        return self.spending.budget_nano_usd is not None or (self.team is not None and self.team.has_budget)
+        """Whether it, its team, its owner or some of its customers may spend so much and no more."""
+        is_own = self.spending.budget_nano_usd is not None or self.member is not None or self.customer_named is not None
+        return is_own or (self.team is not None and self.team.has_budget)
 
-    @property
-    def is_spent(self) -> bool:
-        """Whether it, or its team, has used up its budget."""
-        return any(each.spending.is_exhausted(period_of(each.budget_period)) for each in self.accounts)
+    def is_spent(self, customer: str) -> bool:
+        """Whether one of the `payers` has used up its budget."""
+        return any(each.spending.is_exhausted(period_of(each.budget_period)) for each in self.payers(customer))
 
     @property
     def needs_reservations(self) -> bool:
-        """Whether it, or its team, has a budget or a limit on parallel requests."""
+        """Whether it `has_budget`, or it or its team has a limit on parallel requests."""
+        if self.member is not None or self.customer_named is not None:
+            return True
         is_own = self.spending.budget_nano_usd is not None or self.parallel_requests_max is not None
         return is_own or (self.team is not None and self.team.needs_reservations)
 
@@ -186,6 +225,8 @@ def key_of(key_id: str, settings: KeySettings, digest: bytes) -> Key:
     key.team_name = settings.team
     key.paused_by = "configuration" if settings.paused else ""
     key.expires = date.fromisoformat(settings.expires) if settings.expires else None
+    default = Budget(settings.customer_budget_usd, settings.customer_budget_period)
+    key.customer_budgets = CustomerBudgets(default, settings.customer_exceptions)
     return key
 
 
@@ -209,6 +250,8 @@ def team_of(name: str, settings: LimitedSettings) -> Key:
     """The team that a section of the configuration, or a request to the admin API, describes."""
     team = account_of(f"{TEAM}{name}", settings)
     team.groups = {role: getattr(settings, role, ()) for role in GROUPS}
+    if isinstance(settings, TeamSettings):
+        team.member_budget = Budget(settings.member_budget_usd, settings.member_budget_period)
     return team
 
 

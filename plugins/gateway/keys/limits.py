@@ -24,6 +24,7 @@ from plugins.gateway.core.allowances import Allowance, allowance_of
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.keys.admission import Key, period_of
 from plugins.gateway.keys.key import per_minute_of
+from plugins.gateway.keys.subaccounts import Subaccount
 from plugins.gateway.shared_redis import FAILURES, LIMITS_PREFIX, SharedRedis
 
 SCRIPT: Final = (Path(__file__).parent / "limits.lua").read_text()
@@ -49,11 +50,23 @@ class LocalLimits:
     def configure(self, settings: LimitsSettings) -> None:
         """Go by these settings from now on."""
 
-    def reserver(self, key: Key) -> Callable[..., Awaitable[Reservation]] | None:
+    def reserver(self, key: Key, customer: str) -> Callable[..., Awaitable[Reservation]] | None:
         """What reserves nano-dollars and parallel requests for the key, or None if it has no limit on either."""
         if self.budgets is None or not key.needs_reservations:
             return None
-        return partial(self.budgets.reserve, key.accounts)
+        return partial(self.budgets.reserve, key.payers(customer))
+
+    async def read_spend(self, key: Key, customer: str, *, if_spent: bool = False) -> None:
+        """Bring the spend of the key's owner and customer up to date, for a decision that comes before a reservation.
+
+        With `if_spent`, it reads only the budgets that seem used up. An administrator may have corrected their spend.
+        """
+        payers = [each for each in key.payers(customer) if isinstance(each, Subaccount)]
+        stale = [each for each in payers if not each.is_current]
+        if if_spent:
+            stale = [each for each in stale if each.spending.is_exhausted(period_of(each.budget_period))]
+        if stale and self.budgets is not None:
+            await self.budgets.read_spend(stale)
 
     async def charge(self, key: Key, now_ms: int) -> None:
         """Count one request against the key's rates. Its budget matters only to requests that reserve money.

@@ -16,6 +16,7 @@ from host.api import HttpProblem, Person, ServiceError, ServiceUnavailable, next
 from plugins.gateway.budgets.books import MemoryBook
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.postgres_book import PostgresBook
+from plugins.gateway.budgets.pruning import run_pruning
 from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.config.settings import LimitedSettings
 from plugins.gateway.core.key_ids import name_of
@@ -80,9 +81,10 @@ class KeyManager:
         self.life = KeyLife(admission, self.store, self._put_in_effect)
         self.teams = TeamManager(admission, postgres, self.history, self._flush)
         self.ledger = Ledger(postgres, lambda: workers.call_all("flush_spend"))
-        self.book = MemoryBook() if postgres is None else PostgresBook(postgres, seat)
+        self.book = MemoryBook(self.ledger) if postgres is None else PostgresBook(postgres, seat)
         self.budgets = limits.budgets = Budgets(self.book, self.ledger, admission.account_named)
-        self.bill = Billing(admission, limits, self.budgets, self.ledger).add
+        self.billing = Billing(admission, limits, self.budgets, self.ledger)
+        self.bill = self.billing.add
         self.budgets.refusal_of = admission.refusal_of
         self._admission = admission
         self._memberships = Memberships(admission, postgres)
@@ -267,6 +269,8 @@ class KeyManager:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._lookups.run)
             nursery.start_soon(self.budgets.run)
+            if self._postgres is not None:
+                nursery.start_soon(run_pruning, self._postgres)
             task_status.started()
             while self._postgres is not None:
                 await next_tick(WRITE_INTERVAL_S)
@@ -398,4 +402,5 @@ class KeyManager:
                 mark.touch()
 
     def _accounts(self) -> list[Key]:
-        return [*self._admission.by_name.values(), *self._admission.teams.values()]
+        admission = self._admission
+        return [*admission.by_name.values(), *admission.teams.values(), *admission.subaccounts.members.values()]

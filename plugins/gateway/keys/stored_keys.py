@@ -8,12 +8,12 @@ from typing import Annotated, Any
 from pydantic import Field
 
 from host.api import Secret
-from plugins.gateway.config.settings import KeySettings, LimitedSettings, Name
+from plugins.gateway.config.settings import KeyBudgetSettings, KeySettings, Name
 from plugins.gateway.keys.history import settings_of
 from plugins.gateway.keys.key import FormerSecret, Key, Maker, key_of
 
 
-class KeyLimits(LimitedSettings):
+class KeyLimits(KeyBudgetSettings):
     """All that can be changed of a key; limits as in the configuration."""
 
     team: str = ""

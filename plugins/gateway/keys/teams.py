@@ -9,7 +9,7 @@ from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any, Final
 
 from host.api import HttpProblem, Person
-from plugins.gateway.config.settings import LimitedSettings, TeamSettings
+from plugins.gateway.config.settings import BUDGETS, LimitedSettings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import GROUPS, TEAM, Admission, Key, period_of
 from plugins.gateway.keys.clashes import sentence_about
@@ -233,7 +233,7 @@ def _check_empty(name: str, keys: list[str]) -> None:
 
 def names_a_limit(given: LimitedSettings) -> bool:
     """Whether a limit was given, even as null. Groups are no limits, and neither is a period without its budget."""
-    return bool(given.model_fields_set - {*GROUPS, "budget_period"})
+    return bool(given.model_fields_set - {*GROUPS, *BUDGETS.values()})
 
 
 def check_storable(limits: LimitedSettings) -> None:
@@ -260,6 +260,7 @@ def limits_of(account: Key) -> dict[str, Any]:
         "parallel_requests_max": account.parallel_requests_max,
         "budget_usd": _usd(account.spending.budget_nano_usd),
         "budget_period": account.budget_period,
+        **(account.member_budget.settings("member") if account.kind == "team" else account.customer_budgets.settings()),
         "spent_usd": _usd(spent),
         "unsettled_usd": _usd(min(spent, account.spending.unsettled_nano_usd)),
     }

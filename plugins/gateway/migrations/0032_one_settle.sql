@@ -55,6 +55,7 @@ BEGIN
     INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
     SELECT * FROM json_to_recordset(charges) AS charge (tenant text, kind text, period integer, nano_usd bigint)
         ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
+    PERFORM gateway.count_earlier_spend(claims);
     FOR claim IN SELECT * FROM json_to_recordset(claims) AS claim (
         tenant text, kind text, period integer, since float8, budget bigint, kept bigint, wanted bigint, last bigint,
         requests_max bigint, kept_requests bigint, wanted_requests bigint, waited_s float8, likely bigint, team text)

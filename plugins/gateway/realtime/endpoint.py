@@ -118,7 +118,7 @@ class Realtime:
             self._check_key(current)
             return current
 
-        reservations = SessionReservations(self._limits, route)
+        reservations = SessionReservations(self._limits, route, exchange.labels.customer)
         try:
             await reservations.open(authorize())
             protocols = tuple(each for each in offered if not each.startswith(KEY_PROTOCOL))

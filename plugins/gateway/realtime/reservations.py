@@ -8,7 +8,8 @@ from typing import Final
 
 import trio
 
-from plugins.gateway.budgets.refusals import check_budgets
+from plugins.gateway.budgets.periods import period_of
+from plugins.gateway.budgets.refusals import check_budgets, refusal
 from plugins.gateway.budgets.reservations import Reservation
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.admission import Key
@@ -24,12 +25,13 @@ class SessionReservations:
     """`asked` has the event ids of the `response.create` that the provider has not answered. `running` has the ids of
     the responses that it has begun. `open`, `add`, `ask` and `listen` wait for room, or raise `ApiError`."""
 
-    def __init__(self, limits: LocalLimits, route: Route) -> None:
+    def __init__(self, limits: LocalLimits, route: Route, customer: str = "") -> None:
         self.asked: list[object] = []
         self.running: list[object] = []
         self.dearest_nano_usd = 0
         """The highest bill of a response so far."""
         self._limits = limits
+        self._customer = customer
         self._most = max(response_cost_max(member.target) for member in route.members)
         self._is_listening = False
         self._place: Reservation | None = None
@@ -46,20 +48,29 @@ class SessionReservations:
         """What an open response is taken to cost if its report never arrives."""
         return (self.dearest_nano_usd or self._most // FIRST_RESPONSE_PARTS) if self.open_count else 0
 
-    def check_budget(self, key: Key) -> None:
+    async def check_budget(self, key: Key) -> None:
         """Raise `ApiError` if the budget is used up and no response that it has paid for is open."""
         if self._most and not self.open_count:
-            check_budgets(key.accounts)
+            if key.has_subaccounts:
+                await self._limits.read_spend(key, self._customer)
+            if not self.open_count:
+                check_budgets(key.payers(self._customer))
+
+    def refusal(self, key: Key) -> ApiError:
+        """The error for a response that `cover` has found no room for."""
+        limited = [each for each in key.payers(self._customer) if each.spending.budget_nano_usd is not None]
+        tightest = min(limited, key=_left_nano_usd, default=key)
+        return refusal(tightest, "budget" if key.is_spent(self._customer) else "reserved", 0)
 
     async def open(self, key: Key) -> None:
         """Reserve for a new session."""
-        self.check_budget(key)
-        if (reserve := self._limits.reserver(key)) is not None:
+        await self.check_budget(key)
+        if (reserve := self._limits.reserver(key, self._customer)) is not None:
             self._place = await reserve(0, 1)
 
     async def add(self, key: Key, wait_s: float | None = None) -> None:
         """Reserve for one more response."""
-        if (reserve := self._limits.reserver(key)) is not None:
+        if (reserve := self._limits.reserver(key, self._customer)) is not None:
             most = max(self._most, self.dearest_nano_usd)
             self._responses.append(await reserve(most, 0, wait_s=wait_s, likely=self.likely_nano_usd))
 
@@ -130,3 +141,7 @@ class SessionReservations:
 
     def _lacks(self, key: Key, count: int) -> bool:
         return len(self._responses) < count and key.has_budget and self._limits.budgets is not None
+
+
+def _left_nano_usd(account: Key) -> int:
+    return (account.spending.budget_nano_usd or 0) - account.spending.spent(period_of(account.budget_period))

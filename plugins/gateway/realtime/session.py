@@ -11,7 +11,6 @@ from trio_websocket import ConnectionClosed, WebSocketConnection
 
 from host.api import WebSocket
 from plugins.gateway.api.exchange import Exchange
-from plugins.gateway.budgets.refusals import refusal
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.allowances import realtime_limits
 from plugins.gateway.core.errors import ApiError
@@ -168,7 +167,7 @@ class Session:
                 return
             self._exchange.team = key.team_name
             if not await self._reservations.cover(key) and event["type"] == "response.created":
-                await _send_error(client, refusal(key, "budget" if key.is_spent else "reserved", 0))
+                await _send_error(client, self._reservations.refusal(key))
                 with suppress(ConnectionClosed):
                     await self._cancel(self._reservations.running[-1])
 
@@ -176,7 +175,7 @@ class Session:
         """The key, or None after closing the session because the key was revoked or its budget is used up."""
         try:
             key = self._authorize()
-            self._reservations.check_budget(key)
+            await self._reservations.check_budget(key)
         except ApiError as error:
             await _send_error(client, error)
             await client.close(POLICY_VIOLATION, error.code or "")

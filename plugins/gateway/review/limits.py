@@ -7,7 +7,8 @@ from datetime import UTC, date, datetime
 from pydantic import BaseModel
 
 from host.api import Remark
-from plugins.gateway.config.settings import GRANTS, LimitedSettings, Settings
+from plugins.gateway.config.customer_exceptions import UNLIMITED
+from plugins.gateway.config.settings import BUDGETS, GRANTS, LimitedSettings, Settings
 from plugins.gateway.keys.key import GROUPS
 from plugins.gateway.review.known_models import KnownModels, has_wildcard
 from plugins.gateway.review.wildcards import refuse_wildcards
@@ -20,8 +21,18 @@ def review_limits(account: LimitedSettings, settings: Settings, models: KnownMod
         yield from refuse_wildcards(getattr(account, field, ()), (field,))
     yield from unknown_models(filter(_is_plain, account.models), models)
     yield from unknown_tools(filter(_is_plain, account.tools), settings)
-    if account.budget_usd is None and account.budget_period != LimitedSettings().budget_period:
-        yield Remark(("budget_period",), "it limits nothing without budget_usd")
+    yield from _idle_budgets(account)
+
+
+def _idle_budgets(account: LimitedSettings) -> Iterator[Remark]:
+    exceptions = getattr(account, "customer_exceptions", {}).values()
+    for amount, period in BUDGETS.items():
+        is_for_exceptions = amount == "customer_budget_usd" and any(isinstance(each, float) for each in exceptions)
+        has_period = getattr(account, period, "month") != "month"
+        if has_period and getattr(account, amount) is None and not is_for_exceptions:
+            yield Remark((period,), f"it limits nothing without {amount}")
+    if set(exceptions) == {UNLIMITED} and getattr(account, "customer_budget_usd", None) is None:
+        yield Remark(("customer_exceptions",), f'"{UNLIMITED}" changes nothing without customer_budget_usd')
 
 
 def review_values(given: BaseModel) -> Iterator[Remark]:

@@ -90,7 +90,7 @@ def _unpriced(settings: Settings, models: KnownModels) -> Iterator[Remark]:
     unpriced += sorted(targets.unpriced().difference(unpriced))
     if not unpriced:
         return
-    teams = {name for name, team in settings.teams.items() if team.budget_usd is not None}
-    keys = [name for name, key in settings.virtual_keys.items() if key.budget_usd is not None or key.team in teams]
+    teams = {name for name, team in settings.teams.items() if team.has_budget}
+    keys = [name for name, key in settings.virtual_keys.items() if key.has_budget or key.team in teams]
     effect = f"keys with a budget ({', '.join(keys)}) are refused" if keys else "the bill leaves out"
     yield Remark(("prices",), f"{effect} models without a price: {', '.join(unpriced)}. {REMEDY}")

@@ -32,7 +32,7 @@ def review_storage(settings: Settings, around: Surroundings, stored: Summary) ->
 
 def _needs_a_book(settings: Settings) -> bool:
     accounts = [*settings.virtual_keys.values(), *settings.teams.values()]
-    return any(account.budget_usd is not None or account.parallel_requests_max for account in accounts)
+    return any(account.has_budget or account.parallel_requests_max for account in accounts)
 
 
 def _data_out_of_use(settings: Settings, around: Surroundings, stored: Summary) -> Iterator[Remark]:

@@ -107,6 +107,14 @@ def free_part(call: Call) -> Route:
     return replace(call.route, members=free, cost_bounds={}) if free else call.route
 
 
+def has_free_part(call: Call) -> bool:
+    """Whether the call's route has several targets, of which some cost nothing."""
+    if len(call.route.members) < 2:
+        return False
+    prompt = _prompt_of(call, is_rough=True)
+    return not all(_bound(call, member.target, prompt) for member in call.route.members)
+
+
 def cost_of(call: Call, target: Target, usage: Usage) -> int:
     """What a target charges, in nano-dollars: by the configured price, else by its report, else by its price list."""
     if usage.cost_nano_usd is not None and target.tariff.takes_reported_cost:

@@ -1,0 +1,45 @@
+"""A team's budget per member. Each question costs ten cents."""
+
+import pytest
+
+from tests.plugins.gateway.budgets.meter import PRICE, question
+from tests.plugins.gateway.keys.limits_kit import outcome
+from tests.plugins.gateway.keys.people_kit import ADA, API, BEN, LEA, ROOT, open_site
+
+SPENT = "insufficient_quota"
+
+
+@pytest.fixture(params=["memory", "postgres"])
+def site(request, tmp_path, meter):
+    storage = {"postgres_url": request.getfixturevalue("postgres_url")} if request.param == "postgres" else {}
+    return open_site(tmp_path, providers={"meter": {"base_url": meter.url}}, prices={"m": PRICE}, **storage)
+
+
+async def own_key(host, who, name):
+    made = (await host.http.post(f"{API}/keys", json={"name": name, "team": "a"}, headers=who)).json()
+    return made["name"], {"authorization": f"Bearer {made['key']}"}
+
+
+async def ask(host, headers):
+    return await host.http.post("/v1/chat/completions", json=question("someone"), headers=headers)
+
+
+async def edit_team(host, who=ROOT, **change):
+    return (await host.http.patch(f"{API}/teams/a", json=change, headers=who)).status_code
+
+
+async def test_no_other_key_gets_a_member_round_the_budget(site):
+    async with site as host:
+        name, laptop = await own_key(host, ADA, "laptop")
+        assert outcome(await ask(host, laptop)) == "answered"
+        assert await edit_team(host, member_budget_usd=0.3) == 200
+        _, phone = await own_key(host, ADA, "phone")
+        assert [outcome(await ask(host, each)) for each in (phone, ADA, laptop)] == ["answered", "answered", SPENT]
+        await host.http.delete(f"{API}/keys/{name}", headers=ADA)
+        name, again = await own_key(host, ADA, "laptop")
+        assert (await host.http.patch(f"{API}/keys/{name}", json={"budget_usd": 9}, headers=LEA)).status_code == 200
+        assert await edit_team(host, LEA, member_budget_usd=9) == 401
+        assert [outcome(await ask(host, each)) for each in (again, phone, ADA, BEN)] == [SPENT] * 3 + ["answered"]
+        assert (await ask(host, again)).json()["error"]["message"].startswith("This member of the team a has used up")
+        assert await edit_team(host, member_budget_usd=0.4, member_budget_period="day") == 200
+        assert [outcome(await ask(host, again)) for _ in range(2)] == ["answered", SPENT]
