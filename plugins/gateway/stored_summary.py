@@ -6,7 +6,7 @@ but no secrets and no amounts. It lacks what other hosts have changed since this
 
 import hashlib
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final, Literal
@@ -35,11 +35,16 @@ class StoredAccount(BaseModel):
 
 
 class Details(BaseModel):
-    """The keys and teams of this host's last run, by name. `clashing` are configured ones with a stored twin."""
+    """The keys and teams of this host's last run, by name. `clashing` are configured ones with a stored twin.
+
+    `in_memory` has the allowed models of those that were created without Postgres. `groups` are the model groups.
+    """
 
     stored: dict[str, StoredAccount] = {}
     configured: list[str] = []
     clashing: list[str] = []
+    in_memory: dict[str, tuple[str, ...]] = {}
+    groups: list[str] = []
 
 
 class Summary(BaseModel):
@@ -87,8 +92,9 @@ def _write_summary(folder: Path, summary: Summary) -> None:
 class SummaryWriter:
     """Keeps the file current during one run."""
 
-    def __init__(self, ctx: PluginContext, admission: Admission) -> None:
+    def __init__(self, ctx: PluginContext, admission: Admission, groups: Callable[[], Iterable[str]]) -> None:
         self._ctx = ctx
+        self._groups = groups
         self._admission = admission
         self._uses_postgres: bool = ctx.config.use_postgres
         self._written = read_summary(ctx.shared_dir)
@@ -158,13 +164,17 @@ class SummaryWriter:
 
     def _current_details(self) -> Details:
         admission = self._admission
-        if self._details is None or self._details_revision != admission.revision:
+        groups = sorted(self._groups())
+        if self._details is None or self._details_revision != admission.revision or self._details.groups != groups:
             self._details_revision = admission.revision
             configured = [*admission.configured, *(TEAM + name for name in admission.configured_teams)]
-            self._details = Details(configured=sorted(configured))
+            self._details = Details(configured=sorted(configured), groups=groups)
+            created = [*admission.stored_keys.values(), *admission.stored_teams.values()]
             if self._uses_postgres:
                 self._details.clashing = sorted(account.name for account in admission.clashing())
-                self._details.stored = _described([*admission.stored_keys.values(), *admission.stored_teams.values()])
+                self._details.stored = _described(created)
+            else:
+                self._details.in_memory = {account.name: account.models for account in created if account.models}
         return self._details
 
 

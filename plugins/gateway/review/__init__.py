@@ -13,6 +13,7 @@ from plugins.gateway.review.accounts import review_accounts, review_bare_keys
 from plugins.gateway.review.bedrock import review_bedrock
 from plugins.gateway.review.features import review_features
 from plugins.gateway.review.known_models import KnownModels
+from plugins.gateway.review.lost_groups import review_lost_groups
 from plugins.gateway.review.price_lists import ReviewedLists
 from plugins.gateway.review.prices import review_prices
 from plugins.gateway.review.routing import review_routing
@@ -33,6 +34,7 @@ def review_settings(settings: Settings, around: Surroundings) -> Iterator[Remark
     yield from lists.remarks
     models = KnownModels(settings, lists.price_list)
     yield from review_accounts(settings, models, stored)
+    yield from review_lost_groups(settings, stored)
     yield from review_routing(settings, models, around)
     yield from review_vertex(settings, models)
     yield from review_bedrock(settings, models)

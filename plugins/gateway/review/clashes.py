@@ -10,6 +10,7 @@ from plugins.gateway.keys.key import Key, digest_of, team_of
 from plugins.gateway.stored_summary import Details, Summary, fingerprint_of
 
 _STRICTER: Final = "so the stricter limits of both apply"
+_KEEPS: Final = "The entry takes over that key's files and spend only if it has the same name and secret"
 _IF_GONE: Final = "If another host has removed it since this host last ran, start once without this entry"
 
 
@@ -24,7 +25,7 @@ def review_clashes(settings: Settings, stored: Summary) -> Iterator[Remark]:
             continue
         clash = "a stored key has this name" if twin == name else f"the stored key {twin} has this secret"
         if twin in details.stored and name not in details.clashing:
-            remedy = f"first run `quartet gateway keys revoke {twin}`. {_IF_GONE}"
+            remedy = f"first run `quartet gateway keys revoke {twin}`. {_KEEPS}. {_IF_GONE}"
             yield Remark(("virtual_keys", name), f"{clash} — {remedy}", refuses=True)
         else:
             yield Remark(("virtual_keys", name), f"{clash}, {_STRICTER} — see `quartet gateway keys list`")

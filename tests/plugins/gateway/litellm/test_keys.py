@@ -208,3 +208,23 @@ async def test_spend_after_a_manual_reset_counts_once(tmp_path, postgres_url):
                 connection.execute('UPDATE "LiteLLM_VerificationToken" SET spend = %s, total_spend = %s', theirs)
                 await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, ()), applies=True)
                 assert (await house.http.get("/api/gateway/keys")).json()["keys"][0]["spent_usd"] == ours, theirs
+
+
+async def test_an_import_follows_a_rotated_key_and_never_restores_its_old_secret(tmp_path, postgres_url):
+    async def imported_after(change):
+        with psycopg.connect(postgres_url) as connection:
+            connection.execute(change)
+        await import_accounts(house.gateway.ctx, Accounts(postgres_url, SAMPLE, ["proxy.max_budget"]), applies=True)
+        return (await house.http.get("/api/gateway/keys/app/history")).json()["changes"]
+
+    teams = {"litellm": {"budget_usd": 50}}
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=True, teams=teams) as house:
+        await imported_after(TABLES)
+        secret = (await house.http.post("/api/gateway/keys/app/rotate")).json()["key"]
+        edit, *_ = await imported_after('UPDATE "LiteLLM_VerificationToken" SET max_budget = 9')
+        assert edit["by"] == "the import from LiteLLM"
+        assert edit["differences"] == [{"setting": "budget_usd", "before": 5, "after": 9}]
+        assert [(await ask(house, key)).status_code for key in ("app", secret)] == [401, 200]
+        for blocked in ("true", "false"):
+            await imported_after(f'UPDATE "LiteLLM_VerificationToken" SET blocked = {blocked}')
+            assert [(await ask(house, key)).status_code for key in ("app", secret)] == [401, 401]
