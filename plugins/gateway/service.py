@@ -118,7 +118,7 @@ class Gateway:
         self.limits = LocalLimits() if redis is None else SharedLimits(redis, settings.limits)
         seat = f"{socket.gethostname()}:{ctx.data_dir.resolve()}"
         stored_mark = ctx.shared_dir / KEYS_MARK
-        self._summary = SummaryWriter(ctx, self.admission)
+        self._summary = SummaryWriter(ctx, self.admission, lambda: self.settings.models)
         self.keys = KeyManager(
             self.admission,
             self.limits,
@@ -155,7 +155,7 @@ class Gateway:
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
         self.request_log.observers = self.observers
         self.keyed = KeyedRoutes(self.admission, self.limits, self.request_log)
-        self.batches = Batches(ctx, self.keyed, self.serve_v1, self._has_keys_and_prices)
+        self.batches = Batches(ctx, self.keyed, self.serve_v1, self._has_keys_and_prices, self._paused_ids)
         self._shared = SharedState(
             self.transport,
             tuple(self.simulated.values()),
@@ -339,6 +339,9 @@ class Gateway:
 
     def _has_keys_and_prices(self) -> bool:
         return not self.admission.awaits_stored_keys and not self.current.targets.awaits_prices
+
+    def _paused_ids(self) -> list[str]:
+        return [key.tenant for key in self.admission.by_name.values() if key.paused_by]
 
     def _price_of(self, name: str) -> Price:
         return self.current.targets.price_of(name)

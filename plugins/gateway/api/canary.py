@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from host.api import person_of
 from plugins.gateway.api.exchange import Exchange
+from plugins.gateway.api.response_routes import VISITORS
 from plugins.gateway.core.cache_key import cache_key
 from plugins.gateway.core.usage import nested
 from plugins.gateway.keys.admission import shown_key
@@ -19,8 +19,7 @@ def place_of_caller(exchange: Exchange, body: dict[str, Any]) -> float:
 
 
 def _credentials(exchange: Exchange) -> str | bytes | None:
-    if person_of(exchange.scope):
-        # A person's token changes every few minutes.
+    # A key's secret changes with a rotation, and a person's token every few minutes.
+    if exchange.key not in ("", VISITORS):
         return exchange.key
-    # The lines of a batch and other plugins' requests have a key but no headers.
     return shown_key(exchange.headers) or exchange.key

@@ -129,6 +129,9 @@ class BatchRun:
                     answer = Answer(500, {}, b'{"error": {"message": "the gateway failed at this request"}}')
             failed += answer.status != 429
             code = nested(object_in(answer.body), "error", "code")
+            if code == "key_paused":
+                self.leave()
+                return None
             is_final = answer.headers.get(b"x-should-retry") == b"false" or code == "insufficient_quota"
             if answer.status not in _PASSING or failed == ATTEMPTS_MAX or is_final:
                 return answer

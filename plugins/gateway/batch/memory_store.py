@@ -60,10 +60,11 @@ class MemoryBatchStore:
             self._results[batch_id].clear()
         return True
 
-    async def claim(self, holder: str, lease_s: float) -> Batch | None:
+    async def claim(self, holder: str, lease_s: float, paused_ids: list[str]) -> Batch | None:
         now = trio.current_time()
         for batch in self._batches.values():
-            if batch.status in ACTIVE and self._held_until.get(batch.id, ("", 0.0))[1] <= now:
+            is_free = self._held_until.get(batch.id, ("", 0.0))[1] <= now
+            if batch.status in ACTIVE and is_free and batch.tenant not in paused_ids:
                 self._held_until[batch.id] = holder, now + lease_s
                 return batch
         return None

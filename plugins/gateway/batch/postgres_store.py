@@ -79,12 +79,12 @@ class PostgresBatchStore:
                 await connection.execute("DELETE FROM gateway.batch_results WHERE batch = %s", (batch_id,))
             return cursor.rowcount > 0
 
-    async def claim(self, holder: str, lease_s: float) -> Batch | None:
+    async def claim(self, holder: str, lease_s: float, paused_ids: list[str]) -> Batch | None:
         about = await self._postgres.fetch_value(
             "UPDATE gateway.batches SET holder = %s, held_until = now() + make_interval(secs => %s) WHERE id = ("
             "SELECT id FROM gateway.batches WHERE status = ANY(%s) AND (held_until IS NULL OR held_until < now()) "
-            "ORDER BY number LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING about::text",
-            (holder, lease_s, list(ACTIVE)),
+            "AND tenant <> ALL(%s::text[]) ORDER BY number LIMIT 1 FOR UPDATE SKIP LOCKED) RETURNING about::text",
+            (holder, lease_s, list(ACTIVE), paused_ids),
         )
         return None if about is None else Batch.model_validate_json(about)
 

@@ -28,7 +28,8 @@ log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 class Runner:
     """Works on batches until `draining` is set. `run` must run.
 
-    It takes no batch until `has_keys()`, because the lines of a key that is not loaded would fail for good.
+    It takes no batch until `has_keys()`, because the lines of a key that is not loaded would fail for good. The batches
+    of the keys in `paused_ids()` wait without a holder, so they keep no other batch from running.
     """
 
     def __init__(
@@ -38,7 +39,9 @@ class Runner:
         settings: BatchSettings,
         draining: trio.Event,
         has_keys: Callable[[], bool] = lambda: True,
+        paused_ids: Callable[[], list[str]] = list,
     ) -> None:
+        self._paused_ids = paused_ids
         self._has_keys = has_keys
         self._store = store
         self._ask = ask
@@ -64,11 +67,14 @@ class Runner:
                     if trio.current_time() - swept_at >= SWEEP_S:
                         swept_at = trio.current_time()
                         await self._store.sweep(int(time.time()), self._settings.kept)
-                    while self._has_room() and (batch := await self._store.claim(self._holder, LEASE_S)):
+                    while self._has_room() and (batch := await self._claim()):
                         self._running += 1
                         nursery.start_soon(self._work_on, batch)
                 with trio.move_on_after(POLL_S):
                     await self._news.wait()
+
+    async def _claim(self) -> Batch | None:
+        return await self._store.claim(self._holder, LEASE_S, self._paused_ids())
 
     def _has_room(self) -> bool:
         return self._has_keys() and self._running < BATCHES_MAX

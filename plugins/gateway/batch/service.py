@@ -19,12 +19,17 @@ class Batches:
     """The store, who works the batches off (`runner.run` must run), and the routes that it adds to `keyed`."""
 
     def __init__(
-        self, ctx: PluginContext, keyed: KeyedRoutes, app: ASGIApp, has_keys: Callable[[], bool] = lambda: True
+        self,
+        ctx: PluginContext,
+        keyed: KeyedRoutes,
+        app: ASGIApp,
+        has_keys: Callable[[], bool] = lambda: True,
+        paused_ids: Callable[[], list[str]] = list,
     ) -> None:
         settings: Settings = ctx.config
         self.store: BatchStore = PostgresBatchStore(ctx.postgres) if settings.use_postgres else MemoryBatchStore()
         ask = partial(internal_requests.ask, app)
-        self.runner = Runner(self.store, ask, settings.batches, ctx.draining, has_keys)
+        self.runner = Runner(self.store, ask, settings.batches, ctx.draining, has_keys, paused_ids)
         BatchRoutes(keyed, self.store, settings.batches, self.runner.wake)
 
     async def read_file(self, tenant: str, file_id: str) -> tuple[str, bytes] | None:

@@ -47,8 +47,8 @@ class BatchStore(Protocol):
     async def change(self, batch_id: str, expected: Sequence[Status], changes: dict[str, Any]) -> bool:
         """Change a batch, if it still has one of these states."""
 
-    async def claim(self, holder: str, lease_s: float) -> Batch | None:
-        """Lease and return an active batch that has no holder."""
+    async def claim(self, holder: str, lease_s: float, paused_ids: list[str]) -> Batch | None:
+        """Lease and return an active batch that has no holder, and whose key is not paused."""
 
     async def renew(self, batch_id: str, holder: str, lease_s: float) -> Status | None:
         """Hold a batch for longer. Its state now, None when somebody else has it."""

@@ -18,7 +18,7 @@ def use_postgres(request):
 @pytest.fixture
 def configure(tmp_path, postgres_url, use_postgres):
     def with_key(secret=None, teams=None, **limits):
-        keys = {"app": {"key": {"file": "secret"}, **limits}} if secret else {}
+        keys = {"app": {"key": {"file": str(tmp_path / "secret")}, **limits}} if secret else {}
         (tmp_path / "secret").write_text(secret or "")
         gateway = {"use_postgres": use_postgres, "simulated": SIMULATED, "virtual_keys": keys, "teams": teams or {}}
         return write(tmp_path, site_with(tmp_path, gateway=gateway) | {"postgres": {"url": postgres_url}})

@@ -8,7 +8,7 @@ import trio
 from trio_websocket import ConnectionRejected, open_websocket_url
 
 from tests.plugins.gateway.batch.kit import CHAT, as_file, line, upload
-from tests.plugins.gateway.keys.kit import ask, code, make
+from tests.plugins.gateway.keys.kit import ask, make
 from tests.plugins.gateway.kit import open_house
 from tests.waiting import eventually
 
@@ -135,8 +135,8 @@ async def test_a_refusal_names_its_key_and_its_reason_on_each_entry(opened):
             for answer in answers:
                 assert answer.status_code == 401
                 assert answer.json()["error"]["message"].count(name) == 2
+            url = f"{house.url.replace('http', 'ws')}/v1/realtime?model=m"
             with pytest.raises(ConnectionRejected):
-                url = f"{house.url.replace('http', 'ws')}/v1/realtime?model=m"
                 async with open_websocket_url(url, extra_headers=[(b"x-api-key", secret.encode())]):
                     pass
 
@@ -156,10 +156,14 @@ async def test_a_pause_holds_a_batch_back_and_a_new_key_of_the_name_does_not_con
         return (await house.http.post("/v1/batches", json=body, headers={"x-api-key": secret})).json()["id"]
 
     async def pause_during_batch(name):
-        # Without a request left for its lines, the batch is still running when the pause begins.
-        batch_id = await start_batch(await make(house, name, requests_per_minute=2))
+        secret = await make(house, name, parallel_requests_max=1)
+        budgets = house.gateway.keys.budgets
+        await budgets.reserve([house.gateway.admission.by_name[name]], 0)
+        batch_id = await start_batch(secret)
+        await eventually(lambda: budgets._waiters)
         await house.http.post(f"{KEYS}/{name}/pause")
-        await house.http.patch(f"{KEYS}/{name}", json={"requests_per_minute": None})
+        await eventually(lambda: not budgets._waiters)
+        await house.http.patch(f"{KEYS}/{name}", json={"parallel_requests_max": None})
         return batch_id
 
     async def counts(name, batch_id):
@@ -170,22 +174,7 @@ async def test_a_pause_holds_a_batch_back_and_a_new_key_of_the_name_does_not_con
         kept, dropped = await pause_during_batch("kept"), await pause_during_batch("dropped")
         await house.http.delete(f"{KEYS}/dropped")
         await make(house, "dropped")
-        assert await eventually(lambda: counts("dropped", dropped), 90) == (0, 2)
+        assert await eventually(lambda: counts("dropped", dropped)) == (0, 2)
         assert not await counts("kept", kept)
         await house.http.post(f"{KEYS}/kept/resume")
-        assert await eventually(lambda: counts("kept", kept), 90) == (2, 0)
-
-
-async def test_a_pause_ends_the_wait_of_a_request(opened):
-    async with opened() as house:
-        secret = await make(house, "app", parallel_requests_max=1)
-        budgets = house.gateway.keys.budgets
-        await budgets.reserve([house.gateway.admission.by_name["app"]], 0)
-
-        async def refused():
-            assert code(await ask(house, secret)) == "key_paused"
-
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(refused)
-            await eventually(lambda: budgets._waiters)
-            await house.http.post(f"{KEYS}/app/pause")
+        assert await eventually(lambda: counts("kept", kept)) == (2, 0)

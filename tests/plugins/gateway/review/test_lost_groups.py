@@ -17,7 +17,7 @@ async def test_each_change_names_those_who_lose_a_group(tmp_path, postgres_url, 
             "use_postgres": use_postgres,
             "providers": LOCAL,
             "models": {name: ["vllm/m"] for name in groups},
-            "virtual_keys": {"in-file": {"key": {"file": "secret"}, "models": ["fast"]}},
+            "virtual_keys": {"in-file": {"key": {"file": str(tmp_path / "secret")}, "models": ["fast"]}},
         }
         return write(tmp_path, site_with(tmp_path, gateway=gateway) | {"postgres": {"url": postgres_url}})
 
