@@ -26,6 +26,7 @@ from host.api import (
     hookimpl,
     operations_of,
 )
+from plugins.gateway.admin.customer_budgets import CustomerBudgetRoutes
 from plugins.gateway.admin.key_history import HistoryRoutes
 from plugins.gateway.admin.key_routes import KeyRoutes
 from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
@@ -165,7 +166,14 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
             workers="one" if state.mcp.needs_leader else "every",
         )
     own = operations_of(
-        AdminRoutes, KeyRoutes, HistoryRoutes, RequestLogRoutes, SettleRoutes, SpendRoutes, ProviderRoutes
+        AdminRoutes,
+        KeyRoutes,
+        HistoryRoutes,
+        CustomerBudgetRoutes,
+        RequestLogRoutes,
+        SettleRoutes,
+        SpendRoutes,
+        ProviderRoutes,
     )
     if not state.settings.demo:
         # These two then answer 404 to everybody.
@@ -189,6 +197,8 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
     )
     yield Page("/gateway/keys", "Keys and teams", WEB, "admin/keys.html", request_context=state.admin.keys_page)
     yield Page("/gateway/keys/{name}", "Key", WEB, "admin/key.html", request_context=state.history.key_page)
+    customers = state.customer_budgets.page
+    yield Page("/gateway/keys/{name}/customers", "Customers", WEB, "admin/customers.html", request_context=customers)
     yield Page("/gateway/spend", "Spend", WEB, "admin/spend.html", request_context=state.spend.page)
     yield Page("/gateway/providers", "Providers", WEB, "admin/providers.html", request_context=state.providers.page)
 

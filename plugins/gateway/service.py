@@ -24,6 +24,7 @@ from host.api import (
     proxy_of,
 )
 from plugins.gateway.admin.card import CardFigures
+from plugins.gateway.admin.customer_budgets import CustomerBudgetRoutes
 from plugins.gateway.admin.dashboard import Dashboard
 from plugins.gateway.admin.groups import check_groups, publish_groups
 from plugins.gateway.admin.key_history import HistoryRoutes
@@ -223,7 +224,8 @@ class Gateway:
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
         settling = SettleRoutes(ctx, Settler(self.admission, self.keys, workers))
         self.history = HistoryRoutes(ctx, self.keys)
-        self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history)
+        self.customer_budgets = CustomerBudgetRoutes(ctx, self.admission, self.keys)
+        self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history, self.customer_budgets)
         self.admin.router.include(settling, self.spend, self.prices, self.providers)
         ctx.metrics.read_at_scrape(self._read_metrics)
 

@@ -249,6 +249,7 @@ POST /api/gateway/keys/{name}/resume
 POST /api/gateway/keys/{name}/rotate
 DELETE /api/gateway/keys/{name}/overlap
 GET /api/gateway/keys/{name}/history
+GET /api/gateway/keys/{name}/customers
 GET /api/gateway/teams/{name}/history
 """
 """For administrators. The signed-in members of a gateway's team get their own part."""

@@ -1,7 +1,11 @@
 """The options of `quartet gateway keys` and `teams` for the budgets of customers and members."""
 
 from argparse import Action, ArgumentParser, ArgumentTypeError, Namespace
+from collections.abc import Callable
 from typing import Any
+from urllib.parse import quote, urlencode
+
+type _Request = tuple[str, str, None]
 
 
 class _AddException(Action):
@@ -41,6 +45,20 @@ def add_customer_options(parser: ArgumentParser, *, is_edit: bool) -> None:
             metavar="CUSTOMER",
             help="remove the exception of one customer; repeat for several",
         )
+
+
+def add_customers_command(order: Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]) -> None:
+    """`order` declares a subcommand by its name, its help, and the function that builds its request."""
+    customers = order("customers", "show the budgets and the spend of the customers with an exception", _customers)
+    customers.add_argument("name", help="the key's name")
+    customers.add_argument("--customer", metavar="NAME", help="only this customer, who need not have an exception")
+    customers.add_argument("--after", metavar="NAME", help="show further customers: the last answer's `next`")
+    customers.add_argument("--limit", type=int, metavar="N", help="the most customers to show; 100 by default")
+
+
+def _customers(given: Namespace) -> _Request:
+    query = {name: value for name in ("customer", "after", "limit") if (value := getattr(given, name)) is not None}
+    return "GET", f"/keys/{quote(given.name, safe='')}/customers?{urlencode(query)}", None
 
 
 def _exception_in(text: str) -> tuple[str, str]:

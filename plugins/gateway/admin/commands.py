@@ -11,7 +11,7 @@ from urllib.parse import quote, urlencode
 import httpx
 
 from host.api import Command, PluginContext, open_client, print_result
-from plugins.gateway.admin.budget_options import add_budget_options, add_customer_options
+from plugins.gateway.admin.budget_options import add_budget_options, add_customer_options, add_customers_command
 from plugins.gateway.admin.key_commands import add_history_command, add_life_commands
 
 API: Final = "/api/gateway"
@@ -118,6 +118,7 @@ def _keys(parser: ArgumentParser) -> None:
     revoke = order("revoke", "refuse a key from now on", lambda given: ("DELETE", _path("keys", given), None))
     revoke.add_argument("name", help="the key's name")
     add_life_commands(order)
+    add_customers_command(order)
     _settle("keys", order)
 
 

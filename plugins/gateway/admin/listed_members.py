@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field, JsonValue, create_model
 from host.api import HttpProblem
 
 _Model = TypeVar("_Model", bound=BaseModel)
-OF_A_TEAM: Final = ("name", "configured", "clash", "keys", "spent_usd", "unsettled_usd")
+OF_A_TEAM: Final = ("name", "configured", "clash", "keys", "members", "spent_usd", "unsettled_usd")
 OF_A_KEY: Final = (
     *("name", "configured", "clash", "spent_usd", "unsettled_usd"),
     *("person", "person_name", "owner_has_left", "owner_is_absent", "made_by"),

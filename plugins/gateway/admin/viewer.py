@@ -52,7 +52,14 @@ class Viewer:
         raise HttpProblem(404, f"there is no key named {name}")
 
     def teams(self) -> list[dict[str, Any]]:
-        """The caller's teams, each with its visible keys."""
+        """The caller's teams, each with its visible keys and members."""
         seen = {key["name"] for key in self.keys()}
         teams = (team for team in self._keys.teams.listed() if self.is_admin or team["name"] in self.own_teams)
-        return [team | {"keys": [name for name in team["keys"] if name in seen]} for team in teams]
+        return [
+            team | {"keys": [name for name in team["keys"] if name in seen], "members": self._members_of(team)}
+            for team in teams
+        ]
+
+    def _members_of(self, team: dict[str, Any]) -> list[dict[str, Any]]:
+        own_id = self.person.id if self.person else ""
+        return [member for member in team["members"] if self.manages(team["name"]) or member["person"] == own_id]

@@ -1,12 +1,12 @@
 """The exceptions from a key's budget per customer: an amount, an amount with its own period, or no budget."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Annotated, Final, Literal, get_args
 
-from pydantic import AfterValidator, Field, PlainValidator
+from pydantic import AfterValidator, Field, PlainValidator, WrapValidator
 
-from plugins.gateway.core.labels import stored_name
+from plugins.gateway.core.labels import NAME_CHARS_MAX, stored_name
 
 Period = Literal["day", "week", "month", "total"]
 UNLIMITED: Final = "unlimited"
@@ -46,7 +46,7 @@ def _checked(given: object) -> float | str:
 
 def _by_stored_name[T](given: Mapping[str, T]) -> dict[str, T]:
     exceptions: dict[str, T] = {}
-    for name in sorted(given, key=stored_name):
+    for name in given:
         customer = stored_name(name)
         if customer in exceptions:
             raise ValueError(f"the customer {customer!r} is named twice")
@@ -54,7 +54,26 @@ def _by_stored_name[T](given: Mapping[str, T]) -> dict[str, T]:
     return exceptions
 
 
+def _unless_checked(given: object, check: Callable[[object], object]) -> object:
+    """Each load and each edit of a key validates all of its exceptions. Stored ones pass without a call for each."""
+    if not isinstance(given, dict) or len(given) > EXCEPTIONS_MAX:
+        return check(given)
+    names = list(given)
+    has_types = set(map(type, names)) == {str} and set(map(type, given.values())) <= {float, str}
+    if not has_types or max(map(len, names)) > NAME_CHARS_MAX or "\0" in "".join(names):
+        return check(given)
+    one_of_each = dict(zip(given.values(), names, strict=True))
+    sample = {name: value for value, name in one_of_each.items()}
+    is_stored = list(map(str.strip, names)) == names and check(sample) == sample
+    return dict(given) if is_stored else check(given)
+
+
 _Exception = Annotated[float | str, PlainValidator(_checked, json_schema_input_type=float | str)]
-CustomerExceptions = Annotated[dict[str, _Exception], Field(max_length=EXCEPTIONS_MAX), AfterValidator(_by_stored_name)]
+CustomerExceptions = Annotated[
+    dict[str, _Exception],
+    Field(max_length=EXCEPTIONS_MAX),
+    AfterValidator(_by_stored_name),
+    WrapValidator(_unless_checked),
+]
 ExceptionChanges = Annotated[dict[str, _Exception | None], AfterValidator(_by_stored_name)]
 """None removes a customer's exception."""

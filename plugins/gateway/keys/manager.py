@@ -32,7 +32,7 @@ from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.keys.lookups import Lookups
 from plugins.gateway.keys.memberships import Memberships
 from plugins.gateway.keys.memory_records import MemoryStore
-from plugins.gateway.keys.postgres_records import RECORD_THAT_KEYS_EXISTED, SELECT_KEYS, PostgresStore, stored_key_in
+from plugins.gateway.keys.postgres_records import RECORD_THAT_KEYS_EXISTED, PostgresStore, stored_key_in
 from plugins.gateway.keys.stored_keys import KeyLimits as KeyLimits
 from plugins.gateway.keys.stored_keys import NewKey as NewKey
 from plugins.gateway.keys.stored_keys import end_of_overlap
@@ -245,6 +245,8 @@ class KeyManager:
         """
         await self._workers.call_all("flush_spend")
         await self._reload()
+        if self._postgres is None:
+            await self._flush(*self._admission.subaccounts.members.values())
         self.require_loaded()
 
     async def read_stored(self) -> None:
@@ -344,7 +346,7 @@ class KeyManager:
             await self.book.open()
             await keep_tools(self._postgres, self._tool_servers, self._admission)
         await self.teams.load()
-        rows = await self._postgres.fetch_all(SELECT_KEYS)
+        rows = await self.store.all_rows()
         await self._load_people()
         await self._memberships.load()
         await self._record_configuration()

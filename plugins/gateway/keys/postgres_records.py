@@ -19,6 +19,7 @@ RECORD_THAT_KEYS_EXISTED: Final = "INSERT INTO gateway.has_had_keys DEFAULT VALU
 SELECT_KEYS: Final = f"""
 SELECT id, digest, {LIMITS_SQL}::text, maker_id, maker_name, former_secrets::text, paused_by FROM gateway.keys"""
 """`stored_key_in` reads a row."""
+_VERSIONS: Final = "SELECT id, xmin::text || digest::text FROM gateway.keys"
 _COLUMNS: Final = "digest, limits, provider_objects, maker_id, maker_name, former_secrets, paused_by, id"
 _VALUES: Final = "%s, %s, %s, %s, %s, %s, %s, %s"
 _INSERT: Final = f"INSERT INTO gateway.keys ({_COLUMNS}, name) VALUES ({_VALUES}, %s) ON CONFLICT DO NOTHING"
@@ -51,6 +52,18 @@ class PostgresStore:
     def __init__(self, postgres: "Postgres") -> None:
         self._postgres = postgres
         self._last_revocation = 0
+        self._versions: dict[str, str] = {}
+        self._rows: dict[str, Any] = {}
+
+    async def all_rows(self) -> list[Any]:
+        """The rows of `SELECT_KEYS`. Only the changed ones are read, because a key can have many exceptions."""
+        versions = dict[str, str](await self._postgres.fetch_all(_VERSIONS))
+        rows = {key_id: row for key_id, row in self._rows.items() if versions.get(key_id) == self._versions[key_id]}
+        if changed := list(versions.keys() - rows.keys()):
+            fetched = await self._postgres.fetch_all(f"{SELECT_KEYS} WHERE id = ANY(%s)", (changed,))
+            rows |= {row[0]: row for row in fetched}
+        self._versions, self._rows = versions, rows
+        return [rows[key_id] for key_id in versions if key_id in rows]
 
     @asynccontextmanager
     async def transaction(self) -> AsyncIterator[Records]:

@@ -44,12 +44,17 @@ class Subaccount(Key):
     @property
     def is_current(self) -> bool:
         """Whether its spend was read from the book a moment ago."""
-        return self._read_at is not None and time.monotonic() - self._read_at < CURRENT_S
+        read_at = self._booked.read_at
+        return read_at is not None and time.monotonic() - read_at < CURRENT_S
 
     @property
-    def _read_at(self) -> float | None:
+    def _booked(self) -> BookedSpending:
         assert isinstance(self.spending, BookedSpending)
-        return self.spending.read_at
+        return self.spending
+
+    def recount(self) -> None:
+        """Have the book look at the ledger again, which alone has what a customer spends without a budget."""
+        self._booked.read_at = None
 
     @property
     def who(self) -> str:
@@ -59,7 +64,7 @@ class Subaccount(Key):
 
     @property
     def uncounted_customer(self) -> tuple[str, str] | None:
-        is_uncounted = self._read_at is None and self.tenant.startswith(CUSTOMER)
+        is_uncounted = self._booked.read_at is None and self.tenant.startswith(CUSTOMER)
         return (self.parent, self.label) if is_uncounted else None
 
 

@@ -44,7 +44,7 @@ class TeamManager:
         admission: Admission,
         postgres: "Postgres | None",
         history: History,
-        read_spend: Callable[[Key], Awaitable[None]] | None = None,
+        read_spend: Callable[..., Awaitable[None]] | None = None,
     ) -> None:
         self._history = history
         self._read_spend = read_spend
@@ -120,7 +120,7 @@ class TeamManager:
         # Another host may restore the loaded text, and the next load must not skip it.
         self._loaded.pop(name, None)
         if self._read_spend is not None:
-            await self._read_spend(self._admission.teams[name])
+            await self._read_spend(self._admission.teams[name], *self._admission.subaccounts.members.values())
         return before
 
     def _revised(self, before: TeamSettings | None, revise: _Revise) -> TeamSettings:
@@ -192,9 +192,20 @@ class TeamManager:
                 "keys": self._admission.keys_of(name),
                 **limits_of(team),
                 **team.groups,
+                "members": [] if team.member_budget.usd is None else self._members_of(name),
             }
             for name, team in self._admission.teams.items()
         ]
+
+    def _members_of(self, team: str) -> list[dict[str, Any]]:
+        """The people with a key in the team, and what they have spent of their budgets."""
+        members = {}
+        for key in self._admission.by_name.values():
+            if key.team_name == team and key.member is not None:
+                person, name = self._admission.owner_of(key.tenant)
+                spent = key.member.spending.spent(period_of(key.member.budget_period))
+                members[name, person] = {"person": person, "name": name, "spent_usd": _usd(spent)}
+        return [members[each] for each in sorted(members)]
 
     async def load(self) -> None:
         """Take over what other hosts have made, changed or deleted."""

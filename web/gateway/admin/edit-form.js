@@ -49,9 +49,9 @@ export async function saveEdit(form, url) {
     body.shown[field.name] = shown[field.name];
   }
   // An amount and its period are one limit, so the host compares both.
-  if ("budget_usd" in body || "budget_period" in body) {
-    body.shown.budget_usd = shown.budget_usd;
-    body.shown.budget_period = shown.budget_period;
+  for (const holder of ["", "customer_", "member_"]) {
+    const pair = [`${holder}budget_usd`, `${holder}budget_period`];
+    if (pair.some((name) => name in body)) for (const name of pair) body.shown[name] = shown[name];
   }
   try {
     return await requestJson(url, { method: "PATCH", body });

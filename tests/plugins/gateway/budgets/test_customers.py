@@ -205,6 +205,24 @@ async def test_past_customers_leave_no_memory_no_hold_and_one_row(tmp_path, mete
     assert sorted(tenant for (tenant,) in rows) == sorted(tenants)
 
 
+async def test_the_list_of_exceptions_has_pages_and_the_spend_of_unlimited_customers(site):
+    exceptions = {"staff": "unlimited", "<b>": "1/week", "": 2}
+    async with site(customer_budget_usd=1, customer_exceptions=exceptions) as (house, key):
+
+        async def spend_of(**query):
+            found = (await house.http.get(f"{APP}/customers", params=query)).json()
+            return {each["name"]: each["spent_usd"] for each in found["customers"]}, found["next"]
+
+        for spent in (0.1, 0.2):
+            for name in ("staff", "<b>", "ann"):
+                await ask(house, key, question(name))
+            assert await spend_of(limit=2) == ({"": 0, "<b>": spent}, "<b>")
+            assert await spend_of(after="<b>") == ({"staff": spent}, None)
+            assert await spend_of(customer="ann") == ({"ann": spent}, None)
+        page = (await house.http.get("/gateway/keys/app/customers")).text
+    assert "<bdi>&lt;b&gt;</bdi>" in page
+
+
 async def test_one_exception_changes_alone_and_conflicts_alone(site):
     async with site(customer_exceptions={"a": 1, "b": 2, "c": 3}) as (house, _):
 

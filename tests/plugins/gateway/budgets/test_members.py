@@ -43,3 +43,19 @@ async def test_no_other_key_gets_a_member_round_the_budget(site):
         assert (await ask(host, again)).json()["error"]["message"].startswith("This member of the team a has used up")
         assert await edit_team(host, member_budget_usd=0.4, member_budget_period="day") == 200
         assert [outcome(await ask(host, again)) for _ in range(2)] == ["answered", SPENT]
+
+
+async def test_a_member_sees_only_their_own_budget_and_spend(site):
+    async with site as host:
+        for who in (ADA, ADA, BEN):
+            await ask(host, who)
+        await edit_team(host, member_budget_usd=1)
+
+        async def members_for(who):
+            teams = (await host.http.get(f"{API}/teams", headers=who)).json()["teams"]
+            return {member["name"]: member["spent_usd"] for member in teams[0]["members"]}
+
+        assert await members_for(ADA) == {"Ada": 0.2}
+        assert await members_for(LEA) == await members_for(ROOT) == {"Ada": 0.2, "Ben": 0.1}
+        balance = (await host.http.get("/v1/balance", headers=ADA)).json()
+    assert (balance["remaining_usd"], balance["member"]["budget_usd"]) == (0.8, 1)
