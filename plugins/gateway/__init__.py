@@ -220,12 +220,12 @@ def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
 
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
-    """`quartet gateway keys`, `teams`, `spend`, `prices` and the imports from LiteLLM and Redis."""
-    from plugins.gateway.admin.commands import KEYS, PRICES, SPEND, TEAMS
+    """`quartet gateway keys`, `teams`, `spend`, `erase`, `prices` and the imports from LiteLLM and Redis."""
+    from plugins.gateway.admin.commands import ERASE, KEYS, PRICES, SPEND, TEAMS
     from plugins.gateway.admin.import_commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS
     from plugins.gateway.admin.redis_import import IMPORT_REDIS_SPEND
 
-    return (KEYS, TEAMS, SPEND, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS, IMPORT_REDIS_SPEND)
+    return (KEYS, TEAMS, SPEND, ERASE, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS, IMPORT_REDIS_SPEND)
 
 
 @hookimpl

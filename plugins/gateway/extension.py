@@ -180,6 +180,10 @@ class FinishedCall:
     """The texts of the request, if the observer has `wants_texts`."""
     answer: tuple[Text, ...] | None = None
     """The texts of the answer, if the observer has `wants_texts`."""
+    customer: str = ""
+    """The [customer](docs/gateway/spend.md#customers-and-tags) that the request names, or "". Since plugin API 1.9."""
+    tags: tuple[str, ...] = ()
+    """The request's tags, sorted. Since plugin API 1.9."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -204,6 +208,16 @@ class Charge:
     """Whether the gateway has estimated the numbers of tokens."""
     person: Person | None = None
     """The key's owner without groups, or None if the key has no owner."""
+    customer: str = ""
+    """The customer that the request names, or "". This field and the following ones are there since plugin API 1.9."""
+    tags: tuple[str, ...] = ()
+    """The request's tags, sorted."""
+    group: str = ""
+    """The group of models that the request asked for, or ""."""
+    tier: str = ""
+    """The service tier that was billed, such as "priority" or "flex". The standard tier is ""."""
+    cache_write_tokens: int = 0
+    """How many of the input tokens the provider wrote to its prompt cache."""
 
 
 class Observer:

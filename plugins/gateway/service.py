@@ -26,6 +26,7 @@ from host.api import (
 from plugins.gateway.admin.card import CardFigures
 from plugins.gateway.admin.customer_budgets import CustomerBudgetRoutes
 from plugins.gateway.admin.dashboard import Dashboard
+from plugins.gateway.admin.erasing import ErasureRoutes
 from plugins.gateway.admin.groups import check_groups, publish_groups
 from plugins.gateway.admin.key_history import HistoryRoutes
 from plugins.gateway.admin.key_routes import KeyRoutes
@@ -227,6 +228,7 @@ class Gateway:
         self.customer_budgets = CustomerBudgetRoutes(ctx, self.admission, self.keys)
         self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history, self.customer_budgets)
         self.admin.router.include(settling, self.spend, self.prices, self.providers)
+        self.admin.router.include(ErasureRoutes(ctx, self.keys, self.request_log, workers))
         ctx.metrics.read_at_scrape(self._read_metrics)
 
     @property

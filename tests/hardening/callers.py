@@ -282,6 +282,7 @@ POST /api/frontrow/orders/{order_id}/refund
 POST /api/frontrow/subscriptions
 POST /api/frontrow/venues
 POST /api/gateway/cache/clear
+POST /api/gateway/erase
 POST /api/gateway/heal
 POST /api/gateway/keys/{name}/settle
 POST /api/gateway/teams/{name}/settle

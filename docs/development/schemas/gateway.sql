@@ -234,7 +234,7 @@ CREATE TABLE gateway.price_list (
     CONSTRAINT price_list_kind_check CHECK (kind = ANY (ARRAY['own'::text, 'fetched'::text]))
 );
 
--- Migrations: 0012_requests.sql, 0018_request_failures.sql
+-- Migrations: 0012_requests.sql, 0018_request_failures.sql, 0034_customers_and_traces.sql
 CREATE TABLE gateway.requests (
     number bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     at double precision NOT NULL,
@@ -257,9 +257,20 @@ CREATE TABLE gateway.requests (
     prompt text,
     answer text,
     failures text,
+    customer text NOT NULL DEFAULT ''::text,
+    tags text[],
+    provider_request_id text NOT NULL DEFAULT ''::text,
+    attempts jsonb,
+    attempt_start_ms double precision,
+    attempt_duration_ms double precision,
     CONSTRAINT requests_pkey PRIMARY KEY (number)
 );
+CREATE INDEX requests_by_attempt ON gateway.requests USING gin (attempts jsonb_path_ops) WHERE attempts IS NOT NULL;
+CREATE INDEX requests_by_customer ON gateway.requests USING btree (customer, number) WHERE customer <> ''::text;
+CREATE INDEX requests_by_duration ON gateway.requests USING btree (duration_ms) WHERE duration_ms >= 2000::double precision;
 CREATE INDEX requests_by_key ON gateway.requests USING btree (key, number);
+CREATE INDEX requests_by_provider_id ON gateway.requests USING btree (provider_request_id) WHERE provider_request_id <> ''::text;
+CREATE INDEX requests_by_tag ON gateway.requests USING gin (tags) WHERE tags IS NOT NULL;
 CREATE INDEX requests_by_team ON gateway.requests USING btree (team, number);
 CREATE INDEX requests_by_time ON gateway.requests USING btree (at);
 

@@ -13,6 +13,7 @@ import httpx
 from host.api import Command, PluginContext, open_client, print_result
 from plugins.gateway.admin.budget_options import add_budget_options, add_customer_options, add_customers_command
 from plugins.gateway.admin.key_commands import add_history_command, add_life_commands
+from plugins.gateway.admin.spend_commands import add_erase_options, add_spend_options
 
 API: Final = "/api/gateway"
 _LIMITS: Final = (
@@ -190,25 +191,13 @@ def _teams(parser: ArgumentParser) -> None:
 def _spend(parser: ArgumentParser) -> None:
     parser.epilog = "example: quartet gateway spend --first 2027-01-01 --last 2027-01-31 --by key --csv"
     _host(parser)
-    parser.add_argument("--first", metavar="DATE", help="the first day (UTC); 29 days before the last by default")
-    parser.add_argument("--last", metavar="DATE", help="the last day; today by default. A report has up to 366 days")
-    parser.add_argument(
-        "--by",
-        metavar="COLUMNS",
-        help="the columns to group by, out of day, key, team, model, person and person_name; "
-        "day,key,team,model by default",
-    )
-    parser.add_argument("--key", metavar="NAME", help="only this key")
-    parser.add_argument("--team", metavar="NAME", help="only this team")
-    parser.add_argument("--person", metavar="ID", help="only this person's keys")
-    parser.add_argument("--model", metavar="TEXT", help="only models whose name contains this text")
-    parser.add_argument("--csv", action="store_true", help="print CSV instead of JSON")
-    parser.set_defaults(build=_spend_request)
+    add_spend_options(parser)
 
 
-def _spend_request(given: Namespace) -> _Request:
-    query = urlencode(_given(given, "first", "last", "by", "key", "team", "person", "model"))
-    return "GET", f"/spend{'.csv' if given.csv else ''}?{query}", None
+def _erase(parser: ArgumentParser) -> None:
+    parser.epilog = "example: quartet gateway erase --customer acme"
+    _host(parser)
+    add_erase_options(parser)
 
 
 def _prices(parser: ArgumentParser) -> None:
@@ -241,8 +230,10 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
     if isinstance(body, bytes):
         sent = {"content": body, "headers": {"content-type": "application/json"}}
     try:
-        async with client:
-            answer = await client.request(method, f"{API}{path}", **sent)
+        async with client, client.stream(method, f"{API}{path}", **sent) as answer:
+            if answer.is_success and answer.headers.get("content-type", "").startswith("text/csv"):
+                return await _print_pieces(answer)
+            await answer.aread()
     except (httpx.TransportError, httpx.InvalidURL) as error:
         sys.stderr.write(f"nothing answers at {client.base_url}: {error} — start `quartet run`, or set --url\n")
         return 1
@@ -250,16 +241,25 @@ async def _run(ctx: PluginContext, given: Namespace) -> int:
         document = answer.json() if "json" in answer.headers.get("content-type", "") else {}
         sys.stderr.write(f"{document.get('detail') or answer.reason_phrase}\n")
         return 1
-    if answer.headers.get("content-type", "").startswith("text/csv"):
-        sys.stdout.write(answer.text)
-    elif answer.content:
+    if answer.content:
         print_result(document := answer.json())
         if "warning" in document:
             sys.stderr.write(f"{document['warning']}\n")
     return 0
 
 
+async def _print_pieces(answer: httpx.Response) -> int:
+    try:
+        async for text in answer.aiter_text():
+            sys.stdout.write(text)
+    except httpx.TransportError as error:
+        sys.stderr.write(f"the answer broke off, so the output is incomplete: {error}\n")
+        return 1
+    return 0
+
+
 KEYS: Final = Command("keys", "Create, change, rotate and revoke a running gateway's keys.", _run, _keys, frozenset())
 TEAMS: Final = Command("teams", "Create, change and list the teams of a running gateway.", _run, _teams, frozenset())
-SPEND: Final = Command("spend", "Show the spend by day, key, team and model.", _run, _spend, frozenset())
+SPEND: Final = Command("spend", "Show the spend by day, key, team, model, customer or tag.", _run, _spend, frozenset())
+ERASE: Final = Command("erase", "Erase a customer's name or a tag. Its money stays.", _run, _erase, frozenset())
 PRICES: Final = Command("prices", "Show and update the prices of a running gateway.", _run, _prices, frozenset())

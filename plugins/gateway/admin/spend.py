@@ -1,26 +1,31 @@
-"""Sums the ledger's lines by day, key, team and model, and writes them as CSV. Sums are integers of nano-dollars."""
+"""The query of a spend report, and its rows as JSON and as CSV. Sums are integers of nano-dollars."""
 
 import csv
 import io
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, date, datetime, timedelta
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Final, Literal, NamedTuple, get_args
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator
 
 from host.api import HttpProblem
-from plugins.gateway.budgets.ledger import DayLine
+from plugins.gateway.core.labels import stored_name
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.providers.price_list import REMEDY
 
-Column = Literal["day", "key", "team", "model", "person", "person_name"]
+Column = Literal[
+    "day", "key", "team", "model", "person", "person_name", "key_id", "customer", "tag", "tags", "group", "tier"
+]
+"""A request is in the `tag` rows of all its tags, and in the one `tags` row of their combination."""
 COLUMNS: Final[tuple[Column, ...]] = ("day", "key", "team", "model")
 COUNTS: Final = ("requests", "estimated_requests", "input_tokens", "cached_tokens", "output_tokens", "reasoning_tokens")
 DAYS_DEFAULT: Final = 30
 DAYS_MAX: Final = 366
-"""The longest period. All of its lines are in memory at once."""
-_SUMMED: Final = (*COUNTS, "nano_usd", "unpriced_requests")
+LIMIT_DEFAULT: Final = 100
+LIMIT_MAX: Final = 1000
+SUMMED: Final = (*COUNTS, "cache_write_tokens", "nano_usd")
+_LABELS: Final = frozenset({"customer", "tag", "tags"})
 _FORMULA: Final = re.compile(r"""(^|[;\t\r\n])(?=[\s"]*[=+\-@])""")
 """The start of a formula, also after a character at which some spreadsheets split a cell."""
 _VALUE: Final = re.compile(r"\d[\d.e-]*|true|false", re.IGNORECASE)
@@ -33,6 +38,20 @@ def _split(given: object) -> object:
     return tuple(dict.fromkeys(given.split(","))) if isinstance(given, str) else given
 
 
+class Grouping(NamedTuple):
+    """The columns of a report's rows, and which rows are wanted. Rows of equal cost are sorted by their names."""
+
+    by: tuple[Column, ...] = ()
+    sort: Literal["name", "cost"] = "name"
+    limit: int | None = None
+    offset: int = 0
+
+    @property
+    def has_labels(self) -> bool:
+        """Whether the rows are by customer or tag, of which there can be millions."""
+        return not _LABELS.isdisjoint(self.by)
+
+
 class SpendQuery(BaseModel):
     """A period of UTC days, both included, with filters. `by` names the columns that the lines are grouped by."""
 
@@ -41,22 +60,41 @@ class SpendQuery(BaseModel):
     first: date | None = Field(
         default=None, description="The first day (UTC), as 2027-01-01; 29 days before the last by default"
     )
-    last: date | None = Field(default=None, description="The last day; today by default")
+    last: date | None = Field(default=None, description="The last day; today by default. A report has up to 366 days")
     by: Annotated[tuple[Column, ...], BeforeValidator(_split)] = Field(
         default=COLUMNS,
-        description="The columns to group by, out of day, key, team, model, person and person_name; "
-        "day,key,team,model by default",
+        description=f"The columns to group by, out of {', '.join(get_args(Column))}; day,key,team,model by default",
     )
-    key: str = Field(default="", description="Only this key")
+    key: str = Field(default="", description="Only the keys that have or had this name")
+    key_id: str = Field(default="", description="Only the key with this id")
     team: str = Field(default="", description="Only this team")
     person: str = Field(default="", description="Only the keys of the person with this id")
     model: str = Field(default="", description="Only models whose name contains this text")
+    customer: str = Field(default="", description="Only this customer")
+    tag: str = Field(default="", description="Only requests with this tag")
+    group: str = Field(default="", description="Only requests for this group of models")
+    tier: str = Field(default="", description="Only this service tier, such as priority or flex")
+    sort: Literal["name", "cost"] | None = Field(
+        default=None, description="name or cost; by default cost for rows by customer or tag, and else name"
+    )
+    limit: int | None = Field(
+        default=None,
+        ge=1,
+        le=LIMIT_MAX,
+        description=f"The most rows, up to {LIMIT_MAX}; {LIMIT_DEFAULT} by default for JSON by customer or tag",
+    )
+    offset: int = Field(default=0, ge=0, lt=2**62, description="How many rows to skip")
 
-    @field_validator("key", "team", "model")
+    @field_validator("key", "key_id", "team", "model", "group", "tier")
     @classmethod
     def _without_spaces(cls, given: str) -> str:
-        """A pasted name often has a space at its end."""
-        return given.strip()
+        """A pasted name often has a space at its end. Postgres takes no NUL."""
+        return given.strip().replace("\0", "\ufffd")
+
+    @field_validator("customer", "tag")
+    @classmethod
+    def _as_stored(cls, given: str) -> str:
+        return stored_name(given)
 
     def period(self) -> tuple[date, date]:
         """The first and the last day. Raises `HttpProblem` 422 if the period is empty or too long."""
@@ -68,26 +106,21 @@ class SpendQuery(BaseModel):
             raise HttpProblem(422, f"the period is too long: choose at most {DAYS_MAX} days")
         return first, last
 
-    def finds(self, line: DayLine) -> bool:
-        """Whether a line passes the filters."""
-        is_named = self.key in ("", line.key) and self.team in ("", line.team) and self.person in ("", line.person)
-        return is_named and self.model.lower() in line.model.lower()
+    def grouping(self) -> Grouping:
+        """The rows that the query asks for."""
+        sort = self.sort or ("name" if _LABELS.isdisjoint(self.by) else "cost")
+        return Grouping(self.by, sort, self.limit, self.offset)
 
 
-def summed(lines: Iterable[DayLine], by: Sequence[Column]) -> list[Row]:
-    """One row per combination of the columns `by`, sorted by them."""
-    groups: dict[tuple[str, ...], list[DayLine]] = {}
-    for line in lines:
-        groups.setdefault(tuple(str(getattr(line, column)) for column in by), []).append(line)
-    return [dict(zip(by, names, strict=True)) | total_of(groups[names]) for names in sorted(groups)]
-
-
-def total_of(lines: Sequence[DayLine]) -> Row:
-    """The sums of these lines. `nano_usd` is exact, and `cost_usd` is the nearest float, or None if unknown."""
-    sums: Row = {name: sum(getattr(line, name) for line in lines) for name in _SUMMED}
-    is_unknown = 0 < sums["requests"] == sums["unpriced_requests"]
-    unpriced = sorted({line.model for line in lines if line.unpriced_requests})
-    return sums | {"cost_usd": None if is_unknown else sums["nano_usd"] / NANO, "unpriced_models": unpriced}
+def row_of(
+    names: Mapping[str, str], sums: Iterable[int], unpriced_requests: int = 0, unpriced_models: Iterable[str] = ()
+) -> Row:
+    """A row with the sums of `SUMMED`. `nano_usd` is exact, and `cost_usd` is the nearest float, or None if unknown."""
+    row: Row = {**names, **dict(zip(SUMMED, sums, strict=True)), "unpriced_requests": unpriced_requests}
+    is_unknown = 0 < row["requests"] == unpriced_requests
+    row["cost_usd"] = None if is_unknown else row["nano_usd"] / NANO
+    row["unpriced_models"] = sorted(set(unpriced_models))
+    return row
 
 
 def note_of(row: Row) -> str:
@@ -98,21 +131,29 @@ def note_of(row: Row) -> str:
     return f"The cost leaves out requests whose price is unknown: {models}. {REMEDY} A new price counts from then on."
 
 
+def csv_head(by: Sequence[Column]) -> str:
+    """The line above those of `csv_of`."""
+    return ",".join((*by, *COUNTS, "cost_usd", "unpriced_requests", "note", "cache_write_tokens")) + "\r\n"
+
+
 def csv_of(rows: Iterable[Row], by: Sequence[Column]) -> str:
     """The rows as CSV (RFC 4180). The cost has nine decimals, so the column adds up exactly. Unknown is empty."""
     text = io.StringIO()
     writer = csv.writer(text)
-    writer.writerow((*by, *COUNTS, "cost_usd", "unpriced_requests", "note"))
     for row in rows:
-        names = (row[column] if column == "day" else _as_text(row[column]) for column in by)
-        dollars, rest = divmod(row["nano_usd"], NANO)
-        cost = "" if row["cost_usd"] is None else f"{dollars}.{rest:09d}"
-        writer.writerow(
-            (*names, *(row[name] for name in COUNTS), cost, row["unpriced_requests"], _as_text(note_of(row)))
-        )
+        names = [row[column] if column == "day" else _as_text(row[column]) for column in by]
+        counts = [row[name] for name in COUNTS]
+        cost = "" if row["cost_usd"] is None else _exact_usd(row["nano_usd"])
+        note = _as_text(note_of(row))
+        writer.writerow((*names, *counts, cost, row["unpriced_requests"], note, row["cache_write_tokens"]))
     return text.getvalue()
 
 
+def _exact_usd(nano_usd: int) -> str:
+    dollars, rest = divmod(abs(nano_usd), NANO)
+    return f"{'-' * (nano_usd < 0)}{dollars}.{rest:09d}"
+
+
 def _as_text(name: str) -> str:
-    """Put an apostrophe where a spreadsheet would interpret a name. Clients choose the names of models."""
+    """Put an apostrophe where a spreadsheet would interpret a name. Clients choose many of the names."""
     return f"'{name}" if _VALUE.fullmatch(name) else _FORMULA.sub(r"\1'", name)

@@ -1,25 +1,52 @@
 """The spend that a caller may see: as JSON, as CSV, and as the page `/gateway/spend`."""
 
-from collections.abc import Callable, Mapping
-from operator import itemgetter
+from collections.abc import AsyncIterator, Callable, Collection, Mapping
+from contextlib import asynccontextmanager
 from typing import Any, Final
 from urllib.parse import urlencode
 
+import trio
 from pydantic import ValidationError
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response, nearest_name
-from plugins.gateway.admin.spend import COLUMNS, SpendQuery, csv_of, note_of, summed, total_of
+from plugins.gateway.admin.spend import (
+    COLUMNS,
+    LIMIT_DEFAULT,
+    SUMMED,
+    Column,
+    Grouping,
+    Row,
+    SpendQuery,
+    csv_head,
+    csv_of,
+    note_of,
+    row_of,
+)
+from plugins.gateway.admin.spend_sums import MemorySums, Owner, Selection, Sums
+from plugins.gateway.admin.spend_table import postgres_sums
 from plugins.gateway.admin.viewer import MEMBERS, Viewer
-from plugins.gateway.budgets.ledger import DayLine
+from plugins.gateway.budgets.ledger import Payer
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.usage import Price
 from plugins.gateway.keys.manager import KeyManager
-from plugins.gateway.keys.teams import NAME
 
 PATH: Final = "/api/gateway/spend"
 ROWS_SHOWN: Final = 50
-"""The page shows this many keys, teams and models, the most expensive first. The CSV has all."""
+"""The page shows this many rows of each table but that of the days, the most expensive first."""
+AT_ONCE_MAX: Final = 2
+"""So many reports, and so many exports, hold a connection to Postgres. Budgets need the other connections."""
 _NAME_CHARS_MAX: Final = 100
-_PERSON: Final = ("person", "person_name")
+_PERSON: Final[tuple[Column, ...]] = ("person", "person_name")
+_TABLES: Final[tuple[Column, ...]] = ("day", "person", "key", "customer", "tag", "model", "group", "tier", "team")
+_DETAILS: Final[tuple[Column, ...]] = ("customer", "tags", "group", "tier")
+_NAMES: Final = ("key", "key_id", "team", "person")
+_UNMATCHED: Final = {
+    "model": "went to a model whose name contains",
+    "customer": "named the customer",
+    "tag": "had the tag",
+    "group": "asked for the group",
+    "tier": "was billed in the tier",
+}
 _PARAMETERS: Final = tuple(
     {"name": name, "in": "query", "description": field.description, "schema": {"type": "string"}}
     for name, field in SpendQuery.model_fields.items()
@@ -40,33 +67,35 @@ class SpendRoutes:
         self._price_of = price_of
         self._ctx = ctx
         self._keys = keys
+        self._reports = trio.CapacityLimiter(AT_ONCE_MAX)
+        self._exports = trio.CapacityLimiter(AT_ONCE_MAX)
 
-    @_operation(PATH, "The spend by day, key, team and model", "The lines and their total")
+    @_operation(PATH, "The spend by day, key, team, model, customer or tag", "The lines and their total")
     async def spend(self, request: Request) -> Response:
         """The lines and their total."""
         viewer = Viewer(self._ctx, self._keys, request)
         query = _with_period(request.query_as(SpendQuery))
-        lines = await self._lines(query, viewer)
+        grouping = query.grouping()
+        if grouping.has_labels and grouping.limit is None:
+            grouping = grouping._replace(limit=LIMIT_DEFAULT)
+        async with self._reports, self._sums(query, viewer) as sums:
+            total = await _total(sums)
+            lines, next_offset = await _page(sums, grouping)
         document: dict[str, Any] = {"first": query.first, "last": query.last, "stored": self._keys.is_stored}
-        document |= {"total": total_of(lines), "lines": summed(lines, query.by)}
-        if note := note_of(document["total"]):
-            document["warning"] = note
-        elif query.model and not lines:
-            document["warning"] = f"No request of this report went to a model whose name contains {query.model!r}."
+        document |= {"total": total, "lines": lines, "next_offset": next_offset}
+        if warning := note_of(total) or _unmatched(query, total):
+            document["warning"] = warning
         return json_response(document, headers={"Cache-Control": "no-store"})
 
     @_operation(f"{PATH}.csv", "The spend as CSV", "text/csv")
-    async def export(self, request: Request) -> Response:
-        """The lines as a file."""
+    async def export(self, request: Request) -> None:
+        """The lines as a file. If an error follows its first piece, the answer stays unfinished."""
         viewer = Viewer(self._ctx, self._keys, request)
         query = _with_period(request.query_as(SpendQuery))
-        text = csv_of(summed(await self._lines(query, viewer), query.by), query.by)
-        headers = [
-            (b"content-type", b"text/csv; charset=utf-8"),
-            (b"content-disposition", f'attachment; filename="{_file_name(query)}"'.encode()),
-            (b"cache-control", b"no-store"),
-        ]
-        return Response(200, text.encode(), headers)
+        file = _CsvFile(request, query)
+        async with self._exports, self._sums(query, viewer) as sums:
+            await sums.in_pieces(query.grouping(), file.send)
+        await file.send([], is_last=True)
 
     async def page(self, request: Request) -> Mapping[str, Any]:
         """The page's data. An invalid period or an unknown name keeps the form, and shows the reason."""
@@ -78,40 +107,66 @@ class SpendRoutes:
         asked = {name: request.query[name] for name in SpendQuery.model_fields if request.query.get(name)}
         try:
             query = _with_period(SpendQuery.model_validate(asked))
-            lines = await self._lines(query, viewer)
-        except ValidationError:
-            return {**role, "asked": asked, "fault": "write each day as 2027-01-31"}
+            async with self._reports, self._sums(query, viewer) as sums:
+                total = await _total(sums)
+                columns = query.by if "by" in asked else _TABLES
+                tables = {column: await _table(sums, query, column) for column in columns}
+        except ValidationError as error:
+            return {**role, "asked": asked, "fault": _fault_of(error)}
         except HttpProblem as problem:
             return {**role, "asked": asked, "fault": problem.detail}
-        asked = query.model_dump(mode="json", exclude_defaults=True, exclude={"by"})
-        tables = {column: summed(lines, (column,)) for column in COLUMNS}
-        tables["person"] = summed(lines, _PERSON)
-        by = {"by": ",".join((*COLUMNS, *_PERSON))} if any(line.person for line in lines) else {}
-        for column, rows in tables.items():
-            rows.sort(key=itemgetter("day" if column == "day" else "nano_usd"), reverse=True)
-        total = total_of(lines)
+        if "by" not in asked:
+            tables = {column: table for column, table in tables.items() if column in COLUMNS[:2] or table["has_names"]}
+        filters = query.model_dump(mode="json", exclude_defaults=True, exclude={"by", "sort", "limit", "offset"})
+        by = (*COLUMNS, *_PERSON) if "person" in tables else COLUMNS
+        has_details = not tables.keys().isdisjoint((*_DETAILS, "tag"))
         return {
             **role,
             "still_unpriced": [name for name in total["unpriced_models"] if not self._price_of(name).is_known],
             "is_stored": self._keys.is_stored,
-            "asked": asked,
+            "asked": filters,
+            "paging": {name: asked[name] for name in ("by", "sort", "limit") if name in asked},
             "total": total,
             "tables": tables,
             "rows_shown": ROWS_SHOWN,
-            "export": {"query": urlencode(asked | by), "name": _file_name(query)},
+            "export": {
+                "query": urlencode(filters | {"by": ",".join(by)}),
+                "details": urlencode(filters | {"by": ",".join(by + _DETAILS), "sort": "name"}) if has_details else "",
+                "name": _file_name(query),
+            },
         }
 
-    async def _lines(self, query: SpendQuery, viewer: Viewer) -> list[DayLine]:
-        lines = map(self._with_owner, await self._keys.ledger.by_day(*query.period()))
-        seen = [line for line in lines if viewer.sees(line.team, line.key)]
-        await self._check_names(query, viewer, seen)
-        return [self._judged(line) for line in seen if query.finds(line)]
+    @asynccontextmanager
+    async def _sums(self, query: SpendQuery, viewer: Viewer) -> AsyncIterator[Sums]:
+        ledger = self._keys.ledger
+        if ledger.postgres is None:
+            yield MemorySums(ledger.in_memory(), await self._selection(query, viewer))
+            return
+        await ledger.flush()
+        async with postgres_sums(ledger.postgres, await self._selection(query, viewer)) as sums:
+            yield sums
 
-    async def _check_names(self, query: SpendQuery, viewer: Viewer, lines: list[DayLine]) -> None:
+    async def _selection(self, query: SpendQuery, viewer: Viewer) -> Selection:
+        first, last = query.period()
+        seen = self._seen(await self._keys.ledger.payers(first, last), viewer)
+        await self._check_names(query, viewer, seen)
+        payers = {
+            payer: owner
+            for payer, owner in seen.items()
+            if all(getattr(query, column) in ("", _name(column, payer, owner)) for column in _NAMES)
+        }
+        at_zero = await self._keys.ledger.models_at_zero(first, last)
+        not_free = [model for model in at_zero if not self._price_of(model).is_free]
+        return Selection(first, last, payers, not_free, **query.model_dump(include=set(_UNMATCHED)))
+
+    def _seen(self, payers: Collection[Payer], viewer: Viewer) -> dict[Payer, Owner]:
+        return {payer: Owner(*self._keys.owner_of(payer.key)) for payer in payers if viewer.sees(payer.team, payer.key)}
+
+    async def _check_names(self, query: SpendQuery, viewer: Viewer, seen: Mapping[Payer, Owner]) -> None:
         """Raise `HttpProblem` 404 for a name that means nothing, so that nobody takes $0 for its spend."""
-        for column in ("key", "team", "person"):
+        for column in _NAMES:
             name = getattr(query, column)
-            if not name or any(getattr(line, column) == name for line in lines):
+            if not name or any(_name(column, *each) == name for each in seen.items()):
                 continue
             # Another host may have created it a moment ago.
             await self._keys.refresh()
@@ -119,36 +174,89 @@ class SpendRoutes:
             if name not in known and not await self._had_spend(column, name, viewer):
                 near = nearest_name(name, known)
                 hint = f". Did you mean {near}?" if near else ""
-                raise HttpProblem(404, f"{column}: the gateway knows no {column} {name[:_NAME_CHARS_MAX]!r}{hint}")
+                kind = column.replace("_", " ")
+                raise HttpProblem(404, f"{column}: the gateway knows no {kind} {name[:_NAME_CHARS_MAX]!r}{hint}")
 
     def _names(self, column: str, viewer: Viewer) -> set[str]:
         if column == "team":
             return {team["name"] for team in viewer.teams()}
         keys = viewer.keys()
-        if column == "key":
-            return {key["name"] for key in keys}
-        owners = {key["person"] for key in keys}
-        return owners if viewer.person is None else {*owners, viewer.person.id}
+        field = {"key": "name", "key_id": "id"}.get(column, column)
+        names = {key[field] for key in keys}
+        return {*names, viewer.person.id} if column == "person" and viewer.person is not None else names
 
     async def _had_spend(self, column: str, name: str, viewer: Viewer) -> bool:
         """Whether the caller could see the name in a report of another period."""
         if column == "person":
             return viewer.is_admin and self._keys.has_had_key(name)
-        # Postgres refuses some texts that are no names.
-        if not NAME.fullmatch(name):
-            return False
-        payers = await self._keys.ledger.payers(**{column: name})
-        return any(viewer.sees(payer.team, payer.key) for payer in payers)
+        seen = self._seen(await self._keys.ledger.payers(), viewer)
+        return any(_name(column, *each) == name for each in seen.items())
 
-    def _with_owner(self, line: DayLine) -> DayLine:
-        person, name = self._keys.owner_of(line.key)
-        return line._replace(person=person, person_name=name) if person else line
 
-    def _judged(self, line: DayLine) -> DayLine:
-        """Earlier releases wrote an unknown price as zero."""
-        if not line.may_be_unpriced or self._price_of(line.model).is_free:
-            return line
-        return line._replace(unpriced_requests=line.requests)
+class _CsvFile:
+    """The answer of an export. It begins with its first piece, so that an earlier error gets its own status."""
+
+    def __init__(self, request: Request, query: SpendQuery) -> None:
+        self._send = request.send
+        self._query = query
+        self._has_begun = False
+
+    async def send(self, rows: list[Row], *, is_last: bool = False) -> None:
+        text = csv_of(rows, self._query.by)
+        if not self._has_begun:
+            self._has_begun = True
+            text = csv_head(self._query.by) + text
+            headers = [
+                (b"content-type", b"text/csv; charset=utf-8"),
+                (b"content-disposition", f'attachment; filename="{_file_name(self._query)}"'.encode()),
+                (b"cache-control", b"no-store"),
+            ]
+            await self._send({"type": "http.response.start", "status": 200, "headers": headers})
+        await self._send({"type": "http.response.body", "body": text.encode(), "more_body": not is_last})
+
+
+async def _total(sums: Sums) -> Row:
+    rows = await sums.rows(Grouping())
+    return rows[0] if rows else row_of({}, [0] * len(SUMMED))
+
+
+async def _page(sums: Sums, grouping: Grouping) -> tuple[list[Row], int | None]:
+    """The rows, and the offset of the next ones if there are more."""
+    if grouping.limit is None:
+        return await sums.rows(grouping), None
+    rows = await sums.rows(grouping._replace(limit=grouping.limit + 1))
+    return rows[: grouping.limit], grouping.offset + grouping.limit if len(rows) > grouping.limit else None
+
+
+async def _table(sums: Sums, query: SpendQuery, column: Column) -> dict[str, Any]:
+    """One table of the page. That of the days has them all, the newest first."""
+    if column == "day":
+        return {"rows": (await sums.rows(Grouping(("day",))))[::-1], "has_names": True}
+    limit = query.limit or ROWS_SHOWN
+    grouping = Grouping(_PERSON if column in _PERSON else (column,), query.sort or "cost", limit, query.offset)
+    rows, next_offset = await _page(sums, grouping)
+    previous_offset = max(0, query.offset - limit) if query.offset else None
+    has_names = any(row[column] for row in rows)
+    return {"rows": rows, "has_names": has_names, "previous_offset": previous_offset, "next_offset": next_offset}
+
+
+def _name(column: str, payer: Payer, owner: Owner) -> str:
+    """A payer's value of one of `_NAMES`."""
+    return {"key": name_of(payer.key), "key_id": payer.key, "team": payer.team, "person": owner.person}[column]
+
+
+def _unmatched(query: SpendQuery, total: Row) -> str:
+    """A warning if filters that the gateway cannot check may have made the report empty."""
+    given = [f"{words} {getattr(query, name)!r}" for name, words in _UNMATCHED.items() if getattr(query, name)]
+    return f"No request of this report {' and '.join(given)}." if given and not total["requests"] else ""
+
+
+def _fault_of(error: ValidationError) -> str:
+    first = error.errors()[0]
+    name = first["loc"][0]
+    return (
+        "write each day as 2027-01-31" if name in ("first", "last") else f"the value of {name} is wrong: {first['msg']}"
+    )
 
 
 def _with_period(query: SpendQuery) -> SpendQuery:

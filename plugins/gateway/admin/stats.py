@@ -14,12 +14,14 @@ from plugins.gateway.core.usage import NANO
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.simulated.faults import DESCRIPTIONS
 from plugins.gateway.simulated.server import SimulatedProvider
-from plugins.gateway.telemetry.counters import SECONDS_KEPT, Telemetry
+from plugins.gateway.telemetry.counters import SECONDS_KEPT, Record, Telemetry
 
 TARGETS_SHOWN: Final = 32
 LATEST_SHOWN: Final = 50
 MODELS_SHOWN: Final = 200
 """Some providers have many hundreds; all are in `/v1/models`."""
+_SHOWN_FIELDS: Final = Record._fields[: Record._fields.index("labels")]
+"""Strangers see the dashboard too. Customers, tags and attempts are only for the request log."""
 
 
 class Stats:
@@ -100,7 +102,7 @@ class Stats:
 
     def _latest(self, count: int) -> list[dict[str, Any]]:
         records = list(self.telemetry.latest)[-count:]
-        return [record._asdict() for record in records]
+        return [dict(zip(_SHOWN_FIELDS, record, strict=False)) for record in records]
 
 
 def _totals(telemetry: Telemetry) -> dict[str, Any]:

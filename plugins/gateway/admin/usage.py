@@ -5,6 +5,7 @@ from datetime import date
 from typing import Any, Final
 
 from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.usage import NANO
 
 USAGE_LINES_MAX: Final = 1000
@@ -15,7 +16,7 @@ async def usage_of(ledger: Ledger, *, is_stored: bool) -> dict[str, Any]:
     counted = ("requests", "input_tokens", "output_tokens", "nano_usd", "unpriced_requests")
     sums: dict[tuple[str, str, str], Counter[str]] = defaultdict(Counter)
     for line in await ledger.by_day(date.min, date.max):
-        sums[line.key, line.team, line.model].update({name: getattr(line, name) for name in counted})
+        sums[name_of(line.key), line.team, line.model].update({name: getattr(line, name) for name in counted})
     dearest = sorted(sums.items(), key=lambda item: item[1]["nano_usd"], reverse=True)
     lines = []
     for (key, team, model), counts in dearest[: USAGE_LINES_MAX if is_stored else None]:

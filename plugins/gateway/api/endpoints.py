@@ -51,13 +51,13 @@ from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, media_parts
 from plugins.gateway.core.key_refusals import KeyRefusedError, UnknownSecretError
-from plugins.gateway.core.labels import customer_in, labels_in_headers, with_customer
+from plugins.gateway.core.labels import customer_in, customer_in_unparsed, labels_in_headers, with_customer
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
 from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of, customer_asked_by
-from plugins.gateway.litellm.requests import with_own_fallbacks, without_own_members
+from plugins.gateway.litellm.requests import with_own_fallbacks, with_own_labels, without_own_members
 from plugins.gateway.media_types import media_type_of
 from plugins.gateway.providers.targets import Member, Route, Targets
 from plugins.gateway.request_log.entries import FailedAttempt
@@ -186,6 +186,8 @@ class Api:
 
     def _report(self, exchange: Exchange, capture: Capture | None, ended_ns: int = 0) -> None:
         """Give the metrics, the request log and the observers the one record of a request, with its whole cost."""
+        if exchange.error and not exchange.model and not exchange.is_stranger:
+            exchange.labels = with_customer(exchange.labels, customer_in_unparsed(exchange.raw))
         self._telemetry.finished(record := exchange.record(ended_ns))
         if exchange.is_stranger:
             self._request_log.append_of_stranger(record, exchange.scope)
@@ -237,7 +239,9 @@ class Api:
         """Admit, parse and deliver a request. A cache hit whose bytes were seen before skips the parsing."""
         key = await self._admit(exchange)
         if self._settings.litellm_requests and not exchange.is_form:
-            exchange.raw = without_own_members(exchange.endpoint, parse_json(exchange.raw)[0], exchange.headers)
+            body = parse_json(exchange.raw)[0]
+            exchange.labels = with_own_labels(exchange.labels, body)
+            exchange.raw = without_own_members(exchange.endpoint, body, exchange.headers)
         if exchange.guards:
             is_visitor = self._is_visitor(key, exchange)
             await filter_request(exchange, self._shared, self._settings.body_bytes_max, is_visitor=is_visitor)

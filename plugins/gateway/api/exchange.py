@@ -155,6 +155,8 @@ class Exchange:
             f"{self.provider}/{self.upstream_model}" if self.provider else "",
             self.cost_nano_usd if call is None else call.cost_nano_usd,
             self.labels,
+            self.began_ns,
+            () if call is None else call.traces,
         )
 
 

@@ -47,6 +47,8 @@ def read_form(raw: bytes, content_type: bytes, model: str = "") -> tuple[dict[st
     for name, head, value in parts:
         if name == "stream":
             flags[name] = value.lower() in (b"true", b"1")
+        if name in ("user", "safety_identifier"):
+            flags[name] = value.decode("utf-8", "backslashreplace")
         # These name something at the provider, whose owner the caller checks.
         if name == "previous_request_id" or name.rstrip("]").endswith("file_id"):
             flags.setdefault("file_ids", []).append(value[:ID_LENGTH_MAX].decode("utf-8", "replace"))

@@ -6,9 +6,10 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.labels import TAG_HEADERS
 from plugins.gateway.core.list_headers import BETA_LISTS, items_of
 
-_LISTS: Final = frozenset({*BETA_LISTS, b"cache-control", b"content-encoding"})
+_LISTS: Final = frozenset({*BETA_LISTS, *TAG_HEADERS, b"cache-control", b"content-encoding"})
 """Headers whose lines form one comma-separated list (RFC 9110 §5.3)."""
 _GZIP_OR_ZLIB: Final = 32 + zlib.MAX_WBITS
 

@@ -1,14 +1,17 @@
 """The ledger: requests, tokens and cost by day, key, model, customer and tags."""
 
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
+from itertools import batched, starmap
 from typing import TYPE_CHECKING, Final, NamedTuple
+
+import trio
 
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.core.bills import Bill
-from plugins.gateway.core.labels import NO_LABELS, Labels
+from plugins.gateway.core.labels import NO_LABELS, Labels, without
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -24,13 +27,16 @@ LABELLED_LINES_MAX: Final = 50_000
 OTHERS: Final = "(others)"
 _AMOUNTS: Final = 8
 _FIRST_DAY: Final = date(1970, 1, 1)
-_BY_DAY: Final = """
-SELECT coalesce(day, (at AT TIME ZONE 'UTC')::date), tenant, team, model, sum(requests)::bigint,
-       sum(estimated_requests)::bigint, sum(input_tokens)::bigint, sum(cached_tokens)::bigint,
-       sum(output_tokens)::bigint, sum(reasoning_tokens)::bigint, sum(nano_usd)::bigint, 0,
-       sum(nano_usd) = 0 AND sum(input_tokens + output_tokens) > 0 AND NOT bool_and(is_zero_checked)
-  FROM gateway.ledger WHERE coalesce(day, (at AT TIME ZONE 'UTC')::date) BETWEEN %s AND %s
- GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
+_LINES_PER_TURN: Final = 1000
+DAY: Final = "coalesce(day, (at AT TIME ZONE 'UTC')::date)"
+IN_PERIOD: Final = f"(day BETWEEN %(first)s AND %(last)s OR day IS NULL AND {DAY} BETWEEN %(first)s AND %(last)s)"
+"""SQL for the rows of `gateway.ledger`. Those of the first releases have no `day`."""
+MAY_BE_UNPRICED: Final = "(nano_usd = 0 AND input_tokens + output_tokens > 0 AND NOT is_zero_checked)"
+"""An earlier release billed these tokens at zero, as it did for both free models and unknown prices."""
+_BY_DAY: Final = f"""
+SELECT {DAY}, tenant, team, model, sum(requests)::bigint, sum(input_tokens)::bigint, sum(output_tokens)::bigint,
+       sum(nano_usd)::bigint
+  FROM gateway.ledger WHERE {IN_PERIOD} GROUP BY 1, 2, 3, 4
 """
 
 
@@ -63,30 +69,22 @@ type _Place = tuple[int, str, str, str, str, str, Labels]
 
 
 class DayLine(NamedTuple):
-    """What one key used of one model on one day (UTC)."""
+    """What the key with the id `key` used of one model on one day (UTC)."""
 
     day: date
     key: str
     team: str
     model: str
     requests: int
-    estimated_requests: int
     input_tokens: int
-    cached_tokens: int
     output_tokens: int
-    reasoning_tokens: int
     nano_usd: int
     unpriced_requests: int = 0
     """The requests whose cost is unknown, and missing in `nano_usd`: none or all of the line."""
-    may_be_unpriced: bool = False
-    """An earlier release billed these tokens at zero, as it did for both free models and unknown prices."""
-    person: str = ""
-    person_name: str = ""
-    """The key's owner. Only the reports fill these two."""
 
 
 class Payer(NamedTuple):
-    """A key, and a team that it was in when it was billed."""
+    """A key's id, and a team that it was in when it was billed."""
 
     key: str
     team: str
@@ -96,8 +94,8 @@ class Ledger:
     """Without Postgres all lines stay in memory. With it, `flush` has every worker write the lines that it has."""
 
     def __init__(self, postgres: "Postgres | None", flush: Callable[[], Awaitable[object]]) -> None:
-        self._postgres = postgres
-        self._flush = flush
+        self.postgres = postgres
+        self.flush = flush
         self._lines: dict[_Place, list[int]] = {}
         self._labelled: OrderedDict[_Place, None] = OrderedDict()
         """The places that count against `LABELLED_LINES_MAX`, the oldest first."""
@@ -107,7 +105,7 @@ class Ledger:
     @property
     def has_unwritten(self) -> bool:
         """Whether Postgres lacks some lines."""
-        return self._postgres is not None and bool(self._lines)
+        return self.postgres is not None and bool(self._lines)
 
     def add(self, bill: Bill) -> None:
         """Record one call to a provider."""
@@ -121,33 +119,50 @@ class Ledger:
         """Hand over the lines that Postgres lacks."""
         if not self.has_unwritten:
             return []
-        lines = self.in_memory()
+        lines = list(self.in_memory())
         self._lines.clear()
         self._labelled.clear()
         return lines
 
-    def in_memory(self) -> list[Line]:
-        """All lines without Postgres, and else those that it lacks."""
-        return [_line(place, amounts) for place, amounts in self._lines.items()]
+    def in_memory(self) -> Iterator[Line]:
+        """All lines without Postgres, and else those that it lacks. A thread may read them."""
+        return starmap(_line, list(self._lines.items()))
 
     async def by_day(self, first: date, last: date) -> list[DayLine]:
-        """The lines from the first day to the last, both included, in order."""
-        if self._postgres is None:
-            return sorted(
-                _read(DayLine._make((*line[:4], *line[8:14], line.nano_usd, 0, False, "", "")))
-                for line in self.in_memory()
-                if first <= line.day <= last
-            )
-        await self._flush()
-        return sorted(_read(DayLine(*row)) for row in await self._postgres.fetch_all(_BY_DAY, (first, last)))
+        """The lines from the first day to the last, both included."""
+        if self.postgres is None:
+            return await trio.to_thread.run_sync(_by_day, self.in_memory(), first, last)
+        await self.flush()
+        rows = await self.postgres.fetch_all(_BY_DAY, {"first": first, "last": last})
+        return [_read(DayLine(*row)) for row in rows]
 
-    async def payers(self, key: str = "", team: str = "") -> set[Payer]:
-        """The payers of all days that have this key or this team."""
-        if self._postgres is None:
-            lines = (line for line in self.in_memory() if key in ("", line.key) and team in ("", line.team))
-            return {Payer(line.key, line.team) for line in lines}
-        query = f"SELECT DISTINCT tenant, team FROM gateway.ledger WHERE {'tenant' if key else 'team'} = %s"
-        return {Payer(*row) for row in await self._postgres.fetch_all(query, (key or team,))}
+    async def payers(self, first: date = date.min, last: date = date.max) -> set[Payer]:
+        """The payers of the lines from the first day to the last, both included."""
+        if self.postgres is None:
+            pairs = {place[1:3] for place in self._lines if first <= _date_of(place[0]) <= last}
+            return set(starmap(Payer, pairs))
+        query = f"SELECT DISTINCT tenant, team FROM gateway.ledger WHERE {IN_PERIOD}"
+        return set(starmap(Payer, await self.postgres.fetch_all(query, {"first": first, "last": last})))
+
+    async def models_at_zero(self, first: date, last: date) -> list[str]:
+        """The models of the lines that `MAY_BE_UNPRICED`."""
+        if self.postgres is None:
+            return []
+        query = f"SELECT DISTINCT model FROM gateway.ledger WHERE {IN_PERIOD} AND {MAY_BE_UNPRICED}"
+        return [row[0] for row in await self.postgres.fetch_all(query, {"first": first, "last": last})]
+
+    async def erase_in_memory(self, erased: Labels) -> int:
+        """Erase a customer or a tag from this worker's lines. Their amounts stay. Returns how many lines had it."""
+        count = 0
+        for places in batched(list(self._lines), _LINES_PER_TURN, strict=False):
+            for place in filter(self._lines.__contains__, places):
+                if (left := without(place[-1], erased)) != place[-1]:
+                    amounts = self._close(place)
+                    other = (*place[:-1], left)
+                    _add_amounts(self._lines.get(other) or self._open(other), amounts)
+                    count += 1
+            await trio.lowlevel.checkpoint()
+        return count
 
     def spent_by_customer(self, key: str, customer: str, first_day: int) -> int:
         """Without Postgres: the nano-dollars of a key's customer from that day on, except those moved to `OTHERS`."""
@@ -159,24 +174,26 @@ class Ledger:
     def _open(self, place: _Place) -> list[int]:
         if place[-1] != NO_LABELS:
             if len(self._labelled) >= LABELLED_LINES_MAX:
-                oldest = next(iter(self._labelled))
-                customer, tags = oldest[-1]
-                self._move(oldest, Labels(OTHERS if customer else "", (OTHERS,) if tags else ()))
+                self._fold(next(iter(self._labelled)))
             self._labelled[place] = None
-            if self._postgres is None and place[-1].customer:
+            if self.postgres is None and place[-1].customer:
                 self._of_customer.setdefault((place[1], place[-1].customer), []).append(place)
         return self._lines.setdefault(place, [0] * _AMOUNTS)
 
-    def _move(self, place: _Place, labels: Labels) -> None:
-        """Give a line's amounts other labels."""
+    def _fold(self, place: _Place) -> None:
+        """Move a line's amounts to `OTHERS`."""
+        customer, tags = place[-1]
+        others = Labels(OTHERS if customer else "", (OTHERS,) if tags else ())
+        amounts = self._close(place)
+        _add_amounts(self._lines.setdefault((*place[:-1], others), [0] * _AMOUNTS), amounts)
+
+    def _close(self, place: _Place) -> list[int]:
+        """Remove a line, and return its amounts."""
         self._labelled.pop(place, None)
         owner = place[1], place[-1].customer
         if others := [each for each in self._of_customer.pop(owner, ()) if each != place]:
             self._of_customer[owner] = others
-        amounts = self._lines.pop(place)
-        sums = self._lines.setdefault((*place[:-1], labels), [0] * _AMOUNTS)
-        for index, amount in enumerate(amounts):
-            sums[index] += amount
+        return self._lines.pop(place)
 
 
 def line_of(bill: Bill, day: int) -> Line:
@@ -203,6 +220,11 @@ def _add_to(amounts: list[int], bill: Bill) -> None:
     amounts[7] += bill.nano_usd
 
 
+def _add_amounts(sums: list[int], amounts: Sequence[int]) -> None:
+    for index, amount in enumerate(amounts):
+        sums[index] += amount
+
+
 def _line(place: _Place, amounts: Sequence[int]) -> Line:
     if max(amounts) > TOKENS_MAX:
         amounts = [*(min(count, TOKENS_MAX) for count in amounts[:-1]), amounts[-1]]
@@ -212,6 +234,15 @@ def _line(place: _Place, amounts: Sequence[int]) -> Line:
 @lru_cache(maxsize=512)
 def _date_of(day: int) -> date:
     return _FIRST_DAY + timedelta(day)
+
+
+def _by_day(lines: Iterator[Line], first: date, last: date) -> list[DayLine]:
+    sums: dict[tuple[date, str, str, str], list[int]] = {}
+    for line in lines:
+        if first <= line.day <= last:
+            amounts = line.requests, line.input_tokens, line.output_tokens, line.nano_usd
+            _add_amounts(sums.setdefault(line[:4], [0] * len(amounts)), amounts)
+    return [_read(DayLine._make((*place, *amounts, 0))) for place, amounts in sums.items()]
 
 
 def _read(stored: DayLine) -> DayLine:

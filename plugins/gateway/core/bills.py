@@ -28,5 +28,6 @@ class Bill(NamedTuple):
     @property
     def tier(self) -> str:
         """The service tier and the speed that were billed, such as "priority" or "flex". The standard one is ""."""
-        tier = self.usage.tier
-        return "+".join(value for _, value in sorted(tier) if value not in _STANDARD) if tier else ""
+        if not self.usage.tier:
+            return ""
+        return "+".join(name for _, name in sorted(self.usage.tier) if name not in _STANDARD and name.isprintable())

@@ -209,6 +209,8 @@ class Description:
     """Its Responses compact a conversation, and take tools in input items."""
 
     # What it answers.
+    request_id_header: bytes = b"x-request-id"
+    """The header with its own id of a request, which its support asks for."""
     wordings: tuple[Wording, ...] = ()
     transient_statuses: tuple[int, ...] = ()
     """Its own statuses below 500 after which the same request may succeed."""

@@ -6,7 +6,9 @@ from typing import Any, Final
 
 from host.api import Mount, PluginContext, Request, Response, Router, json_response
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.labels import Labels, customer_in, stored_name, tags_in, with_customer
 from plugins.gateway.core.normal_form import normal_form
+from plugins.gateway.core.usage import nested
 from plugins.gateway.providers.targets import Route
 
 _FALLBACKS_MAX: Final = 16
@@ -18,6 +20,20 @@ _DROPPED: Final = frozenset(
 )
 _REFUSED: Final = frozenset({"guardrails", "policies", "prompt_id", "user_config", "api_key", "api_base", "base_url"})
 """Without these, a request would mean something else, or be paid by somebody else."""
+
+
+def with_own_labels(labels: Labels, body: dict[str, Any]) -> Labels:
+    """Add the tags and the customer from the members that `without_own_members` drops."""
+    if isinstance(body.get("extra_body"), dict):
+        body = body["extra_body"] | body
+    holders = (body, body.get("metadata"), body.get("litellm_metadata"))
+    tags: list[object] = []
+    for listed in filter(None, (nested(holder, "tags") for holder in holders)):
+        tags += listed if isinstance(listed, list) else [listed]
+    if tags:
+        labels = Labels(labels.customer, tags_in(",".join(map(str, (*labels.tags, *tags)))))
+    customer = customer_in(body) or nested(body, "litellm_metadata", "user")
+    return with_customer(labels, stored_name(str(customer))) if customer else labels
 
 
 def without_own_members(endpoint: str, body: dict[str, Any], headers: dict[bytes, bytes]) -> bytes:

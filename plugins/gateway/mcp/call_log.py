@@ -6,7 +6,9 @@ from typing import Final
 from mcp.types import CallToolRequestParams
 from pydantic_core import to_json
 
-from host.api import Message
+from host.api import Message, Scope
+from plugins.gateway.api.http_input import headers_by_name
+from plugins.gateway.core.labels import labels_in_headers
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.telemetry.counters import Record
@@ -22,10 +24,11 @@ class LoggedCall:
     Until `ended` is called, the call counts as cancelled by its client.
     """
 
-    def __init__(self, log: RequestLog | None, request_id: str, key: Key, params: CallToolRequestParams) -> None:
+    def __init__(self, log: RequestLog | None, scope: Scope, key: Key, params: CallToolRequestParams) -> None:
         self.server = ""
         self._log = log
-        self._request_id = request_id
+        self._request_id = scope.get("quartet.request_id") or "local"
+        self._labels = labels_in_headers(headers_by_name(scope["headers"]))
         self._key = key
         self._params = params
         self._began_ns = time.perf_counter_ns()
@@ -62,6 +65,7 @@ class LoggedCall:
             at=time.time(),
             team=self._key.team_name,
             target=self.server,
+            labels=self._labels,
         )
         arguments = b"" if self._capture is None else to_json(self._params.arguments or {})
         self._log.append(record, _JSON, arguments, self._capture)

@@ -138,8 +138,7 @@ class McpEndpoint:
 
     async def _call_tool(self, context: ServerRequestContext, params: CallToolRequestParams) -> CallToolResult:
         assert context.request is not None
-        request_id = context.request.scope.get("quartet.request_id") or "local"
-        logged = LoggedCall(self._request_log, request_id, _key_of(context), params)
+        logged = LoggedCall(self._request_log, context.request.scope, _key_of(context), params)
         try:
             return await self._call(context, params, logged)
         except MCPError as error:

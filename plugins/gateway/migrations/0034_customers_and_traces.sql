@@ -101,3 +101,18 @@ BEGIN
     END IF;
 END
 $$;
+
+-- `attempts` is NULL for a request that its only attempt has answered. That attempt's times have columns of their own.
+ALTER TABLE gateway.requests
+    ADD COLUMN customer text NOT NULL DEFAULT '',
+    ADD COLUMN tags text[],
+    ADD COLUMN provider_request_id text NOT NULL DEFAULT '',
+    ADD COLUMN attempts jsonb,
+    ADD COLUMN attempt_start_ms double precision,
+    ADD COLUMN attempt_duration_ms double precision;
+-- Each index leaves out the requests that it cannot find, so that these cost no more to write.
+CREATE INDEX requests_by_customer ON gateway.requests (customer, number) WHERE customer <> '';
+CREATE INDEX requests_by_tag ON gateway.requests USING gin (tags) WHERE tags IS NOT NULL;
+CREATE INDEX requests_by_provider_id ON gateway.requests (provider_request_id) WHERE provider_request_id <> '';
+CREATE INDEX requests_by_attempt ON gateway.requests USING gin (attempts jsonb_path_ops) WHERE attempts IS NOT NULL;
+CREATE INDEX requests_by_duration ON gateway.requests (duration_ms) WHERE duration_ms >= 2000;

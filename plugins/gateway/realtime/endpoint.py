@@ -17,6 +17,7 @@ from plugins.gateway.api.http_only import refuse_handshake
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.labels import labels_in_headers
+from plugins.gateway.core.traces import Trace
 from plugins.gateway.keys.admission import Admission, Key
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.providers.targets import Targets
@@ -63,8 +64,9 @@ class Realtime:
         request_id = scope.get("quartet.request_id") or "local"
         exchange = Exchange(scope, receive, send, "realtime", request_id)
         exchange.stream = True
+        traces: list[Trace] = []
         try:
-            await self._serve(exchange)
+            await self._serve(exchange, traces)
         except ApiError as error:
             exchange.failed(error)
             await refuse_handshake(scope, send, error)
@@ -72,7 +74,7 @@ class Realtime:
             exchange.status = exchange.status or (499 if is_leaving(error) else 500)
             raise
         finally:
-            record = exchange.record()
+            record = exchange.record()._replace(traces=traces)
             # Sessions last as long as people talk: they are counted, and kept out of the figures of latency.
             self._telemetry.requests["realtime", "bypass", record.status] += 1
             if exchange.is_stranger:
@@ -80,7 +82,7 @@ class Realtime:
             else:
                 self._request_log.append(record, {}, b"", None)
 
-    async def _serve(self, exchange: Exchange) -> None:
+    async def _serve(self, exchange: Exchange, traces: list[Trace]) -> None:
         scope = exchange.scope
         offered = tuple(scope.get("subprotocols") or ())
         headers = _with_key(exchange.headers, offered)
@@ -125,7 +127,7 @@ class Realtime:
             refused: ApiError | None = None
             async with trio.open_nursery() as nursery:
                 try:
-                    upstream, target = await self._opener.open(nursery, route, query, headers, protocols)
+                    upstream, target = await self._opener.open(nursery, route, query, headers, protocols, traces)
                 except ApiError as error:
                     # Raised in here it would come out as a group.
                     refused = error
@@ -141,6 +143,7 @@ class Realtime:
                         self._telemetry,
                         reservations,
                         self._targets,
+                        route.name if route.name in self._targets().groups else "",
                     )
                     # Browsers give up when none of those that they offer is taken.
                     subprotocol = upstream.subprotocol or ("realtime" if "realtime" in protocols else None)

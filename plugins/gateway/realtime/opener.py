@@ -1,7 +1,9 @@
 """Opens a Realtime session at the first target that accepts it."""
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+import time
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import cache
+from http import HTTPStatus
 from typing import Final
 from urllib.parse import urlencode, urlsplit
 
@@ -13,6 +15,7 @@ from host.api import first_error, https_context
 from plugins.gateway.core.dialects.openai import error_of
 from plugins.gateway.core.errors import ApiError, Failure, failure_of_clock, failure_of_connection
 from plugins.gateway.core.list_headers import merged
+from plugins.gateway.core.traces import ANSWERED, Trace, provider_request_id_in
 from plugins.gateway.providers.targets import Route, Target
 
 MESSAGE_BYTES_MAX: Final = 16 * 2**20
@@ -49,8 +52,11 @@ class SessionOpener:
         query: Mapping[str, str],
         headers: Mapping[bytes, bytes],
         protocols: Sequence[str],
+        traces: list[Trace],
     ) -> tuple[WebSocketConnection, Target]:
         """A session at the first target of a route that grants one. Its tasks run in the nursery.
+
+        `traces` gets an entry for each attempt.
 
         Raises:
             ApiError: nobody does; it is the last one's answer.
@@ -65,11 +71,21 @@ class SessionOpener:
                 self._on_failure(target, failure := lacking)
                 continue
             failure = failure_of_clock(target.provider.name, "connect")
+            trace = Trace(target.name, time.perf_counter_ns())
+            traces.append(trace)
             try:
                 with trio.move_on_after(self._connect_s()):
-                    return await nursery.start(self._hold, target, query, forwarded, protocols), target
+                    session = await nursery.start(self._hold, target, query, forwarded, protocols)
+                    _note_handshake(trace, target, HTTPStatus.SWITCHING_PROTOCOLS.value, session.handshake_headers)
+                    trace.outcome = ANSWERED
+                    return session, target
             except* (OSError, trio.BrokenResourceError, HandshakeError) as errors:
                 failure = _failure_of(target, errors)
+                if isinstance(rejected := first_error(errors), ConnectionRejected):
+                    _note_handshake(trace, target, rejected.status_code, rejected.headers)
+            finally:
+                trace.ended_ns = time.perf_counter_ns()
+            trace.outcome = failure.cause
             self._on_failure(target, failure)
             if failure.verdict == "final":
                 break
@@ -117,6 +133,11 @@ class SessionOpener:
                 raise
         finally:
             socket.socket.close()
+
+
+def _note_handshake(trace: Trace, target: Target, status: int, headers: Iterable[tuple[bytes, bytes]]) -> None:
+    trace.status = status
+    trace.provider_request_id = provider_request_id_in(headers, target.provider.described.request_id_header)
 
 
 def _failure_of(target: Target, errors: BaseExceptionGroup[Exception]) -> Failure:

@@ -47,7 +47,9 @@ class Session:
         telemetry: Telemetry,
         reservations: SessionReservations | None = None,
         targets: Callable[[], Targets] | None = None,
+        group: str = "",
     ) -> None:
+        self._group = group
         self._targets = targets
         self._transcriber = ""
         self._exchange = exchange
@@ -224,7 +226,7 @@ class Session:
     def _bill(self, target: Target, usage: Usage, cost_nano_usd: int) -> None:
         exchange = self._exchange
         self._telemetry.billed(
-            exchange.key, target, usage, cost_nano_usd, exchange.team, exchange.request_id, labels=exchange.labels
+            exchange.key, target, usage, cost_nano_usd, exchange.team, exchange.request_id, self._group, exchange.labels
         )
         before = exchange.usage or Usage()
         exchange.usage = Usage(before.input_tokens + usage.input_tokens, before.output_tokens + usage.output_tokens)

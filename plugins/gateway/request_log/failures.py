@@ -2,12 +2,11 @@
 
 from typing import Final
 
-from plugins.gateway.request_log.entries import FailedAttempt
+from plugins.gateway.request_log.entries import ATTEMPTS_MAX, FailedAttempt
 from plugins.gateway.upstream.calls import Call
 from plugins.gateway.upstream.quotations import without_quotations
 
 MESSAGE_CHARS_MAX: Final = 300
-ATTEMPTS_MAX: Final = 32
 _ABOUT_PROVIDER: Final = ("rate_limit", "quota", "auth", "overloaded", "capacity", "unreachable", "disconnected")
 
 

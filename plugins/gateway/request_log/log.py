@@ -31,6 +31,7 @@ from host.api import (
     run_polling,
 )
 from plugins.gateway.config.settings import RequestLogSettings
+from plugins.gateway.core.labels import NO_LABELS, Labels
 from plugins.gateway.media_types import media_type_of
 from plugins.gateway.request_log.entries import FailedAttempt, Logged, Noted, Search
 from plugins.gateway.request_log.table import delete_old, fetch_one, fetch_some, insert_rows
@@ -156,7 +157,7 @@ class RequestLog:
             self._dropped += 1
 
     def append_of_stranger(self, record: Record, scope: Scope) -> None:
-        """A request without a valid key has ended. Only some of these are logged, and never their bodies."""
+        """A request without a valid key has ended. Only some of these are logged, without bodies and labels."""
         if not self.settings.enabled:
             return
         if self._postgres is not None:
@@ -166,7 +167,7 @@ class RequestLog:
             except HttpProblem:
                 return
         self._number += 1
-        self._of_strangers.append(Noted(self._number, record, None, None))
+        self._of_strangers.append(Noted(self._number, record._replace(labels=NO_LABELS), None, None))
 
     async def search(self, search: Search) -> list[Logged]:
         """The newest requests that fit, the newest first.
@@ -178,8 +179,16 @@ class RequestLog:
             await self._write()
             return await fetch_some(self._postgres, search)
         self._forget_old()
-        found = filter(search.finds, map(Noted.logged, self._newest_first()))
-        return list(islice(found, search.limit))
+        found = filter(search.finds, self._newest_first())
+        return [noted.logged() for noted in islice(found, search.limit)]
+
+    async def erase_in_memory(self, erased: Labels) -> int:
+        """Erase a customer or a tag from this worker's entries. Returns how many had it."""
+        async with self._writing:
+            before, self._noted = self._noted, deque(noted.without(erased) for noted in self._noted)
+            changed = [old for old, new in zip(before, self._noted, strict=True) if old is not new]
+            self._bodies_bytes -= sum(old.size_bytes for old in changed)
+        return len(changed)
 
     async def one(self, number: int) -> Logged | None:
         """One request, with its prompt and its answer. Raises like `search`."""

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from typing import Any, Final
 
-from pydantic import ConfigDict, create_model
+from pydantic import ConfigDict, ValidationError, create_model
 from pydantic_core import from_json
 
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, Router, json_response
@@ -147,6 +147,9 @@ def _search_of(given: Mapping[str, str]) -> Search:
             if name in given:
                 made[name] = datetime.strptime(given[name][:16], _DATE).replace(tzinfo=UTC).timestamp()
         return Search.model_validate(made)
+    except ValidationError as error:
+        first = error.errors()[0]
+        raise HttpProblem(422, f"invalid search: {first['loc'][0]}: {first['msg']}") from None
     except ValueError:
         raise HttpProblem(422, "invalid search: write times in UTC, as 2027-01-31T12:00") from None
 

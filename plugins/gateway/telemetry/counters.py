@@ -5,7 +5,7 @@ The hot path adds to plain integers. The host reads them at each scrape.
 
 import time
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import structlog
@@ -16,6 +16,7 @@ from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.histogram import RollingHistogram, percentiles_of
 from plugins.gateway.core.labels import NO_LABELS, Labels
+from plugins.gateway.core.traces import Trace
 from plugins.gateway.core.usage import NANO, Usage
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.live import Live
@@ -95,6 +96,8 @@ class Record(NamedTuple):
     target: str = ""
     cost_nano_usd: int = 0
     labels: Labels = NO_LABELS
+    began_ns: int = 0
+    traces: Sequence[Trace] = ()
 
 
 class Telemetry:

@@ -61,7 +61,7 @@ class Observers:
     def finished(self, record: Record, bodies: tuple[bytes, ...] = (), person: Person | None = None) -> None:
         """A request has ended. `bodies` are its own and its answer's, if they were kept."""
         same = {name: getattr(record, name) for name in FinishedCall.__slots__ if name in record._fields}
-        same["person"] = person
+        same |= {"person": person, "customer": record.labels.customer, "tags": record.labels.tags}
         call = FinishedCall(**same, duration_s=record.duration_us / 1e6, cost_usd=record.cost_nano_usd / NANO)
         self._tell(call, tuple(body if len(body) < BODY_BYTES_MAX else b"" for body in bodies))
 
@@ -77,6 +77,11 @@ class Observers:
             output_tokens=usage.output_tokens,
             cost_usd=None if usage.is_unpriced else bill.nano_usd / NANO,
             is_estimated=usage.is_estimated,
+            customer=bill.labels.customer,
+            tags=bill.labels.tags,
+            group=bill.group,
+            tier=bill.tier,
+            cache_write_tokens=usage.written_tokens,
         )
         self._tell(charge)
 

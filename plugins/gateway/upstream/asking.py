@@ -15,6 +15,7 @@ from plugins.gateway.core.counting import COUNTED
 from plugins.gateway.core.errors import Failure, failure_of_clock
 from plugins.gateway.core.provider_state import MENTIONED, STATE_MEMBERS, ids_at
 from plugins.gateway.core.rests import is_about_key, rest_after
+from plugins.gateway.core.traces import ANSWERED, Trace
 from plugins.gateway.core.translation.namespaces import all_tools
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
@@ -64,6 +65,8 @@ class Asker:
             if (attempt.is_beaten or is_left) and not is_answered and failure is None:
                 failure = failure_of_clock(target.provider.name, "first_token")
                 self.note_failure(call, target, failure)
+                if attempt.trace is not None:
+                    attempt.trace.outcome = failure.cause
             if is_answered:
                 target.breaker.succeeded(permit)
             elif failure is not None and failure.counts:
@@ -117,9 +120,12 @@ class Asker:
         live = self._telemetry.live
         if live.is_watched:
             live.step(call.request_id, "tried", target=target.name)
+        attempt.trace = trace = Trace(target.name, time.perf_counter_ns())
+        call.traces.append(trace)
         try:
             opened = await self._upstreams.attempt(call, target, attempt)
         except AttemptFailed as failed:
+            trace.outcome = failed.failure.cause
             self.note_failure(call, target, failed.failure)
             live.step(call.request_id, "failed", target=target.name, cause=failed.failure.cause)
             rest = rest_after(failed.failure, now_ms(), call.caller().tokens)
@@ -127,12 +133,15 @@ class Asker:
             if rest is not None and call.endpoint not in COUNTED and call.body.get("service_tier") != "flex":
                 target.rests[attempt.account] = rest
             raise
+        finally:
+            trace.ended_ns = time.perf_counter_ns()
+        trace.outcome = ANSWERED
         if live.is_watched:
             live.step(call.request_id, "answered", target=target.name)
         now = now_ms()
         if (rest := target.rests.get(attempt.account)) is not None and not rest.wait_ms(now, None):
             del target.rests[attempt.account]
-        elapsed_us = opened.first_token_us or (time.perf_counter_ns() - opened.began_ns) / 1e3
+        elapsed_us = opened.first_token_us or (trace.ended_ns - opened.began_ns) / 1e3
         target.latency.observe(elapsed_us / 1000, now)
         target.first_token.observe(elapsed_us, now)
         return opened

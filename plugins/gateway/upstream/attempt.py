@@ -28,6 +28,7 @@ from plugins.gateway.core.issued.members import CHAT_PATH, sign_calls
 from plugins.gateway.core.overrides import overridden_request
 from plugins.gateway.core.reading import Codec, Malformed, Outgoing, Seed, UpstreamError, read_whole
 from plugins.gateway.core.sse import EventTooLarge
+from plugins.gateway.core.traces import provider_request_id_in
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.usage import CHARACTERS
 from plugins.gateway.providers.targets import Target
@@ -137,6 +138,10 @@ class Upstreams:
             if target.provider.signer is not None or lease is not None:
                 headers = (*headers, *target.signature(outgoing.path, outgoing.content))
             reply = await self._transport.call(template, outgoing.content, timer, headers)
+            if (trace := attempt.trace) is not None:
+                trace.status = reply.status
+                id_header = target.provider.described.request_id_header
+                trace.provider_request_id = provider_request_id_in(reply.headers, id_header)
             opened = UpstreamResponse(target, reply, began_ns, reader=reader, left_out=outgoing.left_out)
             if attempt.overridden:
                 opened.left_out = tuple(dict.fromkeys((*attempt.overridden, *outgoing.left_out)))

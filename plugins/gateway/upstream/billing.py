@@ -21,7 +21,14 @@ from plugins.gateway.core.usage import CHARACTERS, MILLISECONDS, Usage, estimate
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.calls import Call, Unused
-from plugins.gateway.upstream.cost_bounds import GEO_SURCHARGES, cost_max, cost_of, output_max, priced_model
+from plugins.gateway.upstream.cost_bounds import (
+    GEO_SURCHARGES,
+    billed_tier,
+    cost_max,
+    cost_of,
+    output_max,
+    priced_model,
+)
 from plugins.gateway.upstream.likely_cost import TOKENS_PER_S, UNSEEN_TOKENS_MAX, LikelyCost
 from plugins.gateway.upstream.overriding import overridden_body
 from plugins.gateway.upstream.response import UpstreamResponse
@@ -206,11 +213,15 @@ def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_na
         usage = usage._replace(
             input_tokens=sum(part.input_tokens for part in parts),
             output_tokens=sum(part.output_tokens for part in parts),
+            cached_tokens=sum(part.cached_tokens for part in parts),
+            written_tokens=sum(part.written_tokens for part in parts),
             parts=(),
         )
     call.usage = usage
     if not is_exact:
         usage = usage._replace(is_estimated=True)
+    if call.route.overrides or "service_tier" in call.body or "speed" in call.body:
+        usage = usage._replace(tier=billed_tier(call, target, usage))
     call.cost_nano_usd += cost_nano_usd
     telemetry.billed(call.tenant, target, usage, cost_nano_usd, call.team, call.request_id, call.group, call.labels)
 

@@ -12,6 +12,7 @@ from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.labels import NO_LABELS, Labels
 from plugins.gateway.core.reading import Reader, Whole
+from plugins.gateway.core.traces import Trace
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, Target, Targets
 from plugins.gateway.responses.issuers import Issuers
@@ -80,6 +81,7 @@ class Call:
     usage: Usage | None = None
     cost_nano_usd: int = 0
     failures: list[tuple[str, Failure]] = field(default_factory=list)
+    traces: list[Trace] = field(default_factory=list)
     unused: list[Unused] = field(default_factory=list)
     reserve: Callable[..., Awaitable[Reservation]] | None = None
     reservation: Reservation | None = None
@@ -139,6 +141,8 @@ class Attempt:
     """The client's parameters that the target's overrides have changed."""
     has_progressed: bool = False
     """It has finished batches that no later attempt must repeat."""
+    trace: Trace | None = None
+    """The request log's record of the request with `account`."""
 
 
 @dataclass(slots=True)

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any, Final, Literal, NamedTuple
 
 from plugins.gateway.core.compaction import COMPACT, has_trigger
@@ -136,6 +137,14 @@ def cost_of(call: Call, target: Target, usage: Usage) -> int:
             tokens = part._replace(kinds=tuple(each for each in part.kinds if each[0] not in FEES))
             cost += round(surcharge * tariff.cost(tokens, served, call.at))
     return min(cost, COST_MAX)
+
+
+def billed_tier(call: Call, target: Target, usage: Usage) -> Tier:
+    """The tier by which `cost_of` prices an answer. One that only the request names counts if it changes the price."""
+    named = dict(usage.tier)
+    rates = partial(target.tariff.rates, usage.input_tokens, at=call.at)
+    asked = (each for each in _tier(_priced_body(call, target)) if each[0] not in named)
+    return (*usage.tier, *(each for each in asked if rates((each,)) != rates(())))
 
 
 def priced_model(call: Call, target: Target, model: str) -> Target | None:

@@ -153,8 +153,9 @@ async def send_shadow(
     copy = replace(call, route=route, state=state, attempts=0, failures=[], unused=[], reservation=None, is_shadow=True)
     copy.client_timeout_s = math.inf
     copy.usage = None
+    copy.traces = []
     copy.cost_nano_usd = 0
-    began_s = time.perf_counter()
+    began_ns = time.perf_counter_ns()
     status = 502
     with SideJob(structlog.get_logger("plugin.gateway"), "a shadow call failed"):
         try:
@@ -164,10 +165,10 @@ async def send_shadow(
                 status = 200
         finally:
             if report is not None and copy.attempts:
-                report(_record_of_shadow(copy, status, time.perf_counter() - began_s))
+                report(_record_of_shadow(copy, status, began_ns))
 
 
-def _record_of_shadow(copy: Call, status: int, duration_s: float) -> Record:
+def _record_of_shadow(copy: Call, status: int, began_ns: int) -> Record:
     target = copy.route.members[0].target
     usage = copy.usage or Usage()
     return Record(
@@ -179,7 +180,7 @@ def _record_of_shadow(copy: Call, status: int, duration_s: float) -> Record:
         cache="bypass",
         stream=copy.stream,
         attempts=copy.attempts,
-        duration_us=duration_s * 1e6,
+        duration_us=(time.perf_counter_ns() - began_ns) / 1e3,
         first_token_us=0.0,
         input_tokens=usage.input_tokens,
         output_tokens=usage.output_tokens,
@@ -190,6 +191,8 @@ def _record_of_shadow(copy: Call, status: int, duration_s: float) -> Record:
         target=target.name,
         cost_nano_usd=copy.cost_nano_usd,
         labels=copy.labels,
+        began_ns=began_ns,
+        traces=copy.traces,
     )
 
 

@@ -16,6 +16,7 @@ from plugins.gateway.core.breaker import Permit
 from plugins.gateway.core.errors import ApiError, failure_of_clock
 from plugins.gateway.core.rests import REST_MS_MAX, own_wait_ms
 from plugins.gateway.core.retry import Backoff, Budget, GiveUp, RetryState
+from plugins.gateway.core.traces import CANCELLED
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.asking import Asker
@@ -239,6 +240,7 @@ class Race(Search):
             with lane.scope:
                 opened = await self._ask_in_turn(lane)
                 if opened is not None and self._winner is not None:
+                    self._note_lost(opened.target)
                     await self._discard(opened)
                 elif opened is not None:
                     self._winner = opened
@@ -261,6 +263,11 @@ class Race(Search):
         for lane in self._lanes:
             if lane is not spared:
                 lane.stop(reason)
+
+    def _note_lost(self, target: Target) -> None:
+        """The target has answered, but another was first."""
+        last = next(trace for trace in reversed(self._call.traces) if trace.target == target.name)
+        last.outcome = CANCELLED
 
     async def _discard(self, opened: UpstreamResponse) -> None:
         note_unused(self._call, opened.target, opened, opened.began_ns)

@@ -28,4 +28,5 @@ DESCRIPTION: Final = Description(
         ),
     ),
     litellm=InLiteLlm(needs_v1=True),
+    request_id_header=b"request-id",
 )

@@ -50,4 +50,5 @@ DESCRIPTION: Final = Description(
     ),
     # openai.types.chat.ChatCompletionAssistantMessageParam
     message_members=("refusal", "audio", "function_call"),
+    request_id_header=b"apim-request-id",
 )

@@ -97,4 +97,5 @@ DESCRIPTION: Final = Description(
             "other_route": r"^[\w-]+/",
         },
     ),
+    request_id_header=b"x-amzn-requestid",
 )

@@ -30,4 +30,5 @@ DESCRIPTION: Final = Description(
         ),
     ),
     litellm=InLiteLlm(names=("cohere_chat",), modes={"ocr": r"^parse-"}),
+    request_id_header=b"x-debug-trace-id",
 )

@@ -93,4 +93,5 @@ DESCRIPTION: Final = Description(
     litellm=InLiteLlm(sends_thinking_budget=False),
     # DeepSeek, "Create chat completion". `reasoning_member` renames the second.
     message_members=("reasoning_content", "reasoning", "prefix"),
+    request_id_header=b"x-ds-trace-id",
 )

@@ -136,4 +136,5 @@ DESCRIPTION: Final = Description(
     litellm=InLiteLlm(modes={"ocr": r"-ocr\b"}),
     # mistralai.client.models.AssistantMessage
     message_members=("prefix",),
+    request_id_header=b"mistral-correlation-id",
 )

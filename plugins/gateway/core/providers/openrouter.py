@@ -67,4 +67,5 @@ DESCRIPTION: Final = Description(
     # OpenRouter, "Reasoning tokens"
     message_members=("reasoning", "reasoning_content"),
     signs_calls=True,
+    request_id_header=b"x-generation-id",
 )

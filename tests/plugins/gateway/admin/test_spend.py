@@ -2,14 +2,12 @@
 
 import csv
 import io
-from datetime import date
 from decimal import Decimal
 from pathlib import Path
 
 import pytest
 
-from plugins.gateway.admin.spend import COLUMNS, csv_of, summed
-from plugins.gateway.budgets.ledger import DayLine
+from plugins.gateway.admin.spend import csv_head, csv_of, row_of
 from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.usage import Usage
 from tests.plugins.gateway.keys.kit import ask, make
@@ -19,24 +17,18 @@ SPEND = "/api/gateway/spend"
 MARKUP = "simulated/<b>x</b>"
 
 
-def line(day: int = 1, key: str = "alice", model: str = "p/m", nano_usd: int = 1) -> DayLine:
-    return DayLine(date(2027, 1, day), key, "", model, 1, 0, 10, 0, 20, 0, nano_usd)
+def csv_row(nano_usd: int = 1, **names: str) -> dict[str, str]:
+    row = row_of(names, [1, 0, 10, 0, 20, 0, 0, nano_usd])
+    return rows_of(csv_head(list(names)) + csv_of([row], list(names)))[0]
 
 
 def rows_of(text: str) -> list[dict[str, str]]:
     return list(csv.DictReader(io.StringIO(text, newline="")))
 
 
-def test_lines_are_summed_by_the_chosen_columns() -> None:
-    lines = [line(2, "bob", nano_usd=5), line(1, "bob", "p/n", 7), line(2)]
-    assert [(row["key"], row["nano_usd"]) for row in summed(lines, ["key"])] == [("alice", 1), ("bob", 12)]
-    assert [(row["day"], row["requests"]) for row in summed(lines, ["day"])] == [("2027-01-01", 1), ("2027-01-02", 2)]
-
-
 def test_the_costs_of_a_csv_add_up_exactly() -> None:
-    lines = [line(1, nano_usd=1), line(2, nano_usd=10**17 + 1)]
-    costs = [row["cost_usd"] for row in rows_of(csv_of(summed(lines, COLUMNS), COLUMNS))]
-    assert costs == ["0.000000001", "100000000.000000001"]
+    costs = [csv_row(nano_usd)["cost_usd"] for nano_usd in (1, 10**17 + 1, -1)]
+    assert costs == ["0.000000001", "100000000.000000001", "-0.000000001"]
 
 
 @pytest.mark.parametrize(
@@ -54,8 +46,8 @@ def test_the_costs_of_a_csv_add_up_exactly() -> None:
     ],
 )
 def test_names_stay_text_in_a_spreadsheet(name: str, cell: str) -> None:
-    [row] = rows_of(csv_of(summed([line(key=name, model=name)], COLUMNS), COLUMNS))
-    assert (row["day"], row["key"], row["model"]) == ("2027-01-01", cell, cell)
+    row = csv_row(day="2027-01-01", key=name, customer=name)
+    assert (row["day"], row["key"], row["customer"]) == ("2027-01-01", cell, cell)
 
 
 @pytest.mark.parametrize("use_postgres", [False, True])

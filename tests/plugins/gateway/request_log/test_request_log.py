@@ -168,7 +168,7 @@ async def test_a_backlog_is_encoded_in_turns_and_written_whole(tmp_path: Path, p
 
         def rows() -> Iterator[tuple[Any, ...]]:
             trio.lowlevel.current_trio_token().run_sync_soon(has_turned.set)
-            yield from [tuple(map(first.get, COLUMNS))] * 2000
+            yield from [tuple(map((first | {"tags": None, "attempts": None}).get, COLUMNS))] * 2000
             assert has_turned.is_set()
 
         await insert_rows(postgres, rows())
