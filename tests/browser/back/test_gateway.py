@@ -144,3 +144,21 @@ def test_older_requests_keep_a_typed_search(hand, theatre):
     hand.back()
     hand.send(Enter("[name=model]", "half-typed"), "[name=before]")
     assert hand.value("[name=model]") == "half-typed"
+
+
+def test_key_is_paused_rotated_and_revoked_on_its_page(hand, theatre, name):
+    """Forms: key:rotate-key"""
+    hand.visit(f"/gateway/keys/{name}")
+    hand.do("[data-action-url$=pause]")
+    hand.wait_for_text("An administrator has paused this key")
+    hand.do("[data-action-url$=resume]")
+    hand.wait_for_text("Resumed this key")
+    hand.do(Enter("#rotate-key [name=overlap]", "1h"), "#rotate-key [type=submit]")
+    hand.wait_for_text("Its old secret works until")
+    headers = {"authorization": f"Bearer {hand.text('[data-made] pre')}"}
+    leave_and_return(hand)
+    hand.do("[data-action-url$=overlap]")
+    hand.wait_for_text("Ended the overlap of this key")
+    assert theatre.http.get("/v1/balance", headers=headers).json()["key"]["name"] == name
+    hand.do("[data-delete-url]", "[data-delete-url]")
+    hand.wait_for_text("This key was revoked")

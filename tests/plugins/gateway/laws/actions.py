@@ -91,12 +91,72 @@ class CreateKey:
         answer = await site.order("POST", "/keys", {"name": self.name, **self.limits})
         if answer is None:
             return None
-        earlier = sum(label.startswith(f"{self.name} ") for label in site.secrets)
-        label = self.label or f"{self.name} {earlier}"
-        site.secrets[label] = answer.json()["key"]
         site.typed.keys[self.name] = self.limits
-        site.typed.labels[self.name] = label
+        site.typed.labels[self.name] = [_note_secret(site, answer, self.label)]
         return Irreversible()
+
+
+@dataclass
+class RecreateKey:
+    """Revoke a stored key, and give its name and its limits to a new one."""
+
+    name: str
+
+    async def do(self, site):
+        limits = site.typed.keys.get(self.name)
+        return await RevokeKey(self.name).do(site) and (await CreateKey(self.name, limits).do(site) or Irreversible())
+
+
+@dataclass
+class RotateKey:
+    """An overlap lasts longer than any sequence."""
+
+    name: str
+    has_overlap: bool = False
+    label: str = field(default="", repr=False)
+
+    async def do(self, site):
+        answer = await site.order("POST", f"/keys/{self.name}/rotate", {"overlap": "1d" if self.has_overlap else 0})
+        if answer is None:
+            return None
+        kept = site.typed.labels[self.name] if self.has_overlap else []
+        site.typed.labels[self.name] = [*kept, _note_secret(site, answer, self.label)]
+        return Irreversible()
+
+
+@dataclass
+class EndOverlap:
+    name: str
+
+    async def do(self, site):
+        if await site.order("DELETE", f"/keys/{self.name}/overlap") is None:
+            return None
+        del site.typed.labels[self.name][:-1]
+        return Irreversible()
+
+
+@dataclass
+class PauseKey:
+    """With `is_paused=False`, resume the key."""
+
+    name: str
+    is_paused: bool = True
+
+    async def do(self, site):
+        if await site.order("POST", f"/keys/{self.name}/{'pause' if self.is_paused else 'resume'}") is None:
+            return None
+        was_paused = self.name in site.typed.paused
+        (site.typed.paused.add if self.is_paused else site.typed.paused.discard)(self.name)
+        return PauseKey(self.name, was_paused)
+
+
+def _note_secret(site, answer, label):
+    """Keep the secret in this answer, and return its label."""
+    name = answer.json()["name"]
+    earlier = sum(each.startswith(f"{name} ") for each in site.secrets)
+    label = label or f"{name} {earlier}"
+    site.secrets[label] = answer.json()["key"]
+    return label
 
 
 @dataclass
@@ -121,6 +181,7 @@ class RevokeKey:
         if await site.order("DELETE", f"/keys/{self.name}") is None:
             return None
         del site.typed.keys[self.name], site.typed.labels[self.name]
+        site.typed.paused.discard(self.name)
         return Irreversible()
 
 

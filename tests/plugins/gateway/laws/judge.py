@@ -3,7 +3,7 @@
 import copy
 
 from tests.laws import first_broken_law
-from tests.plugins.gateway.laws.actions import CreateKey, Irreversible, SetTeam, UploadPrices
+from tests.plugins.gateway.laws.actions import CreateKey, Irreversible, PauseKey, RotateKey, SetTeam, UploadPrices
 from tests.plugins.gateway.laws.provider import providers
 from tests.plugins.gateway.laws.site import NOBODY, Site, Surroundings, Typed
 
@@ -73,7 +73,10 @@ async def _check_path(site, behaviour, tally):
     """Build a twin from what the operator has typed last."""
     typed = site.typed
     steps = [SetTeam(name, limits) for name, limits in typed.teams.items()]
-    steps += [CreateKey(name, limits, typed.labels[name]) for name, limits in typed.keys.items()]
+    for name, limits in typed.keys.items():
+        first, *later = typed.labels[name]
+        steps += [CreateKey(name, limits, first), *(RotateKey(name, has_overlap=True, label=label) for label in later)]
+    steps += map(PauseKey, typed.paused)
     if typed.uploaded_price is not None:
         steps.append(UploadPrices(typed.uploaded_price))
     files = Typed(copy.deepcopy(typed.section), price_in_file=typed.price_in_file)

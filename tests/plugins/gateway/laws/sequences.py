@@ -6,8 +6,12 @@ from tests.plugins.gateway.laws.actions import (
     Configure,
     CreateKey,
     EditKey,
+    EndOverlap,
+    PauseKey,
+    RecreateKey,
     Rename,
     RevokeKey,
+    RotateKey,
     SetTeam,
     SpendMuch,
     UploadPrices,
@@ -49,6 +53,25 @@ class _Dice(Random):
 
     def revoke_key(self):
         return RevokeKey(self.choice(_KEYS))
+
+    def recreate_key(self):
+        return RecreateKey(self.choice(_KEYS))
+
+    def rotate_key(self):
+        name = self.choice(_KEYS)
+        return self.choice(
+            [RotateKey(name), RotateKey(name, has_overlap=True), RotateKey(name, has_overlap=True), EndOverlap(name)]
+        )
+
+    def pause_key(self):
+        return PauseKey(self.choice(_KEYS), self.choice([True, True, False]))
+
+    def move_key(self):
+        table = {"key": self.choice(["a 0", "a 1", "text 1"]), "budget_usd": 5, "paused": self.random() < 0.25}
+        return Configure({"virtual_keys.a": self.choice([table, table, None])})
+
+    def spend_with_any_secret(self):
+        return SpendMuch(self.choice(["a 0", "a 1"]))
 
     def configure_team(self):
         return Configure({f"teams.{self.choice(_TEAMS)}": self.choice([*_LIMITS[:3], None])})
@@ -110,6 +133,11 @@ def draw(seed):
             [dice.route, dice.move_provider, dice.override, dice.confine],
         ),
         ([free_key], [dice.name_price_file, dice.write_price_file, dice.upload_prices, dice.configure_price]),
+        ([team, stored_member], [dice.rotate_key, dice.pause_key, dice.recreate_key, dice.edit_key]),
+        (
+            [CreateKey("a", {"budget_usd": 5}), dice.choice([RecreateKey("a"), RotateKey("a", has_overlap=True)])],
+            [dice.spend_with_any_secret, dice.revoke_key, dice.move_key, dice.create_key, dice.pause_key],
+        ),
     ]
     scene, kinds = themes[seed % len(themes)]
     return [*scene, *(dice.choice(kinds)() for _ in range(dice.randint(4, 7)))]

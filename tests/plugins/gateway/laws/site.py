@@ -37,7 +37,8 @@ class Typed:
     teams: dict = field(default_factory=dict)
     keys: dict = field(default_factory=dict)
     labels: dict = field(default_factory=dict)
-    """The label of each stored key's secret."""
+    """The labels of each stored key's working secrets, the oldest first."""
+    paused: set = field(default_factory=set)
     uploaded_price: float | None = None
     price_in_file: float = 7
     has_spent_much: bool = False

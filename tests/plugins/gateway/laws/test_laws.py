@@ -5,13 +5,20 @@ import pytest
 from tests.examples import seeds
 from tests.laws import BrokenLawError, Tally, shrink
 from tests.laws_command import workers_for
-from tests.plugins.gateway.laws.actions import Configure, CreateKey, RevokeKey, UploadPrices
+from tests.plugins.gateway.laws.actions import Configure, CreateKey, RecreateKey, RevokeKey, SpendMuch, UploadPrices
 from tests.plugins.gateway.laws.judge import verdict_on
 from tests.plugins.gateway.laws.sequences import draw
 
 SHRUNK = {
     "a revocation of no key": [RevokeKey("a")],
     "a stored secret moves into the file": [CreateKey("a"), Configure({"virtual_keys.a": {"key": "a 0"}})],
+    "a key with a suffix moves into the file": [
+        CreateKey("a", {"budget_usd": 5}),
+        RecreateKey("a"),
+        SpendMuch("a 1"),
+        RevokeKey("a"),
+        Configure({"virtual_keys.a": {"key": "a 1", "budget_usd": 5}}),
+    ],
     "an uploaded price list": [CreateKey("b"), UploadPrices(3)],
 }
 
@@ -27,7 +34,7 @@ def keeps_the_laws(tmp_path, postgres_server_url):
     return check
 
 
-@pytest.mark.parametrize("seed", seeds(14))
+@pytest.mark.parametrize("seed", seeds(18))
 async def test_a_random_sequence_keeps_the_laws(keeps_the_laws, seed):
     await keeps_the_laws(draw(seed), workers_for(seed))
 
