@@ -75,7 +75,7 @@ class SpendQuery(BaseModel):
     group: str = Field(default="", description="Only requests for this group of models")
     tier: str = Field(default="", description="Only this service tier, such as priority or flex")
     sort: Literal["name", "cost"] | None = Field(
-        default=None, description="name or cost; by default cost for rows by customer or tag, and else name"
+        default=None, description="name or cost; by default cost for JSON by customer or tag, and else name"
     )
     limit: int | None = Field(
         default=None,
@@ -106,10 +106,11 @@ class SpendQuery(BaseModel):
             raise HttpProblem(422, f"the period is too long: choose at most {DAYS_MAX} days")
         return first, last
 
-    def grouping(self) -> Grouping:
-        """The rows that the query asks for."""
-        sort = self.sort or ("name" if _LABELS.isdisjoint(self.by) else "cost")
-        return Grouping(self.by, sort, self.limit, self.offset)
+    def grouping(self, *, is_paged: bool) -> Grouping:
+        """The rows that the query asks for. If `is_paged`, customers and tags come a page at a time, dearest first."""
+        if is_paged and not _LABELS.isdisjoint(self.by):
+            return Grouping(self.by, self.sort or "cost", self.limit or LIMIT_DEFAULT, self.offset)
+        return Grouping(self.by, self.sort or "name", self.limit, self.offset)
 
 
 def row_of(

@@ -11,7 +11,6 @@ from pydantic import ValidationError
 from host.api import HttpProblem, Operation, PluginContext, Request, Response, json_response, nearest_name
 from plugins.gateway.admin.spend import (
     COLUMNS,
-    LIMIT_DEFAULT,
     SUMMED,
     Column,
     Grouping,
@@ -75,12 +74,9 @@ class SpendRoutes:
         """The lines and their total."""
         viewer = Viewer(self._ctx, self._keys, request)
         query = _with_period(request.query_as(SpendQuery))
-        grouping = query.grouping()
-        if grouping.has_labels and grouping.limit is None:
-            grouping = grouping._replace(limit=LIMIT_DEFAULT)
         async with self._reports, self._sums(query, viewer) as sums:
             total = await _total(sums)
-            lines, next_offset = await _page(sums, grouping)
+            lines, next_offset = await _page(sums, query.grouping(is_paged=True))
         document: dict[str, Any] = {"first": query.first, "last": query.last, "stored": self._keys.is_stored}
         document |= {"total": total, "lines": lines, "next_offset": next_offset}
         if warning := note_of(total) or _unmatched(query, total):
@@ -94,7 +90,7 @@ class SpendRoutes:
         query = _with_period(request.query_as(SpendQuery))
         file = _CsvFile(request, query)
         async with self._exports, self._sums(query, viewer) as sums:
-            await sums.in_pieces(query.grouping(), file.send)
+            await sums.in_pieces(query.grouping(is_paged=False), file.send)
         await file.send([], is_last=True)
 
     async def page(self, request: Request) -> Mapping[str, Any]:
@@ -109,7 +105,9 @@ class SpendRoutes:
             query = _with_period(SpendQuery.model_validate(asked))
             async with self._reports, self._sums(query, viewer) as sums:
                 total = await _total(sums)
-                columns = query.by if "by" in asked else _TABLES
+                # With very many customers, their tables would keep the rest of the page waiting.
+                linked = ("customer", "tag") if "by" not in asked and await sums.has_many_labels() else ()
+                columns = query.by if "by" in asked else [column for column in _TABLES if column not in linked]
                 tables = {column: await _table(sums, query, column) for column in columns}
         except ValidationError as error:
             return {**role, "asked": asked, "fault": _fault_of(error)}
@@ -119,7 +117,7 @@ class SpendRoutes:
             tables = {column: table for column, table in tables.items() if column in COLUMNS[:2] or table["has_names"]}
         filters = query.model_dump(mode="json", exclude_defaults=True, exclude={"by", "sort", "limit", "offset"})
         by = (*COLUMNS, *_PERSON) if "person" in tables else COLUMNS
-        has_details = not tables.keys().isdisjoint((*_DETAILS, "tag"))
+        has_details = linked or not tables.keys().isdisjoint((*_DETAILS, "tag"))
         return {
             **role,
             "still_unpriced": [name for name in total["unpriced_models"] if not self._price_of(name).is_known],
@@ -128,10 +126,11 @@ class SpendRoutes:
             "paging": {name: asked[name] for name in ("by", "sort", "limit") if name in asked},
             "total": total,
             "tables": tables,
+            "linked": linked,
             "rows_shown": ROWS_SHOWN,
             "export": {
                 "query": urlencode(filters | {"by": ",".join(by)}),
-                "details": urlencode(filters | {"by": ",".join(by + _DETAILS), "sort": "name"}) if has_details else "",
+                "details": urlencode(filters | {"by": ",".join(by + _DETAILS)}) if has_details else "",
                 "name": _file_name(query),
             },
         }

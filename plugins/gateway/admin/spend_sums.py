@@ -14,6 +14,7 @@ from plugins.gateway.budgets.ledger import UNPRICED, Line, Payer
 from plugins.gateway.core.key_ids import name_of
 
 ROWS_PER_PIECE: Final = 500
+MANY_LINES: Final = 50_000
 
 type TakeRows = Callable[[list[Row]], Awaitable[None]]
 
@@ -56,13 +57,16 @@ class Selection:
 
 
 class Sums(Protocol):
-    """Sums the lines of one selection, as they were at one moment. Rows whose amounts are all 0 are left out."""
+    """Sums the lines of one selection, as they were at one moment. A row without requests and cost is left out."""
 
     async def rows(self, grouping: Grouping) -> list[Row]:
         """One row per combination of the grouping's columns."""
 
     async def in_pieces(self, grouping: Grouping, take: TakeRows) -> None:
         """Hand the same rows to `take`, `ROWS_PER_PIECE` at a time."""
+
+    async def has_many_labels(self) -> bool:
+        """Whether more than `MANY_LINES` lines have a customer or a tag, so that ranking these takes a while."""
 
 
 class MemorySums:
@@ -81,6 +85,10 @@ class MemorySums:
             await take(list(piece))
             await trio.lowlevel.checkpoint()
 
+    async def has_many_labels(self) -> bool:
+        """The ledger keeps no more in memory."""
+        return False
+
     def _summed(self, grouping: Grouping) -> list[Row]:
         self._lines += self._unread
         groups: dict[tuple[str, ...], list[Line]] = defaultdict(list)
@@ -88,7 +96,7 @@ class MemorySums:
             for names in product(*(self._names(line, column) for column in grouping.by)):
                 groups[names].append(line)
         rows = [_row(dict(zip(grouping.by, names, strict=True)), groups[names]) for names in sorted(groups)]
-        rows = [row for row in rows if any(row[name] for name in SUMMED)]
+        rows = [row for row in rows if row["requests"] or row["nano_usd"]]
         if grouping.sort == "cost":
             rows.sort(key=lambda row: -row["nano_usd"])
         return rows[grouping.offset :][: grouping.limit]

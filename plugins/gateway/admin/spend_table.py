@@ -4,14 +4,17 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING, Any, Final
 
+from pydantic_core import to_json
+
 from plugins.gateway.admin.spend import SUMMED, Column, Grouping, Row, row_of
-from plugins.gateway.admin.spend_sums import ROWS_PER_PIECE, Selection, TakeRows
+from plugins.gateway.admin.spend_sums import MANY_LINES, ROWS_PER_PIECE, Selection, TakeRows
 from plugins.gateway.budgets.ledger import DAY, IN_PERIOD, MAY_BE_UNPRICED, UNPRICED
-from plugins.gateway.core.key_ids import name_of
+from plugins.gateway.core.key_ids import SEPARATOR
 
 if TYPE_CHECKING:
     from host.api import Postgres
 
+LINES_PER_RANGE: Final = 20_000
 _PREPARATION: Final = (
     "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY",
     # Compiling these queries takes longer than it saves.
@@ -33,19 +36,27 @@ SELECT day, tenant, team, {_MODEL} AS model, model_group, tier, customer, tags, 
        {_IS_UNPRICED} AS is_unpriced
   FROM gateway.labelled_spend WHERE day BETWEEN %(first)s AND %(last)s
 """
-_PAYERS: Final = """
-unnest(%(key_ids)s::text[], %(teams)s::text[], %(keys)s::text[], %(people)s::text[], %(person_names)s::text[])
-    AS payer (tenant, team, key, person, person_name)
-"""
-_EACH_TAG: Final = "LEFT JOIN unnest(tags) AS tag ON true"
+_EACH_TAG: Final = "SELECT unnest(CASE WHEN tags = '{}' THEN '{\"\"}' ELSE tags END) AS tag, * FROM"
 _VALUES: Final[Mapping[Column, str]] = {
-    "day": "to_char(day, 'YYYY-MM-DD')",
+    "key": f"split_part(tenant, '{SEPARATOR}', 1)",
     "key_id": "tenant",
+    "person": "%(owners)s::jsonb -> tenant ->> 0",
+    "person_name": "%(owners)s::jsonb -> tenant ->> 1",
     "group": "model_group",
-    "tag": "coalesce(tag, '')",
     "tags": "array_to_string(tags, ',')",
 }
 """The columns whose value is not that of a line's column of the same name."""
+_OF_PAYERS: Final = "tenant = ANY(%(key_ids)s) AND tenant || ' ' || team = ANY(%(payers)s)"
+_SUMS: Final = (
+    *(f"sum({name})::bigint" for name in SUMMED),
+    "sum(requests) FILTER (WHERE is_unpriced)::bigint",
+    "array_agg(model) FILTER (WHERE is_unpriced)",
+)
+_IS_NOT_EMPTY: Final = "sum(requests) <> 0 OR sum(nano_usd) <> 0"
+_END_OF_RANGE: Final = """
+SELECT customer FROM gateway.labelled_spend WHERE customer > %(after)s AND day BETWEEN %(first)s AND %(last)s
+ ORDER BY customer OFFSET %(lines)s LIMIT 1
+"""
 _FILTERS: Final = {
     "model": "strpos(lower(model), lower(%(model)s)) > 0",
     "group": "model_group = %(group)s",
@@ -73,10 +84,8 @@ class PostgresSums:
         self._values = {name: getattr(selection, name) for name in ("first", "last", *_FILTERS)} | {
             "not_free": list(selection.not_free),
             "key_ids": [payer.key for payer in selection.payers],
-            "teams": [payer.team for payer in selection.payers],
-            "keys": [name_of(payer.key) for payer in selection.payers],
-            "people": [owner.person for owner in selection.payers.values()],
-            "person_names": [owner.person_name for owner in selection.payers.values()],
+            "payers": [f"{payer.key} {payer.team}" for payer in selection.payers],
+            "owners": to_json({payer.key: owner for payer, owner in selection.payers.items()}).decode(),
         }
 
     async def rows(self, grouping: Grouping) -> list[Row]:
@@ -89,38 +98,79 @@ class PostgresSums:
         return rows
 
     async def in_pieces(self, grouping: Grouping, take: TakeRows) -> None:
-        values = self._values | {"limit": grouping.limit, "offset": grouping.offset}
+        is_in_order = grouping.has_labels and grouping.sort == "name" and not (grouping.limit or grouping.offset)
+        if self._selection.customer:
+            await self._read(grouping, take)
+        elif grouping.by == ("customer",) and grouping.limit:
+            await self._read_page_of_customers(grouping, take)
+        elif is_in_order and grouping.by[0] == "customer":
+            await self._read_by_customers(grouping, take)
+        elif is_in_order and grouping.by[0] == "day":
+            for row in await self.rows(Grouping(("day",))):
+                await self._read(grouping, take, "day = %(day)s::date", day=row["day"])
+        else:
+            await self._read(grouping, take)
+
+    async def has_many_labels(self) -> bool:
+        query = f"SELECT FROM {self._lines(_LABELLED)} OFFSET {MANY_LINES} LIMIT 1"
+        return bool(await self._fetch(query))
+
+    async def _read_page_of_customers(self, grouping: Grouping, take: TakeRows) -> None:
+        """Find the page's customers first. Ranking a million by one sum is quicker than computing all their sums."""
+        query = f"""
+            SELECT customer FROM {self._lines(self._source(grouping))} GROUP BY customer HAVING {_IS_NOT_EMPTY}
+             ORDER BY {_order_of(grouping)} LIMIT %(limit)s OFFSET %(offset)s
+        """
+        customers = [row[0] for row in await self._fetch(query, limit=grouping.limit, offset=grouping.offset)]
+        await self._read(grouping._replace(offset=0), take, "customer = ANY(%(customers)s)", customers=customers)
+
+    async def _read_by_customers(self, grouping: Grouping, take: TakeRows) -> None:
+        """Read one range of names after the other, so that no statement takes long."""
+        condition, after = "true", ""
+        while found := await self._fetch(_END_OF_RANGE, after=after, lines=LINES_PER_RANGE):
+            await self._read(grouping, take, f"{condition} AND customer <= %(end)s", after=after, end=found[0][0])
+            condition, after = "customer > %(after)s", found[0][0]
+        await self._read(grouping, take, condition, after=after)
+
+    async def _read(self, grouping: Grouping, take: TakeRows, condition: str = "true", **values: object) -> None:
+        names = [_value_of(column) for column in grouping.by]
+        lines = self._lines(self._source(grouping), condition)
+        if "tag" in grouping.by:
+            lines = f"({_EACH_TAG} {lines}) AS tagged"
+        query = f"""
+            SELECT {", ".join((*names, *_SUMS))} FROM {lines} GROUP BY {", ".join(names) or "()"} HAVING {_IS_NOT_EMPTY}
+             ORDER BY {_order_of(grouping)} LIMIT %(limit)s OFFSET %(offset)s
+        """
         async with self._connection.cursor("spend") as cursor:
-            await cursor.execute(self._query(grouping), values)
+            await cursor.execute(query, self._values | values | {"limit": grouping.limit, "offset": grouping.offset})
             while found := await cursor.fetchmany(ROWS_PER_PIECE):
                 await take([_row(grouping.by, each) for each in found])
 
-    def _query(self, grouping: Grouping) -> str:
-        names = [f'{_VALUES.get(column, column)} COLLATE "C"' for column in grouping.by]
-        sums = [f"sum({name})::bigint" for name in SUMMED]
-        unpriced = ["sum(requests) FILTER (WHERE is_unpriced)::bigint", "array_agg(model) FILTER (WHERE is_unpriced)"]
-        order = ["sum(nano_usd) DESC"] * (grouping.sort == "cost") + names
-        return f"""
-            SELECT {", ".join(names + sums + unpriced)} FROM {self._lines(grouping)}
-             GROUP BY {", ".join(names) or "()"} HAVING {" OR ".join(f"sum({name}) <> 0" for name in SUMMED)}
-             ORDER BY {", ".join(order) or "1"} LIMIT %(limit)s OFFSET %(offset)s
-        """
+    async def _fetch(self, query: str, **values: object) -> Any:
+        cursor = await self._connection.execute(query, self._values | values, prepare=False)
+        return await cursor.fetchall()
 
-    def _lines(self, grouping: Grouping) -> str:
+    def _source(self, grouping: Grouping) -> str:
         """The ledger alone answers a report that knows neither customers nor tags, however many there are."""
-        selection = self._selection
-        if selection.customer or selection.tag:
-            source = _LABELLED
-        elif grouping.has_labels:
-            source = f"{_LEDGER} AND NOT is_labelled UNION ALL {_LABELLED}"
-        else:
-            source = _LEDGER
-        each_tag = _EACH_TAG if "tag" in grouping.by else ""
-        filters = [condition for name, condition in _FILTERS.items() if getattr(selection, name)]
-        filters.append("tenant = ANY(%(key_ids)s)")
-        return f"({source}) AS line JOIN {_PAYERS} USING (tenant, team) {each_tag} WHERE {' AND '.join(filters)}"
+        if self._selection.customer or self._selection.tag:
+            return _LABELLED
+        return f"{_LEDGER} AND NOT is_labelled UNION ALL {_LABELLED}" if grouping.has_labels else _LEDGER
+
+    def _lines(self, source: str, condition: str = "true") -> str:
+        filters = [text for name, text in _FILTERS.items() if getattr(self._selection, name)]
+        return f"({source}) AS line WHERE {' AND '.join((_OF_PAYERS, condition, *filters))}"
+
+
+def _order_of(grouping: Grouping) -> str:
+    order = ["sum(nano_usd) DESC"] * (grouping.sort == "cost") + [_value_of(column) for column in grouping.by]
+    return ", ".join(order) or "1"
+
+
+def _value_of(column: Column) -> str:
+    """Texts are sorted by their code points, as in Python."""
+    return column if column in ("day", "customer") else f'({_VALUES.get(column, column)}) COLLATE "C"'
 
 
 def _row(by: Sequence[Column], found: Sequence[Any]) -> Row:
     *sums, unpriced_requests, unpriced_models = found[len(by) :]
-    return row_of(dict(zip(by, found, strict=False)), sums, unpriced_requests or 0, unpriced_models or ())
+    return row_of(dict(zip(by, map(str, found), strict=False)), sums, unpriced_requests or 0, unpriced_models or ())

@@ -4,7 +4,7 @@ import csv
 import io
 from decimal import Decimal
 
-from plugins.gateway.admin import erasing
+from plugins.gateway.admin import erasing, spend_table
 from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.labels import ERASED, Labels, stored_name
 from plugins.gateway.core.usage import Usage
@@ -48,7 +48,9 @@ async def test_each_report_adds_up_to_the_ledger(tmp_path, postgres_url, use_pos
 
 
 @in_both_storages
-async def test_json_and_page_have_pages_and_the_csv_is_complete(tmp_path, postgres_url, use_postgres):
+async def test_json_and_page_have_pages_and_the_csv_is_complete(tmp_path, postgres_url, use_postgres, monkeypatch):
+    monkeypatch.setattr(spend_table, "LINES_PER_RANGE", 550)
+    monkeypatch.setattr(spend_table, "MANY_LINES", 1000)
     async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=use_postgres) as house:
         for number in range(1, 1202):
             bill(house, number, f"c{number}", "a", "b")
@@ -57,9 +59,12 @@ async def test_json_and_page_have_pages_and_the_csv_is_complete(tmp_path, postgr
         assert (await spend(house, by="customer", offset=1200))["next_offset"] is None
         page = (await house.http.get("/gateway/spend?by=customer&offset=50")).text
         assert [text in page for text in (">c1152<", ">c1151<", "offset=0", "offset=100")] == [False, True, True, True]
-        text = (await house.http.get(f"{SPEND}.csv?by=customer,tags")).text
-        costs = [Decimal(row["cost_usd"]) for row in csv.DictReader(io.StringIO(text, newline=""))]
-        assert (len(costs), sum(costs) * 10**9) == (1201, first["total"]["nano_usd"])
+        assert ("Show by customer" in (await house.http.get("/gateway/spend")).text) == use_postgres
+        bill(house, 7)
+        for by in ("customer,tags", "day,customer", "key,customer"):
+            rows = list(csv.DictReader(io.StringIO((await house.http.get(f"{SPEND}.csv?by={by}")).text, newline="")))
+            assert [row["customer"] for row in rows] == sorted(["", *(f"c{number}" for number in range(1, 1202))])
+            assert sum(Decimal(row["cost_usd"]) for row in rows) * 10**9 == first["total"]["nano_usd"] + 7
 
 
 @in_both_storages
