@@ -1,6 +1,5 @@
 """Upgrades a site of two hosts under load, by the steps of docs/operating/upgrades.md, and recounts everything."""
 
-import json
 import re
 from collections import Counter
 from collections.abc import AsyncIterator, Iterator
@@ -21,14 +20,13 @@ from host.api import TrioTransport
 from plugins.raft.sim.history import Seen
 from tests.plugins.frontrow.mail_server import MailServer
 from tests.plugins.frontrow.stripe_mock import KEY, WEBHOOK_SECRET, StripeMock
-from tests.plugins.gateway.budgets.meter import PRICE, Meter, running_meter
+from tests.plugins.gateway.budgets.meter import running_meter
 from tests.plugins.liveboard.conftest import Client
 from tests.ports import free_port
 from tests.released.reading import ADMIN
 from tests.released.releases import Installation
 from tests.servers.smtp import Controller
 from tests.soak import buyers, lab_users, sale, spenders
-from tests.soak.chatters import Chatter
 from tests.soak.clerks import OFFICE, GroupClerk, open_office
 from tests.soak.cluster import recounts
 from tests.soak.cluster.payments import StripeBuyer, run_webhooks
@@ -37,21 +35,17 @@ from tests.soak.drawers import Board
 from tests.soak.recount import recount_once_ended
 from tests.soak.run import DEFECTS
 from tests.soak.site import CLIENT_LIMITS, CLIENT_TIMEOUT_S, PATIENCE_S, Site
-from tests.soak.visitors import Tally, Visitor
+from tests.soak.visitors import Tally
 
-PLUGINS: Final = ("frontrow", "raft", "liveboard", "gateway")
+PLUGINS: Final = ("frontrow", "raft", "liveboard")
 WORK: Final = (
     "orders confirmed",
     "office sell: 303",
-    "streams whole",
-    "budgets: answered",
-    "stored answers",
     "commands of the lab",
 )
 """What the load must get done anew after each step."""
 STEP_S: Final = 6.0
 """The load also runs this long after each step, so that every periodic task of a host has met the schema."""
-_LOST_STREAMS: Final = ("streams ended with an error event", "streams whose connection broke")
 _WRONG_INVOICES: Final = """
     SELECT id::text, state, price FROM frontrow.orders AS paid
      WHERE state IN ('confirmed', 'refunded') AND CASE state WHEN 'confirmed' THEN price ELSE 0 END <> (
@@ -139,26 +133,6 @@ class _Drawer(Client):
             url = host.url
         async with super().connected_raw(url, room) as socket:
             yield socket
-
-
-class _Keeper(Visitor):
-    """Stores a response, a file and a batch, and reads each back. That often meets the other host."""
-
-    async def visit(self) -> None:
-        question = {"model": "demo", "input": "Keep this."}
-        line = json.dumps({"custom_id": "1", "method": "POST", "url": "/v1/responses", "body": question})
-        file = await self._store("/v1/files", data={"purpose": "batch"}, files={"file": ("one.jsonl", line)})
-        batch = {"input_file_id": file, "endpoint": "/v1/responses", "completion_window": "24h"}
-        if file and await self._store("/v1/batches", json=batch) and await self._store("/v1/responses", json=question):
-            self.tally.note("stored answers")
-        await self.pause(1)
-
-    async def _store(self, path: str, **content: Any) -> str:
-        made = await self.http.post(path, **content)
-        if not self.tally.check("keepers", made, 200):
-            return ""
-        self.tally.check("keepers", await self.http.get(f"{path}/{made.json()['id']}"), 200)
-        return str(made.json()["id"])
 
 
 class _ImportingClerk(GroupClerk):
@@ -255,7 +229,7 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
     with running_meter() as meter, ExitStack() as stack:
         async with trio.open_nursery() as nursery:
             await nursery.start(stripe.run)
-            settings = {"postgres.url": postgres_url, "redis.url": redis_url} | _settings(folder, meter, stripe)
+            settings = {"postgres.url": postgres_url, "redis.url": redis_url} | _settings(folder, stripe)
             settings |= _serve_mail(stack)
             hosts = [Installation(folder, name, settings) for name in ("first", "second")]
             operator = _Upgrade(site, hosts, stack)
@@ -268,9 +242,6 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
             for visitor in (
                 *(StripeBuyer(site, tally, Random(lot.random()), sold, number, stripe) for number in range(3)),
                 GroupClerk(site, tally, Random(lot.random()), [(desk.id, desk.names, desk.area)], form_token),
-                Chatter(site, tally, Random(lot.random()), 0),
-                spenders.Spender(site, tally, Random(lot.random()), accounts),
-                _Keeper(site, tally, Random(lot.random())),
                 lab_users.LabUser(site, tally, Random(lot.random()), history, 0),
                 board,
             ):
@@ -290,8 +261,6 @@ async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new
         await site.http.aclose()
         for host in hosts:
             await operator.stop(host)
-    spenders.settle(tally, accounts)
-    tally.broken += [f"{name}: {tally.counts[name]}" for name in _LOST_STREAMS if tally.counts[name]]
     tally.broken += await run_sync(lambda: [*_losses(postgres_url, records), *_defects(folder)])
     return tally
 
@@ -311,7 +280,7 @@ def _serve_mail(stack: ExitStack) -> dict[str, Any]:
     return {f"plugins.frontrow.mail_{name}": value for name, value in settings.items()}
 
 
-def _settings(folder: Path, meter: Meter, stripe: StripeMock) -> dict[str, Any]:
+def _settings(folder: Path, stripe: StripeMock) -> dict[str, Any]:
     (folder / "stripe-key").write_text(KEY)
     (folder / "stripe-webhook-secret").write_text(WEBHOOK_SECRET)
     return {
@@ -327,13 +296,8 @@ def _settings(folder: Path, meter: Meter, stripe: StripeMock) -> dict[str, Any]:
         # On a busy machine the lab's nodes may wait long for their turn.
         "plugins.raft.election_timeout": "3s",
         "plugins.raft.heartbeat": "200ms",
-        "plugins.gateway.use_postgres": True,
-        "plugins.gateway.use_redis": True,
-        "plugins.gateway.providers_from_environment": False,
-        "plugins.gateway.require_keys": False,
-        "plugins.gateway.simulated.enabled": "on",
-        "plugins.gateway.providers.meter.base_url": meter.url,
-        "plugins.gateway.prices.m": PRICE,
+        # Its migration is breaking, so a site that uses it stops all hosts.
+        "plugins.gateway.enabled": False,
     }
 
 

@@ -2,6 +2,7 @@
 
 import re
 from contextlib import contextmanager, suppress
+from functools import partial
 
 import httpx
 import psycopg
@@ -17,6 +18,7 @@ PLUGINS = ("frontrow", "gateway", "liveboard")
 ALL_OBJECTS = """
     SELECT (SELECT count(*) FROM quartet.migrations), count(*) FROM pg_attribute
      WHERE attrelid IN (SELECT oid FROM pg_class WHERE relnamespace::regnamespace::text !~ '^pg_')"""
+CHAT = {"model": "demo", "messages": [{"role": "user", "content": "Hello"}]}
 PIXEL = b"GIF89a\x01\x00\x01\x00\x00\x00\x00;"
 PLAN = {
     "name": "Studio",
@@ -110,10 +112,12 @@ def migrate_as_0_1_2(postgres_url):
     return False
 
 
-@pytest.mark.parametrize("version", ["0.1.1", "0.3.0"])
+@pytest.mark.parametrize("version", ["0.1.1", "0.3.0", LAST])
 def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url, version):
     new = hosts("new", {"server.workers": 2})
-    commands = [("run",), ("frontrow", "audit"), ("plugins", "check", "gateway"), ("doctor",)]
+    commands = [("run",), ("plugins", "check", "gateway"), ("doctor",)]
+    if version != LAST:
+        commands.append(("frontrow", "audit"))
     with serving(hosts("old"), version) as old:
         before = rows(postgres_url, ALL_OBJECTS)
         for words in commands:
@@ -123,13 +127,19 @@ def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url,
         assert rows(postgres_url, ALL_OBJECTS) == before
         event, seats = put_on_sale(old)
         order = buy(old, event, next(seats))
+        key = post(old, "/api/gateway/keys", {"name": "app", "budget_usd": 5})["key"]
+        post(old, "/v1/chat/completions", CHAT, headers={"x-api-key": key})
+        wait_until(lambda: rows(postgres_url, "SELECT 1 FROM gateway.ledger"))
     with serving(new, CHECKOUT) as client:
         assert client.get("/readyz").is_success
         assert client.get(f"{API}/orders/{order}").json()["state"] == "confirmed"
         assert post(client, f"{API}/invariants", {})["verdict"] == "holds"
+        post(client, "/v1/chat/completions", CHAT, headers={"x-api-key": key})
+        assert [line["requests"] for line in client.get("/api/gateway/spend?by=key").json()["lines"]] == [2]
 
 
-def test_last_release_runs_beside_todays_host_which_keeps_an_older_one_from_starting(hosts):
+def test_without_the_gateway_the_last_release_runs_beside_todays_host_and_no_older_one_starts(hosts):
+    hosts = partial(hosts, settings={"plugins.gateway.enabled": False})
     older = hosts("older")
     with serving(hosts("last"), LAST) as last:
         event, seats = put_on_sale(last)
@@ -159,8 +169,7 @@ def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgr
         # What a scan leaves when the host fails while it waits for another phone.
         scan = "INSERT INTO frontrow.admissions (booking_id, place_id, nth, event_id, state, door)"
         rows(postgres_url, f"{scan} VALUES (%s, %s, 0, %s, 'asked', 'West') RETURNING 1", partly, part, event)
-        chat = {"model": "demo", "messages": [{"role": "user", "content": "Hello"}]}
-        post(old, "/v1/chat/completions", chat, headers={"authorization": f"Bearer {key}"})
+        post(old, "/v1/chat/completions", CHAT, headers={"authorization": f"Bearer {key}"})
         board = post(old, "/api/liveboard/rooms", {"access": "link"})
         headers = {"x-liveboard-key": board["edit_key"], "content-type": "image/gif"}
         old.post(f"/api/liveboard/rooms/{board['room']}/images", content=PIXEL, headers=headers).raise_for_status()
