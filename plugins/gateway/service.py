@@ -46,6 +46,7 @@ from plugins.gateway.api.response_routes import VISITORS, Responses
 from plugins.gateway.api.shared_state import SharedState
 from plugins.gateway.api.spans import Spans
 from plugins.gateway.batch.service import Batches
+from plugins.gateway.budgets.estimates import Payer
 from plugins.gateway.cache.semantic import SemanticCache
 from plugins.gateway.cache.store import Store
 from plugins.gateway.clock import now_ms
@@ -138,6 +139,9 @@ class Gateway:
         self.starts_without_postgres = settings.use_postgres and not relies_on_postgres
         self._configure_budgets(settings)
         self.telemetry.bill = self._bill
+        if postgres is not None:
+            self.telemetry.open_calls = self.keys.budgets.open_calls
+            self.keys.budgets.open_calls.payer_of = self._payer_of
         most = settings.upstream_connections_max
         self.proxy = proxy_of(os.environ)
         self.transport = TrioTransport(
@@ -157,7 +161,9 @@ class Gateway:
         self._suppliers = ExtensionCalls("credentials", ctx.extensions(Hooks.quartet_gateway_credentials))
         self.request_log.observers = self.observers
         self.keyed = KeyedRoutes(self.admission, self.limits, self.request_log)
-        self.batches = Batches(ctx, self.keyed, self.serve_v1, self._has_keys_and_prices, self._paused_ids)
+        self.batches = Batches(
+            ctx, self.keyed, self.serve_v1, self.keys.budgets, self._has_keys_and_prices, self._paused_ids
+        )
         self._shared = SharedState(
             self.transport,
             tuple(self.simulated.values()),
@@ -223,7 +229,7 @@ class Gateway:
             ctx, self.price_updates, lambda: self.current.targets, self.keys.ledger, self.telemetry
         )
         self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
-        settling = SettleRoutes(ctx, Settler(self.admission, self.keys, workers))
+        settling = SettleRoutes(ctx, Settler(self.admission, self.keys, postgres))
         self.history = HistoryRoutes(ctx, self.keys)
         self.customer_budgets = CustomerBudgetRoutes(ctx, self.admission, self.keys)
         self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history, self.customer_budgets)
@@ -358,6 +364,9 @@ class Gateway:
             self._summary.note_bill()
         if self.observers.calls.extensions.names:
             self.observers.charged(bill)
+
+    def _payer_of(self, bill: Bill) -> Payer | None:
+        return None if bill.tenant == VISITORS else self.keys.billing.payer_of(bill)
 
     async def _serve_mcp(self, mcp: "McpEndpoint", request: Request, key: Key) -> None:
         self.filters.check_unseen("mcp", key)

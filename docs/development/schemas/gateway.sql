@@ -70,12 +70,13 @@ CREATE TABLE gateway.history (
 CREATE INDEX history_by_account ON gateway.history USING btree (account, number);
 CREATE INDEX history_by_entry ON gateway.history USING gin (entries);
 
--- Migrations: 0013_reservations.sql
+-- Migrations: 0013_reservations.sql, 0037_estimates.sql
 CREATE TABLE gateway.holders (
     id text NOT NULL,
     seat text NOT NULL,
     written bigint NOT NULL,
     alive_until timestamp with time zone NOT NULL,
+    estimates json,
     CONSTRAINT holders_pkey PRIMARY KEY (id)
 );
 
@@ -337,12 +338,46 @@ CREATE TABLE gateway.tools_to_keep (
     tenant text
 );
 
+-- Migrations: 0037_estimates.sql
+CREATE TABLE gateway.unsettled (
+    id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
+    holder text NOT NULL,
+    day date NOT NULL,
+    tenants text[] NOT NULL,
+    line jsonb NOT NULL,
+    requests bigint NOT NULL,
+    nano_usd bigint NOT NULL,
+    CONSTRAINT unsettled_pkey PRIMARY KEY (id)
+);
+CREATE INDEX unsettled_by_holder ON gateway.unsettled USING btree (holder);
+
 -- Migrations: 0033_life_of_keys.sql
 CREATE TABLE gateway.used_names (
     name text NOT NULL,
     was_stored boolean NOT NULL,
     CONSTRAINT used_names_pkey PRIMARY KEY (name)
 );
+
+CREATE OR REPLACE FUNCTION gateway.add_estimates(estimates gateway.unsettled[], counts_requests boolean)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+BEGIN
+    PERFORM gateway.write_lines(json_agg(line || jsonb_build_object(
+                'day', day, 'nano_usd', nano_usd, 'estimated_requests', requests,
+                'requests', CASE WHEN counts_requests THEN requests ELSE 0 END)))
+       FROM unnest(estimates);
+    -- A trigger adds each day's amount to its week.
+    INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
+    SELECT tenant, period.kind, period.number, sum(nano_usd)
+      FROM unnest(estimates), unnest(tenants) AS tenant,
+           LATERAL (VALUES ('total', 0),
+                           ('month', (extract(year FROM day) * 12 + extract(month FROM day))::integer),
+                           ('day', day - DATE '1970-01-01')) AS period (kind, number)
+     GROUP BY 1, 2, 3
+        ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
+END
+$function$;
 
 CREATE OR REPLACE FUNCTION gateway.add_to_week()
  RETURNS trigger
@@ -352,6 +387,32 @@ BEGIN
     INSERT INTO gateway.spent VALUES (NEW.tenant, 'week', (NEW.period + 3) / 7, NEW.nano_usd - coalesce(OLD.nano_usd, 0))
         ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = spent.nano_usd + excluded.nano_usd;
     RETURN NULL;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.book_estimates(dead text, version text, found_estimates json)
+ RETURNS void
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    last_day date;
+    added gateway.unsettled[];
+BEGIN
+    PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
+    UPDATE gateway.holders SET estimates = NULL WHERE id = dead AND xmin::text = version
+    RETURNING (alive_until AT TIME ZONE 'UTC')::date INTO last_day;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
+    DELETE FROM gateway.holds WHERE holder = dead;
+    WITH inserted AS (
+        INSERT INTO gateway.unsettled (holder, day, tenants, line, requests, nano_usd)
+        SELECT dead, last_day, *
+          FROM json_to_recordset(found_estimates) AS estimate (tenants text[], line jsonb, requests bigint, nano_usd bigint)
+        RETURNING unsettled
+    )
+    SELECT array_agg(unsettled) INTO added FROM inserted;
+    PERFORM gateway.add_estimates(added, true);
 END
 $function$;
 
@@ -374,7 +435,7 @@ BEGIN
           FROM gateway.labelled_spend WHERE customer = claim.name AND day >= claim.first_day;
         IF claim.name = '' THEN
             SELECT earlier + coalesce(sum(nano_usd), 0) INTO earlier FROM gateway.ledger
-             WHERE tenant = claim.key AND NOT is_labelled
+             WHERE tenant = claim.key AND NOT is_labelled AND model <> '(interrupted requests)'
                AND coalesce(day, (at AT TIME ZONE 'UTC')::date) >= claim.first_day;
         END IF;
         IF earlier > 0 THEN
@@ -402,8 +463,8 @@ AS $function$
         reasoning_tokens bigint, cache_write_tokens bigint, nano_usd bigint)
 $function$;
 
-CREATE OR REPLACE FUNCTION gateway.settle(me text, my_seat text, alive_s double precision, batch bigint, lines json, charges json, claims json)
- RETURNS TABLE(spent bigint, unsettled bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
+CREATE OR REPLACE FUNCTION gateway.settle(me text, my_seat text, alive_s double precision, batch_number bigint, lines json, charges json, claims json, my_estimates json, results json, outputs bytea[])
+ RETURNS TABLE(spent bigint, room bigint, held bigint, request_room bigint, held_requests bigint)
  LANGUAGE plpgsql
 AS $function$
 DECLARE
@@ -413,38 +474,53 @@ DECLARE
     my_wait timestamptz;
     other_wait timestamptz;
     began timestamptz;
+    withdrawn gateway.unsettled[];
 BEGIN
+    -- Results can be large, so they are written before the lock is taken. The first result of a line stays.
+    IF outputs IS NOT NULL THEN
+        INSERT INTO gateway.batch_results (batch, line, succeeded, output)
+        SELECT result.* FROM ROWS FROM (json_to_recordset(results) AS (batch text, line integer, succeeded boolean),
+                                        unnest(outputs)) AS result (batch, line, succeeded, output)
+          JOIN gateway.batches ON id = batch ORDER BY batch, line FOR KEY SHARE OF batches
+            ON CONFLICT DO NOTHING;
+    END IF;
     -- One holder at a time. This is one statement, so nobody keeps the lock while a client is slow.
     PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
     began := clock_timestamp();
-    INSERT INTO gateway.holders VALUES (me, my_seat, 0, began + make_interval(secs => alive_s))
-        ON CONFLICT (id) DO UPDATE SET alive_until = excluded.alive_until;
-    UPDATE gateway.holders SET written = batch WHERE id = me AND written < batch;
+    INSERT INTO gateway.holders AS old
+    VALUES (me, my_seat, batch_number, began + make_interval(secs => alive_s), my_estimates)
+        ON CONFLICT (id) DO UPDATE SET
+           written = excluded.written, alive_until = excluded.alive_until, estimates = excluded.estimates
+     WHERE old.written < excluded.written;
     IF NOT FOUND THEN
         -- An attempt that its holder gave up has overtaken this one, or this one is it. The holder sends the next.
         RETURN;
     END IF;
-    UPDATE gateway.holds SET nano_usd = likely_nano_usd FROM gateway.holders
-     WHERE id = holder AND likely_nano_usd < nano_usd AND alive_until < began;
+    -- A holder that was only silent bills its calls itself.
+    WITH mine AS (DELETE FROM gateway.unsettled WHERE holder = me RETURNING *)
+    SELECT array_agg((id, holder, day, tenants, line, -requests, -nano_usd)::gateway.unsettled) INTO withdrawn FROM mine;
+    IF withdrawn IS NOT NULL THEN
+        PERFORM gateway.add_estimates(withdrawn, true);
+    END IF;
     PERFORM gateway.write_lines(lines);
     INSERT INTO gateway.spent AS old (tenant, kind, period, nano_usd)
     SELECT * FROM json_to_recordset(charges) AS charge (tenant text, kind text, period integer, nano_usd bigint)
         ON CONFLICT (tenant, kind, period) DO UPDATE SET nano_usd = old.nano_usd + excluded.nano_usd;
     PERFORM gateway.count_earlier_spend(claims);
     FOR claim IN SELECT * FROM json_to_recordset(claims) AS claim (
-        tenant text, kind text, period integer, since float8, budget bigint, kept bigint, wanted bigint, last bigint,
+        tenant text, kind text, period integer, budget bigint, kept bigint, wanted bigint, last bigint,
         requests_max bigint, kept_requests bigint, wanted_requests bigint, waited_s float8, likely bigint, team text)
     LOOP
         SELECT coalesce(sum(nano_usd), 0) INTO spent FROM gateway.spent
          WHERE tenant = claim.tenant AND kind = claim.kind AND period = claim.period;
+        -- The money of a dead holder counts until gateway.book_estimates has replaced it.
         SELECT coalesce(sum(nano_usd), 0),
-               least(coalesce(sum(nano_usd) FILTER (WHERE alive_until < began), 0), claim.budget),
                coalesce(sum(requests) FILTER (WHERE alive_until >= began), 0),
                -- A holder with waiting requests writes several times a second.
                min(waiting_since) FILTER (WHERE alive_until > began + make_interval(secs => alive_s - 1))
-          INTO others, unsettled, other_requests, other_wait
+          INTO others, other_requests, other_wait
           FROM gateway.holds JOIN gateway.holders ON id = holder
-         WHERE tenant = claim.tenant AND holder <> me AND alive_until >= to_timestamp(claim.since);
+         WHERE tenant = claim.tenant AND holder <> me;
         room := greatest(0, claim.budget - spent - others);
         request_room := greatest(0, claim.requests_max - other_requests);
         my_wait := began - make_interval(secs => nullif(claim.waited_s, 0));
@@ -464,6 +540,30 @@ BEGIN
         END IF;
         RETURN NEXT;
     END LOOP;
+END
+$function$;
+
+CREATE OR REPLACE FUNCTION gateway.settle_estimates(account text, cost bigint, OUT estimated bigint)
+ RETURNS bigint
+ LANGUAGE plpgsql
+AS $function$
+DECLARE
+    corrections gateway.unsettled[];
+BEGIN
+    PERFORM pg_advisory_xact_lock(hashtext('gateway.settle'));
+    WITH settled AS (
+        DELETE FROM gateway.unsettled WHERE account = ANY(tenants) RETURNING *
+    ), summed AS (
+        SELECT *, sum(nano_usd) OVER (ORDER BY id) AS so_far, sum(nano_usd) OVER () AS whole FROM settled
+    )
+    -- Differences of running sums add up to the cost exactly.
+    SELECT sum(nano_usd),
+           array_agg((id, holder, day, tenants, line, -requests,
+                      div(cost * so_far, whole) - div(cost * (so_far - nano_usd), whole) - nano_usd)::gateway.unsettled)
+      INTO estimated, corrections FROM summed;
+    IF cost IS NOT NULL THEN
+        PERFORM gateway.add_estimates(corrections, false);
+    END IF;
 END
 $function$;
 

@@ -126,7 +126,7 @@ def _keys(parser: ArgumentParser) -> None:
 def _settle(kind: str, order: Callable[[str, str, Callable[[Namespace], _Request]], ArgumentParser]) -> None:
     settle = order(
         "settle",
-        "book the cost of the requests that a crash interrupted, in today's spend",
+        "confirm or correct the estimates for the requests that a crash interrupted",
         lambda given: ("POST", f"{_path(kind, given)}/settle", _given(given, "usd")),
     )
     settle.add_argument("name", help=f"the {kind.removesuffix('s')}'s name")

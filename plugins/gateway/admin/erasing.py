@@ -35,6 +35,14 @@ WITH gone AS (
 )
 SELECT count(*), gateway.write_labelled_lines(json_agg(line)) FROM line
 """
+# Settling an estimate writes its line again.
+_RENAME_UNSETTLED: Final = """
+UPDATE gateway.unsettled SET line = line || jsonb_build_object(
+    'customer', CASE WHEN line ->> 'customer' = %(customer)s THEN %(erased)s ELSE line ->> 'customer' END,
+    'tags', ARRAY(SELECT DISTINCT CASE WHEN tag = %(tag)s THEN %(erased)s ELSE tag END
+                    FROM jsonb_array_elements_text(line -> 'tags') AS tag ORDER BY 1))
+ WHERE line ->> 'customer' = %(customer)s OR line -> 'tags' ? %(tag)s
+"""
 
 
 class Erasure(BaseModel):
@@ -117,6 +125,7 @@ class ErasureRoutes:
 async def _erase_lines(postgres: "Postgres", erasure: Erasure) -> int:
     condition = "customer = %(customer)s" if erasure.customer else "tags <> '{}' AND tags @> ARRAY[%(tag)s::text]"
     values = {"customer": erasure.customer or None, "tag": erasure.tag, "erased": ERASED, "limit": LINES_PER_STEP}
+    await postgres.execute(_RENAME_UNSETTLED, values)
     count = 0
     while True:
         async with postgres.transaction() as connection:

@@ -7,6 +7,7 @@ from pydantic import BaseModel, ConfigDict, Field, field_validator
 from host.api import Operation, PluginContext, Request, Response, json_response, refuse_truth_value
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
+from plugins.gateway.keys.people import maker_of
 from plugins.gateway.keys.settlement import Settler
 
 _ANSWERS: Final = {200: "What was unsettled, and what was booked", 404: "No such name", 409: "Nothing to settle"}
@@ -32,7 +33,7 @@ class SettleRoutes:
     @Operation(
         "POST",
         "/api/gateway/keys/{name}/settle",
-        "Book a key's unsettled money",
+        "Confirm or correct the estimates for a key's interrupted requests",
         request=Settlement,
         responses=_ANSWERS,
         admin=True,
@@ -44,17 +45,18 @@ class SettleRoutes:
     @Operation(
         "POST",
         "/api/gateway/teams/{name}/settle",
-        "Book a team's unsettled money",
+        "Confirm or correct the estimates for a team's interrupted requests",
         request=Settlement,
         responses=_ANSWERS,
         admin=True,
     )
     async def settle_team(self, request: Request) -> Response:
-        """Settle what a team's keys without a budget left open."""
+        """Settle all estimates of a team and of its keys."""
         return await self._settle(request, TEAM + request.params["name"])
 
     async def _settle(self, request: Request, tenant: str) -> Response:
         self._ctx.require_admin(request.scope)
         usd = (await request.json(Settlement)).usd
-        unsettled, booked = await self._settler.settle(tenant, None if usd is None else round(usd * NANO))
+        nano_usd = None if usd is None else round(usd * NANO)
+        unsettled, booked = await self._settler.settle(tenant, nano_usd, maker_of(request.person))
         return json_response({"was_unsettled_usd": unsettled / NANO, "booked_usd": booked / NANO})

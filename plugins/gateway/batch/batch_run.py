@@ -1,4 +1,4 @@
-"""Runs one batch. Each line is an ordinary request of its key, and its result is saved before the next starts.
+"""Runs one batch. Each line is an ordinary request of its key. Its result is saved with its bill.
 
 A kill therefore loses only the lines in progress. A graceful stop starts no new lines and waits for the running
 ones.
@@ -11,7 +11,7 @@ from typing import Any, Final, Literal
 import structlog
 import trio
 
-from host.api import ServiceError, backoff_s
+from host.api import backoff_s
 from plugins.gateway.batch.internal_requests import Answer
 from plugins.gateway.batch.lines import Line, answered, read_lines, unanswered
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
@@ -24,7 +24,6 @@ ATTEMPTS_MAX: Final = 5
 """At a line whose upstreams fail. Limits that refill are waited for until the batch expires."""
 WAIT_S: Final = 1.0
 WAIT_S_MAX: Final = 60.0
-KEEP_RETRY_S: Final = 1.0
 _PASSING: Final = frozenset({429, 500, 502, 503, 504})
 
 Ask = Callable[[str, bytes, str, str], Awaitable[Answer]]
@@ -112,7 +111,7 @@ class BatchRun:
             if answer is None:
                 return
             output = answered(line, self._request_id(line), answer.status, answer.body)
-            await self._keep(line, answer.status == 200, output)
+            await self._store.keep_result(self.batch.id, line.number, answer.status == 200, output)
             del left[line.number]
 
     async def _answer_to(self, line: Line) -> Answer | None:
@@ -141,14 +140,6 @@ class BatchRun:
                 await self._stopped.wait()
             if code != "budget_reserved":
                 attempt += 1
-
-    async def _keep(self, line: Line, succeeded: bool, output: bytes) -> None:
-        """Keep a result, however long Postgres is away: it was paid for."""
-        while True:
-            try:
-                return await self._store.keep_result(self.batch.id, line.number, succeeded, output)
-            except ServiceError:
-                await trio.sleep(KEEP_RETRY_S)
 
     async def _finish(self, left: dict[int, Line]) -> None:
         """Put the results into files. Done twice, it is the same as once."""

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Any, Final
 from pydantic_core import from_json, to_json
 
 from plugins.gateway.batch.records import ACTIVE, Batch, File, Status
+from plugins.gateway.budgets.reservations import Budgets
+from plugins.gateway.budgets.results import Result
 
 if TYPE_CHECKING:
     from host.api import Postgres
@@ -21,8 +23,9 @@ _BATCH: Final = """
 class PostgresBatchStore:
     """See `BatchStore`. Each method is one statement, or does all of its statements or none."""
 
-    def __init__(self, postgres: "Postgres") -> None:
+    def __init__(self, postgres: "Postgres", budgets: Budgets) -> None:
         self._postgres = postgres
+        self._budgets = budgets
 
     async def add_file(self, file: File, content: bytes) -> None:
         await self._postgres.execute(
@@ -101,11 +104,7 @@ class PostgresBatchStore:
         await self._postgres.execute(query, (batch_id, holder))
 
     async def keep_result(self, batch_id: str, number: int, succeeded: bool, output: bytes) -> None:
-        query = (
-            "INSERT INTO gateway.batch_results (batch, line, succeeded, output) VALUES (%s, %s, %s, %s) "
-            "ON CONFLICT DO NOTHING"
-        )
-        await self._postgres.execute(query, (batch_id, number, succeeded, output))
+        await self._budgets.save(Result(batch_id, number, succeeded, output))
 
     async def lines_done(self, batch_id: str) -> set[int]:
         query = "SELECT line FROM gateway.batch_results WHERE batch = %s"

@@ -11,6 +11,7 @@ from plugins.gateway.batch.postgres_store import PostgresBatchStore
 from plugins.gateway.batch.routes import BatchRoutes
 from plugins.gateway.batch.runner import Runner
 from plugins.gateway.batch.store import BatchStore
+from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.errors import ApiError
 
@@ -23,12 +24,15 @@ class Batches:
         ctx: PluginContext,
         keyed: KeyedRoutes,
         app: ASGIApp,
+        budgets: Budgets,
         has_keys: Callable[[], bool] = lambda: True,
         paused_ids: Callable[[], list[str]] = list,
     ) -> None:
         settings: Settings = ctx.config
-        self.store: BatchStore = PostgresBatchStore(ctx.postgres) if settings.use_postgres else MemoryBatchStore()
-        ask = partial(internal_requests.ask, app)
+        self.store: BatchStore = (
+            PostgresBatchStore(ctx.postgres, budgets) if settings.use_postgres else MemoryBatchStore()
+        )
+        ask = partial(internal_requests.ask, app, budgets.results)
         self.runner = Runner(self.store, ask, settings.batches, ctx.draining, has_keys, paused_ids)
         BatchRoutes(keyed, self.store, settings.batches, self.runner.wake)
 

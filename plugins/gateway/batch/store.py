@@ -57,7 +57,7 @@ class BatchStore(Protocol):
         """Hold a batch no longer."""
 
     async def keep_result(self, batch_id: str, number: int, succeeded: bool, output: bytes) -> None:
-        """Keep what became of a line. The first result of a line is the one that stays."""
+        """Keep what became of a line, however long Postgres is away. The first result of a line stays."""
 
     async def lines_done(self, batch_id: str) -> set[int]:
         """The lines that have results."""

@@ -1,8 +1,7 @@
 """A book records what each account has spent, and what each process holds of its budget.
 
 A process spends only what it holds. A book grants a hold only while spend and all holds together stay within the
-budget, plus one request. The holds of a killed process shrink to their likely cost. That is unsettled: it counts as
-spent until an administrator settles it.
+budget, plus one request. `estimates` says what becomes of the holds of a killed process.
 """
 
 from collections import Counter
@@ -10,14 +9,20 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
+from plugins.gateway.budgets.estimates import Estimate
 from plugins.gateway.budgets.ledger import Ledger, Line
 from plugins.gateway.budgets.periods import SECONDS_A_DAY
+from plugins.gateway.budgets.results import Result
 
 ALIVE_S: Final = 15.0
 """A process that has not written to the book for this long counts as killed, until it writes again."""
 
-Spend = Mapping[tuple[str, str], tuple[int, int]]
-"""The spent and the unsettled nano-dollars of the present periods, by account and kind of period."""
+
+class Spend(NamedTuple):
+    """Nano-dollars: `spent` by account and kind of the present period, and `unsettled` by account, of all time."""
+
+    spent: Mapping[tuple[str, str], int]
+    unsettled: Mapping[str, int]
 
 
 class Charge(NamedTuple):
@@ -36,6 +41,9 @@ class Batch:
     number: int
     lines: Sequence[Line]
     charges: Sequence[Charge]
+    estimates: Sequence[Estimate] = ()
+    """These replace the estimates of the last batch."""
+    results: Sequence[Result] = ()
 
 
 class Claim(NamedTuple):
@@ -67,11 +75,9 @@ class Claim(NamedTuple):
 
 
 class Grant(NamedTuple):
-    """A book's answer to a claim. `unsettled` is held by killed processes. `room` is the budget less the spend and
-    the holds of all other processes."""
+    """A book's answer to a claim. `room` is the budget less the spend and the holds of all other processes."""
 
     spent: int
-    unsettled: int
     room: int
     held: int
     request_room: int
@@ -91,22 +97,13 @@ class Book(Protocol):
     async def forget(self, tenant: str) -> None:
         """Delete an account's spend."""
 
-    async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
-        """Free what processes hold that were killed after `since`: all, or these amounts by holder.
-
-        Returns the freed amounts by holder.
-        """
-
-    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
-        """The `team` of each holder's last claim on a key."""
-
 
 def _grant_alone(claim: Claim, spent: int) -> Grant:
     """The answer to a claim when no other process holds anything."""
     room = max(0, claim.budget - spent)
     held = max(claim.kept, min(claim.wanted, room + claim.last)) if room else claim.kept
     held_requests = max(claim.kept_requests, min(claim.wanted_requests, claim.requests_max))
-    return Grant(spent, 0, room, held, claim.requests_max, held_requests)
+    return Grant(spent, room, held, claim.requests_max, held_requests)
 
 
 class MemoryBook:
@@ -139,9 +136,3 @@ class MemoryBook:
     async def forget(self, tenant: str) -> None:
         for _, spent in self._periods.values():
             del spent[tenant]
-
-    async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
-        return {}
-
-    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
-        return {}

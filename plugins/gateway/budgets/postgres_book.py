@@ -1,45 +1,40 @@
 """The book in Postgres. The function `gateway.settle` of the migrations does the work."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from secrets import token_hex
 from typing import TYPE_CHECKING, Final
 
 from pydantic_core import to_json
 
 from plugins.gateway.budgets.books import ALIVE_S, Batch, Claim, Grant, Spend
-from plugins.gateway.budgets.periods import KINDS, period_of, start_of
+from plugins.gateway.budgets.estimates import Estimate, Hold, Payer, PayerOf, with_holds
+from plugins.gateway.budgets.periods import KINDS, period_of
 
 if TYPE_CHECKING:
     from host.api import Postgres
 
-_SETTLE: Final = "SELECT * FROM gateway.settle(%s, %s, %s, %s, %s::json, %s::json, %s::json)"
+_SETTLE: Final = "SELECT * FROM gateway.settle(%s, %s, %s, %s, %s::json, %s::json, %s::json, %s::json, %s::json, %b)"
 _END_EARLIER_RUNS: Final = """
 UPDATE gateway.holders SET alive_until = clock_timestamp()
  WHERE seat = %s AND id <> %s AND alive_until > clock_timestamp()
 """
 _DELETE_IDLE_HOLDERS: Final = """
-DELETE FROM gateway.holders WHERE alive_until < now() - interval '1 day'
-   AND NOT EXISTS (SELECT FROM gateway.holds WHERE holder = id AND nano_usd > 0)
+DELETE FROM gateway.holders WHERE alive_until < now() - interval '1 day' AND estimates IS NULL
+   AND NOT EXISTS (SELECT FROM gateway.holds WHERE holder = id)
 """
-_DROP_UNSETTLED: Final = """
-WITH dead AS (
-    SELECT holder, least(nano_usd, likely_nano_usd) AS money,
-           least(nano_usd, likely_nano_usd, CASE WHEN NOT %s THEN coalesce((%s::json ->> holder)::int8, 0) END) AS part
-      FROM gateway.holds JOIN gateway.holders ON id = holder
-     WHERE tenant = %s AND alive_until >= to_timestamp(%s) AND alive_until < clock_timestamp() FOR UPDATE OF holds
-)
-UPDATE gateway.holds SET nano_usd = money - part FROM dead
- WHERE tenant = %s AND holds.holder = dead.holder AND part > 0 RETURNING dead.holder, part
+_DEAD_HOLDERS: Final = """
+SELECT id, holders.xmin::text, estimates, holds FROM gateway.holders, LATERAL (
+    SELECT json_agg(json_build_array(tenant, team, least(nano_usd, likely_nano_usd))) AS holds
+      FROM gateway.holds WHERE holder = id) AS held
+ WHERE id <> %s AND alive_until < clock_timestamp() AND (estimates IS NOT NULL OR holds IS NOT NULL)
 """
-_SPEND: Final = """
-WITH present AS (SELECT * FROM unnest(%s::text[], %s::integer[], %s::float8[]) AS present (kind, period, since))
-SELECT tenant, kind, sum(spent)::bigint, least(sum(unsettled), 9e18)::bigint FROM (
-    SELECT tenant, kind, nano_usd AS spent, 0 AS unsettled FROM gateway.spent JOIN present USING (kind, period)
-     WHERE NOT starts_with(tenant, 'customer:')
-    UNION ALL
-    SELECT tenant, kind, 0, least(nano_usd, likely_nano_usd) FROM gateway.holds JOIN gateway.holders ON id = holder
-      JOIN present ON alive_until >= to_timestamp(since) AND alive_until < clock_timestamp()
-) AS parts GROUP BY tenant, kind
+_SPENT: Final = """
+SELECT tenant, kind, nano_usd FROM gateway.spent JOIN unnest(%s::text[], %s::integer[]) AS present (kind, period)
+ USING (kind, period) WHERE NOT starts_with(tenant, 'customer:')
+"""
+_UNSETTLED: Final = """
+SELECT tenant, least(sum(nano_usd), 9e18)::bigint FROM gateway.unsettled, unnest(tenants) AS tenant
+ WHERE NOT starts_with(tenant, 'customer:') GROUP BY tenant
 """
 
 
@@ -60,23 +55,45 @@ class PostgresBook:
         # A trigger adds each day's charge to its week.
         charges = [charge for charge in batch.charges if charge.kind != "week"]
         tables = [to_json([row._asdict() for row in rows]).decode() for rows in (batch.lines, charges, claims)]
-        rows = await self._postgres.fetch_all(_SETTLE, (self._holder, self._seat, ALIVE_S, batch.number, *tables))
-        return [Grant(*row) for row in rows]
+        estimates = _as_json(batch.estimates) if batch.estimates else None
+        results = [{"batch": each.batch, "line": each.line, "succeeded": each.succeeded} for each in batch.results]
+        outputs = [each.output for each in batch.results] or None
+        values = (
+            self._holder,
+            self._seat,
+            ALIVE_S,
+            batch.number,
+            *tables,
+            estimates,
+            to_json(results).decode(),
+            outputs,
+        )
+        return [Grant(*row) for row in await self._postgres.fetch_all(_SETTLE, values)]
 
     async def forget(self, tenant: str) -> None:
         await self._postgres.execute("DELETE FROM gateway.spent WHERE tenant = %s", (tenant,))
 
-    async def drop_unsettled(self, tenant: str, since: float, parts: Mapping[str, int] | None) -> dict[str, int]:
-        given = (parts is None, to_json(parts or {}).decode(), tenant, float(since), tenant)
-        return {row[0]: row[1] for row in await self._postgres.fetch_all(_DROP_UNSETTLED, given)}
-
-    async def teams_of_holds(self, tenant: str) -> dict[str, str]:
-        query = "SELECT holder, team FROM gateway.holds WHERE tenant = %s AND team IS NOT NULL AND nano_usd > 0"
-        return dict[str, str](await self._postgres.fetch_all(query, (tenant,)))
+    async def book_estimates(self, payer_of: PayerOf) -> None:
+        """Turn the estimates and the holds of dead processes into unsettled spend."""
+        for holder, version, stored, holds in await self._postgres.fetch_all(_DEAD_HOLDERS, (self._holder,)):
+            estimates = [
+                Estimate(Payer(each["tenants"], each["line"]), each["requests"], each["nano_usd"])
+                for each in stored or ()
+            ]
+            estimates = with_holds(estimates, [Hold(*hold) for hold in holds or ()], payer_of)
+            query = "SELECT gateway.book_estimates(%s, %s, %s::json)"
+            await self._postgres.execute(query, (holder, version, _as_json(estimates)))
 
     async def read_spend(self) -> Spend:
         """The spend of all accounts but those of customers."""
-        periods = [period_of(kind) for kind in KINDS]
-        starts = [float(start_of(kind, period)) for kind, period in zip(KINDS, periods, strict=True)]
-        rows = await self._postgres.fetch_all(_SPEND, (list(KINDS), periods, starts))
-        return {(tenant, kind): (spent, unsettled) for tenant, kind, spent, unsettled in rows}
+        rows = await self._postgres.fetch_all(_SPENT, (list(KINDS), [period_of(kind) for kind in KINDS]))
+        spent = {(tenant, kind): nano_usd for tenant, kind, nano_usd in rows}
+        return Spend(spent, dict[str, int](await self._postgres.fetch_all(_UNSETTLED)))
+
+
+def _as_json(estimates: Sequence[Estimate]) -> str:
+    rows = [
+        {"tenants": payer.tenants, "line": payer.line, "requests": requests, "nano_usd": nano_usd}
+        for payer, requests, nano_usd in estimates
+    ]
+    return to_json(rows).decode()

@@ -5,10 +5,9 @@ from typing import Final
 
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.shares import Account
+from plugins.gateway.budgets.tenants import TEAM as TEAM
 from plugins.gateway.core.errors import ApiError
 
-TEAM: Final = "team:"
-"""Begins the name of a team's account; no key's name has a colon."""
 RETRY_S: Final = 1.0
 
 
@@ -19,7 +18,7 @@ def refusal(account: Account, what: str, wait_ms: int) -> ApiError:
         holder = who[0].upper() + who[1:]
         message = f"{holder} has used up its budget. An administrator can raise it."
         if account.spending.unsettled_nano_usd:
-            message += " A part of the spend is an estimate for interrupted requests. An administrator can settle it."
+            message += " The spend may include an estimate for interrupted requests, which is not settled yet."
         return ApiError(429, "insufficient_quota", message, type="insufficient_quota", should_retry=False)
     if what == "reserved":
         message = (

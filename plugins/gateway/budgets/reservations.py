@@ -15,9 +15,11 @@ import trio
 
 from host.api import OutcomeUnknown, ServiceError
 from plugins.gateway.budgets.books import ALIVE_S, Batch, Book, Charge, Claim, Grant, Spend
+from plugins.gateway.budgets.estimates import OpenCalls
 from plugins.gateway.budgets.ledger import Ledger
 from plugins.gateway.budgets.periods import KINDS, period_of
 from plugins.gateway.budgets.refusals import check_budgets, limits_unavailable, refusal, revoked
+from plugins.gateway.budgets.results import Result, Results
 from plugins.gateway.budgets.shares import Account, Share
 from plugins.gateway.core.errors import ApiError
 
@@ -127,6 +129,8 @@ class Budgets:
         """The error for a waiting request whose account `account_named` no longer finds."""
         self.wait_s = 0.0
         self.unavailable_count = 0
+        self.open_calls = OpenCalls(self.expect_lines)
+        self.results = Results()
         self._book = book
         self._ledger = ledger
         self._shares: dict[str, Share] = {}
@@ -231,8 +235,14 @@ class Budgets:
             share.bill(nano_usd)
 
     def expect_lines(self) -> None:
-        """The ledger has new lines, which `run` writes with the next bills."""
+        """There are new lines or estimates, which `run` writes with the next bills."""
         self._needed.set()
+
+    async def save(self, result: Result) -> None:
+        """Save a result together with its bills, however long the book is away. See `Results.expecting`."""
+        saved = self.results.add(result)
+        self._wake()
+        await saved.wait()
 
     async def update_spend(
         self, read: Callable[[], Awaitable[Spend]], accounts: Callable[[], Sequence[Account]]
@@ -244,8 +254,8 @@ class Budgets:
             spend = await read()
         for account in accounts():
             kind, tenant = account.budget_period, account.tenant
-            spent, unsettled = spend.get((tenant, kind), (0, 0))
-            account.spending.set(period_of(kind), spent + self._charges[tenant], unsettled)
+            account.spending.set(period_of(kind), spend.spent.get((tenant, kind), 0) + self._charges[tenant])
+            account.spending.unsettled_nano_usd = spend.unsettled.get(tenant, 0)
 
     async def read_spend(self, accounts: Sequence[Account]) -> None:
         """Have `run` bring the spend of these accounts up to date. While the book is away, they keep what they have."""
@@ -267,7 +277,7 @@ class Budgets:
                 await self._settle()
             for account in accounts:
                 self._share(account).renew_at = -math.inf
-            if accounts or self._charges or self._ledger.has_unwritten:
+            if accounts or self._has_unwritten():
                 await self._settle()
 
     async def close(self) -> None:
@@ -280,7 +290,7 @@ class Budgets:
         """Serve the waiting requests and write to the book, until cancelled."""
         tick_at = trio.current_time()
         while True:
-            if not (self._shares or self._woken.is_set() or self._has_news()):
+            if not (self._shares or self.open_calls or self._woken.is_set() or self._has_news()):
                 self._needed = trio.Event()
                 await self._needed.wait()
                 tick_at = trio.current_time() + TICK_S
@@ -302,8 +312,12 @@ class Budgets:
                 served.set()
 
     def _has_news(self) -> bool:
-        is_unwritten = self._charges or self._batch is not None or self._ledger.has_unwritten
-        return bool(is_unwritten or self._waiters) or any(share.has_surplus for share in self._shares.values())
+        if self._batch is not None or self._waiters or self._has_unwritten():
+            return True
+        return any(share.has_surplus for share in self._shares.values())
+
+    def _has_unwritten(self) -> bool:
+        return bool(self._charges or self._ledger.has_unwritten or self.results or self.open_calls.has_news)
 
     def _follow_changes(self) -> None:
         """Apply changed limits to advances and waiting requests, and refuse the requests whose key has ended."""
@@ -352,6 +366,7 @@ class Budgets:
     async def _settle(self) -> None:
         """Send one batch with the claims of all shares."""
         if self._batch is None:
+            await self.results.wait_for_pairs()
             self._batch = self._next_batch()
         shares, claims = self._claims()
         grants: Sequence[Grant] | None = None
@@ -361,13 +376,14 @@ class Budgets:
         if grants is None:
             raise OutcomeUnknown(f"no answer within {BOOK_TIMEOUT_S:g} s")
         self._batch = None
+        self.results.confirm()
         if len(grants) != len(claims):
             await self._settle()
             return
         for share, account, claim, grant in zip(shares, accounts, claims, grants, strict=True):
             share.accept(grant)
             if share.account is account:
-                account.spending.set(claim.period, grant.spent + self._charges[claim.tenant], grant.unsettled)
+                account.spending.set(claim.period, grant.spent + self._charges[claim.tenant])
             else:
                 share.follow(share.account)
             if share.is_idle and not share.is_busy and not share.count:
@@ -386,7 +402,8 @@ class Budgets:
         for share in self._shares.values():
             share.hand_over_bills()
         self._batch_count += 1
-        return Batch(self._batch_count, self._ledger.take_unwritten(), charges)
+        lines = self._ledger.take_unwritten()
+        return Batch(self._batch_count, lines, charges, self.open_calls.estimates(), self.results.take())
 
     def _claims(self) -> tuple[list[Share], list[Claim]]:
         """Ask only for waiters that all their accounts have room for: the others must not keep money from anybody."""

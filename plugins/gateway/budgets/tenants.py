@@ -1,8 +1,9 @@
-"""The names under which the book has the accounts of customers and members. No key's id has a colon."""
+"""The names under which the book has the accounts of teams, customers and members. No key's id has a colon."""
 
 import hashlib
 from typing import Final
 
+TEAM: Final = "team:"
 CUSTOMER: Final = "customer:"
 MEMBER: Final = "member:"
 _HASH_CHARS: Final = 32

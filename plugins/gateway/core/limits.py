@@ -11,7 +11,7 @@ class Spending:
     period: int = -1
     spent_nano_usd: int = 0
     unsettled_nano_usd: int = 0
-    """The part of the spend that killed processes had reserved."""
+    """The estimates for interrupted requests that wait to be settled, of this period or of earlier ones."""
 
     def is_exhausted(self, period: int) -> bool:
         """Whether nothing may be spent any more in this period."""
@@ -25,14 +25,12 @@ class Spending:
         """Spend; what an answer cost is only known when it is there, so the last one may go beyond the budget."""
         if period != self.period:
             self.period = period
-            self.spent_nano_usd = self.unsettled_nano_usd = 0
+            self.spent_nano_usd = 0
         self.spent_nano_usd += amount_nano_usd
 
-    def set(self, period: int, spent_nano_usd: int, unsettled_nano_usd: int) -> None:
-        """Take a book's figures. What is unsettled counts as spent, up to the budget."""
-        left = max(0, (self.budget_nano_usd or 0) - spent_nano_usd)
-        self.period, self.unsettled_nano_usd = period, min(unsettled_nano_usd, left)
-        self.spent_nano_usd = spent_nano_usd + self.unsettled_nano_usd
+    def set(self, period: int, spent_nano_usd: int) -> None:
+        """Take a book's figure."""
+        self.period, self.spent_nano_usd = period, spent_nano_usd
 
     def inherit_usage(self, before: "Spending") -> None:
         """Copy the period and the amount spent from `before`."""

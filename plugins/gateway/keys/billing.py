@@ -3,7 +3,8 @@
 from dataclasses import replace
 from typing import Final
 
-from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.budgets.estimates import Payer
+from plugins.gateway.budgets.ledger import Ledger, line_of
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.budgets.reservations import Budgets
@@ -41,12 +42,18 @@ class Billing:
         if not bill.tenant.startswith(TEMPORARY):
             self._ledger.add(bill)
             self._budgets.expect_lines()
+            self._budgets.results.note_bill(bill.request_id)
 
-    def tenants_of(self, bill: Bill) -> list[str]:
-        """The accounts in the book that `add` charges: key, team, member and customer, as far as the bill has them."""
+    def payer_of(self, bill: Bill) -> Payer | None:
+        """The accounts and the line that `add` would charge. None for a temporary key."""
+        if bill.tenant.startswith(TEMPORARY):
+            return None
         key = self._key_of(bill)
-        customer = key.customer_named and key.customer_named(key, bill.labels.customer)
-        return [*self._tenants_of(key), *([customer.tenant] if customer else [])]
+        tenants = self._tenants_of(key)
+        if key.customer_named is not None and (customer := key.customer_named(key, bill.labels.customer)):
+            tenants.append(customer.tenant)
+        line = line_of(bill._replace(team=key.team_name), period_of("day"))
+        return Payer(tenants, line._asdict())
 
     def _key_of(self, bill: Bill) -> Key:
         """The bill's key, in the bill's team."""

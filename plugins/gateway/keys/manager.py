@@ -358,6 +358,7 @@ class KeyManager:
         self._admission.note_revocations(revocations)
         await self._share_that_keys_existed(self._postgres)
         await self._drop_copies()
+        await self.book.book_estimates(self.billing.payer_of)
         if self._accounts():
             await self.budgets.update_spend(self.book.read_spend, self._accounts)
         self._admission.awaits_stored_keys = False

@@ -23,8 +23,8 @@ class BookedSpending(Spending):
 
     read_at: float | None = None
 
-    def set(self, period: int, spent_nano_usd: int, unsettled_nano_usd: int) -> None:
-        super().set(period, spent_nano_usd, unsettled_nano_usd)
+    def set(self, period: int, spent_nano_usd: int) -> None:
+        super().set(period, spent_nano_usd)
         self.read_at = time.monotonic()
 
 

@@ -273,7 +273,7 @@ def limits_of(account: Key) -> dict[str, Any]:
         "budget_period": account.budget_period,
         **(account.member_budget.settings("member") if account.kind == "team" else account.customer_budgets.settings()),
         "spent_usd": _usd(spent),
-        "unsettled_usd": _usd(min(spent, account.spending.unsettled_nano_usd)),
+        "unsettled_usd": _usd(account.spending.unsettled_nano_usd),
     }
 
 

@@ -34,7 +34,7 @@ BEGIN
           FROM gateway.labelled_spend WHERE customer = claim.name AND day >= claim.first_day;
         IF claim.name = '' THEN
             SELECT earlier + coalesce(sum(nano_usd), 0) INTO earlier FROM gateway.ledger
-             WHERE tenant = claim.key AND NOT is_labelled
+             WHERE tenant = claim.key AND NOT is_labelled AND model <> '(interrupted requests)'
                AND coalesce(day, (at AT TIME ZONE 'UTC')::date) >= claim.first_day;
         END IF;
         IF earlier > 0 THEN

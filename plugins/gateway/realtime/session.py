@@ -13,6 +13,7 @@ from host.api import WebSocket
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.clock import now_ms
 from plugins.gateway.core.allowances import realtime_limits
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import files_in
@@ -80,6 +81,8 @@ class Session:
                 await self._upstream.aclose()
             while self._reservations.open_count:
                 self._end(None, Usage(is_estimated=True), self._reservations.likely_nano_usd())
+            if self._telemetry.open_calls is not None:
+                self._telemetry.open_calls.discard(self._likely_bill)
 
     async def _bill_time(self, client: WebSocket, session: trio.CancelScope) -> None:
         while await self._key_or_close(client) is not None:
@@ -132,6 +135,7 @@ class Session:
             # The provider names this id if it refuses the event.
             event["event_id"] = event.get("event_id") or f"event_{token_hex(8)}"
             await self._reservations.ask(key, event["event_id"])
+            self._renew_estimate()
             message = orjson.dumps(event).decode()
         elif event.get("type") == "conversation.item.create" and nested(event, "item", "type") == "message":
             self._texts += 1
@@ -204,8 +208,10 @@ class Session:
         response = response if isinstance(response, dict) else {}
         if kind == "response.created":
             self._reservations.begin(response.get("id"))
+            self._renew_estimate()
         elif kind == "error" and isinstance(error, dict):
             self._reservations.refuse(error.get("event_id"))
+            self._renew_estimate()
         elif kind == "response.done" and isinstance(response.get("usage"), dict):
             self._end(response.get("id"), *billed(self._target, response["usage"]))
         elif kind == "response.done":
@@ -222,6 +228,17 @@ class Session:
     def _end(self, response_id: object, usage: Usage, cost_nano_usd: int) -> None:
         self._bill(self._target, usage, cost_nano_usd)
         self._reservations.end(response_id, cost_nano_usd)
+        self._renew_estimate()
+
+    def _renew_estimate(self) -> None:
+        if self._telemetry.open_calls is not None:
+            self._telemetry.open_calls.add(self._likely_bill)
+
+    def _likely_bill(self) -> Bill:
+        """What the open responses have cost if the process is killed now."""
+        exchange, reservations = self._exchange, self._reservations
+        nano_usd = reservations.likely_nano_usd() * reservations.open_count
+        return Bill(exchange.key, "", Usage(), nano_usd, exchange.team, group=self._group, labels=exchange.labels)
 
     def _bill(self, target: Target, usage: Usage, cost_nano_usd: int) -> None:
         exchange = self._exchange

@@ -6,7 +6,7 @@ The hot path adds to plain integers. The host reads them at each scrape.
 import time
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol
 
 import structlog
 from cachetools import LRUCache, TTLCache
@@ -100,6 +100,16 @@ class Record(NamedTuple):
     traces: Sequence[Trace] = ()
 
 
+class OpenCalls(Protocol):
+    """Keeps the calls that providers work on. Each is a function that returns its bill after a kill."""
+
+    def add(self, call: Callable[[], Bill]) -> None:
+        """A call has begun, or its cost has changed."""
+
+    def discard(self, call: Callable[[], Bill]) -> None:
+        """A call was billed."""
+
+
 class Telemetry:
     """Counts and recent figures of one run of the plugin. `now_ms` is the clock of the rolling figures."""
 
@@ -128,6 +138,8 @@ class Telemetry:
         self.sequence = 0
         self.live = Live()
         self.bill: Callable[[Bill], None] = lambda bill: None
+        self.open_calls: OpenCalls | None = None
+        """None where no bill outlives the process."""
         self._durations = {state: Durations(_BUCKETS) for state in CACHE_STATES}
 
     def finished(self, record: Record) -> None:

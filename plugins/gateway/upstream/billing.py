@@ -68,7 +68,16 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
         # The wait does not shorten the provider's time.
         call.deadline_s += trio.current_time() - began_s
     call.at = time.time()
+    note_start(telemetry, likely)
+
+
+def note_start(telemetry: Telemetry, likely: LikelyCost) -> None:
+    """A call goes out. Until `settle`, a kill leaves an estimate of its cost."""
+    call = likely.call
+    call.likely = likely
     likely.began_s = trio.current_time()
+    if telemetry.open_calls is not None and call.endpoint not in COUNTED:
+        telemetry.open_calls.add(likely.bill)
 
 
 def _is_used_up(call: Call) -> bool:
@@ -91,7 +100,7 @@ def _closer_bound(call: Call, kept_nano_usd: int) -> int:
 
 def note_answer(call: Call, opened: UpstreamResponse) -> None:
     """A target has begun to answer. What it reports improves the estimate for a kill."""
-    if call.reservation is not None and isinstance(likely := call.reservation.likely, LikelyCost):
+    if (likely := call.likely) is not None:
         likely.target, likely.reader = opened.target, opened.reader
 
 
@@ -106,6 +115,9 @@ def settle(telemetry: Telemetry, call: Call) -> None:
         bill_unused(telemetry, call)
     if call.reservation is not None:
         call.reservation.release()
+    likely, call.likely = call.likely, None
+    if likely is not None and telemetry.open_calls is not None:
+        telemetry.open_calls.discard(likely.bill)
 
 
 def charge_for(opened: UpstreamResponse, call: Call) -> tuple[Usage, int]:

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any, Final, Protocol
 
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.callers import Caller, caller_of
 from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import Failure
@@ -27,12 +28,18 @@ RELAYED: Final = frozenset(path[1:] for path in PATHS)
 class Reservation(Protocol):
     """Money and a place among the parallel requests, set aside for one call."""
 
-    @property
-    def likely(self) -> Callable[[], int] | None:
-        """Returns what the call has cost if the process is killed now."""
-
     def release(self) -> None:
         """Give both back. What the call did cost is billed before."""
+
+
+class Likely(Protocol):
+    """What a call has cost if the process is killed now. `target` and `reader` are set once a target answers."""
+
+    target: Target | None
+    reader: Reader | None
+
+    def bill(self) -> Bill:
+        """That cost, and who pays it."""
 
 
 @dataclass(slots=True)
@@ -114,6 +121,8 @@ class Call:
     """Has the other models that a provider may put to work, such as an advisor."""
     shortened: dict[str, tuple[tuple[str, ...], int]] = field(default_factory=dict)
     """For each target whose request lacked something: the names of what was left out, and the bytes that were sent."""
+    likely: Likely | None = field(default=None, init=False)
+    """Set while providers may work on the call."""
     after_bill: list[Callable[[], None]] | None = field(default=None, init=False)
     """A list while the call runs outside its request's task. These functions are called once its cost is complete."""
 

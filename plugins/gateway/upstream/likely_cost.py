@@ -6,6 +6,7 @@ from typing import Final
 
 import trio
 
+from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.estimate import output_limit
 from plugins.gateway.core.reading import Reader
 from plugins.gateway.core.usage import Usage, estimate_tokens
@@ -45,6 +46,11 @@ class LikelyCost:
             targets = [self.target] if self.target else [member.target for member in call.route.members]
             self._last = (reported, steps), max(self._cost(target, usage, output) for target in targets)
         return self._last[1]
+
+    def bill(self) -> Bill:
+        """The call's bill if its process is killed now."""
+        call = self.call
+        return Bill(call.tenant, "", Usage(), self(), call.team, group=call.group, labels=call.labels)
 
     def _cost(self, target: Target, usage: Usage, output: int) -> int:
         call = self.call

@@ -10,7 +10,8 @@ import trio
 
 from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.gateway.budgets.books import Batch, Charge, MemoryBook
-from plugins.gateway.budgets.ledger import Ledger
+from plugins.gateway.budgets.estimates import Payer
+from plugins.gateway.budgets.ledger import Ledger, line_of
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
 from plugins.gateway.budgets.reservations import Budgets
@@ -102,6 +103,7 @@ async def books(kind, folder, postgres_url):
                 return memory
             book = PostgresBook(house.gateway.ctx.postgres, seat)
             await book.open()
+            await book.book_estimates(lambda bill: Payer((), line_of(bill, 0)._asdict()))
             return book
 
         yield open_book
@@ -167,7 +169,7 @@ async def test_silent_process_keeps_its_money_and_loses_its_parallel_requests(tm
                 nursery.start_soon(budgets.run)
                 await budgets.reserve([account], nano_usd, PARALLEL["b"])
                 nursery.cancel_scope.cancel()
-        assert account.spending.unsettled_nano_usd == account.spending.spent(0) == 1000
+        assert account.spending.spent(0) == 1000
 
 
 async def test_busy_process_lets_another_have_its_turn(tmp_path, postgres_url, monkeypatch):
