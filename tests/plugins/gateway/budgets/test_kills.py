@@ -13,6 +13,7 @@ import pytest
 from host.testing import host_process
 from tests.plugins.gateway.budgets.meter import TOKENS_PER_USD, question
 from tests.plugins.gateway.kit import AS_ADMIN
+from tests.waiting import wait_until
 
 
 def ask(url, key, **wish):
@@ -100,3 +101,28 @@ def test_a_kill_counts_a_used_advance_and_no_unused_one(tmp_path, postgres_url, 
     with host() as second:
         rows = httpx.get(f"{second.url}/api/gateway/keys", timeout=60, headers=AS_ADMIN).json()["keys"]
     assert {row["name"]: row["unsettled_usd"] > 0 for row in rows} == {"idle": False, "asking": True}
+
+
+@pytest.mark.timeout(300)
+def test_a_kill_leaves_an_estimate_for_a_key_without_a_budget(tmp_path, postgres_url, meter):
+    sets = (f'plugins.gateway.providers.meter.base_url="{meter.url}"', "plugins.gateway.prices.m={ output = 10 }")
+
+    def host():
+        plugins = {"gateway": {"providers_from_environment": False}}
+        return host_process(plugins, postgres_url=postgres_url, data_dir=tmp_path, sets=sets)
+
+    with host() as first, psycopg.connect(postgres_url, autocommit=True) as database:
+        made = httpx.post(f"{first.url}/api/gateway/keys", json={"name": "app"}, timeout=60, headers=AS_ADMIN)
+        key = made.json()["key"]
+        assert ask(first.url, key, seconds=0.5).status_code == 200
+        wait_until(lambda: database.execute("SELECT FROM gateway.ledger").rowcount)
+        meter.is_open.clear()
+        (client := threading.Thread(target=ask, args=(first.url, key), kwargs={"max_tokens": 5000})).start()
+        estimates = "SELECT FROM gateway.holders WHERE estimates -> 0 ->> 'nano_usd' = '50000000'"
+        wait_until(lambda: database.execute(estimates).rowcount)
+        os.kill(first.pid, signal.SIGKILL)
+        client.join()
+    with host() as second:
+        report = httpx.get(f"{second.url}/api/gateway/spend?by=customer,model", timeout=60, headers=AS_ADMIN).json()
+    lines = {(line["customer"], line["model"]): line["cost_usd"] for line in report["lines"]}
+    assert lines == {("ann", "meter/m"): 0.09, ("ann", "(interrupted requests)"): 0.05}

@@ -64,10 +64,10 @@ class Voice:
 
 
 @asynccontextmanager
-async def phone(folder, budget_usd):
+async def phone(folder, budget_usd, **config):
     """Gives the host, the provider, and a function that opens a session."""
     voice = Voice()
-    async with provider(voice) as url, open_house(folder, **section(folder, url)) as house:
+    async with provider(voice) as url, open_house(folder, **section(folder, url) | config) as house:
         headers = [(b"x-api-key", (await make(house, "phone", budget_usd=budget_usd)).encode())]
 
         @asynccontextmanager
@@ -151,3 +151,19 @@ async def test_response_without_a_report_is_billed_by_an_estimate(tmp_path):
         await eventually(lambda: house.gateway.telemetry.requests["realtime", "bypass", 200])
         (line,) = (await house.http.get("/api/gateway/spend")).json()["lines"]
         assert (line["nano_usd"], line["estimated_requests"]) == (2 * RESPONSE_USD * 10**9, 1)
+
+
+async def test_open_response_of_a_key_without_a_budget_has_an_estimate_for_a_kill(tmp_path, postgres_url):
+    async with phone(tmp_path, None, postgres_url=postgres_url, use_postgres=True) as (house, voice, session):
+
+        async def estimates():
+            await house.gateway.keys.budgets.flush()
+            query = "SELECT json_array_length(estimates) FROM gateway.holders WHERE estimates IS NOT NULL"
+            return await house.gateway.ctx.postgres.fetch_all(query)
+
+        async with session() as socket:
+            await until(socket, "response.created", "response.create")
+            assert await estimates() == [(1,)]
+            voice.may_end.set()
+            await until(socket, "response.done")
+            assert await estimates() == []

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from tests.plugins.frontrow.life.clock import Clock
 from tests.plugins.gateway.month.account import GPT, MINI, NEW_MODEL, Account, Charge, claude_prices
@@ -135,12 +135,16 @@ class Month:
         self.site.start(self.version)
         together([self.shift, collect])
         self.check_bill(today := self.account.today(), lost)
-        rows = self.site.spend(today)
+        rows = self.billed_rows(today)
         for person, usd in self.site.unsettled_usd().items():
             if usd:
                 billed = sum(row["nano_usd"] for row in rows if row["key"] == person) / 1e9
                 self.site.settle(person, max(0, self.verdicts.owed(today, person) - billed))
                 self.verdicts.count("settled")
+
+    def billed_rows(self, day: date) -> list[dict[str, Any]]:
+        """The spend report without the estimates for interrupted requests."""
+        return [row for row in self.site.spend(day) if row["model"] != "(interrupted requests)"]
 
     def check_bill(self, day: date, lost: Sequence[Charge] = (), wait_s: float = BILL_WAIT_S) -> None:
         deadline_s = time.monotonic() + wait_s
@@ -149,7 +153,8 @@ class Month:
             shown = self.site.unsettled_usd() if lost else {}
             costs = {person: sum(each.usd for each in lost if each.person == person) for person in shown}
             unsettled = {person: max(usd, costs[person]) for person, usd in shown.items() if usd}
-            found = list(self.verdicts.differences(day, self.site.spend(day), unsettled))
+            rows = self.billed_rows(day) if lost else self.site.spend(day)
+            found = list(self.verdicts.differences(day, rows, unsettled))
             if not found or time.monotonic() > deadline_s:
                 break
             time.sleep(0.2)
