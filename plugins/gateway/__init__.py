@@ -34,6 +34,7 @@ from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.routes import BASE, AdminRoutes
 from plugins.gateway.admin.settle_routes import SettleRoutes
 from plugins.gateway.admin.spend_routes import SpendRoutes
+from plugins.gateway.alerts.service import Alerts
 from plugins.gateway.api.http_only import http_only
 from plugins.gateway.api.model_service import ModelService
 from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
@@ -56,6 +57,7 @@ WEB: Final = Path(__file__).parents[2] / "web" / "gateway"
 BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
 _OBSERVERS_STOP_S: Final = 15.0
+_ALERTS_STOP_S: Final = 2.0
 PROOF_S_MAX: Final = 120.0
 """A proof runs for a minute at the most, and its last requests somewhat longer."""
 PRICE_CHECK_INTERVAL_S: Final = 5.0
@@ -175,6 +177,7 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
         SpendRoutes,
         ProviderRoutes,
     )
+    own += operations_of(Alerts)
     if not state.settings.demo:
         # These two then answer 404 to everybody.
         own = tuple(replace(each, admin=False) if each.path.endswith(("/fault", "/heal")) else each for each in own)
@@ -210,31 +213,33 @@ def _with_own_inputs(mount: Mount) -> Mount:
 
 @hookimpl
 def quartet_tasks(ctx: PluginContext, state: Gateway) -> Iterable[Task]:
-    """The tasks that inform observers, hold the work of all requests, and make the requests of batches."""
+    """The tasks that inform observers, hold the work of all requests, send alerts, and make the requests of batches."""
     # Ended last, when no further record can come.
     yield Task("observers", state.observers.run, stop_timeout_s=_OBSERVERS_STOP_S)
     yield Task("gateway", state.serve, stop_timeout_s=0)
+    yield Task("alerts", state.alerts.run, restart="transient", stop_timeout_s=_ALERTS_STOP_S)
     # Ended first, while requests are still answered.
     yield Task("batches", state.batches.runner.run, stop_timeout_s=BATCHES_STOP_S)
 
 
 @hookimpl
 def quartet_commands() -> Iterable[Command]:
-    """`quartet gateway keys`, `teams`, `spend`, `erase`, `prices` and the imports from LiteLLM and Redis."""
-    from plugins.gateway.admin.commands import ERASE, KEYS, PRICES, SPEND, TEAMS
+    """`quartet gateway keys`, `teams`, `spend`, `erase`, `prices`, `alerts` and the imports from LiteLLM and Redis."""
+    from plugins.gateway.admin.commands import ALERTS, ERASE, KEYS, PRICES, SPEND, TEAMS
     from plugins.gateway.admin.import_commands import IMPORT_LITELLM, IMPORT_LITELLM_KEYS
     from plugins.gateway.admin.redis_import import IMPORT_REDIS_SPEND
 
-    return (KEYS, TEAMS, SPEND, ERASE, PRICES, IMPORT_LITELLM, IMPORT_LITELLM_KEYS, IMPORT_REDIS_SPEND)
+    return (KEYS, TEAMS, SPEND, ERASE, PRICES, ALERTS, IMPORT_LITELLM, IMPORT_LITELLM_KEYS, IMPORT_REDIS_SPEND)
 
 
 @hookimpl
 def quartet_health(ctx: PluginContext, state: Gateway) -> Iterable[HealthCheck]:
-    """Checks of prices, filters, standbys, clashes, stored keys and Redis. None is required."""
+    """Checks of prices, filters, standbys, clashes, alerts, stored keys and Redis. None is required."""
     yield HealthCheck("prices", state.prices.check, interval_s=PRICE_CHECK_INTERVAL_S)
     yield HealthCheck("filters", state.filters.check)
     yield HealthCheck("standbys", state.check_standbys)
     yield HealthCheck("clashes", state.keys.check_clashes)
+    yield HealthCheck("alerts", state.alerts.check)
     if state.starts_without_postgres:
         yield HealthCheck("keys", state.keys.check_loaded)
     if state.redis is not None:

@@ -38,6 +38,7 @@ from plugins.gateway.admin.routes import AdminRoutes, require_demo
 from plugins.gateway.admin.settle_routes import SettleRoutes
 from plugins.gateway.admin.spend_routes import SpendRoutes
 from plugins.gateway.admin.stats import Stats
+from plugins.gateway.alerts.service import Alerts
 from plugins.gateway.api.disconnect_watcher import DisconnectWatcher
 from plugins.gateway.api.generation import generation
 from plugins.gateway.api.keyed_routes import KeyedRoutes
@@ -234,7 +235,16 @@ class Gateway:
         self.customer_budgets = CustomerBudgetRoutes(ctx, self.admission, self.keys)
         self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history, self.customer_budgets)
         self.admin.router.include(settling, self.spend, self.prices, self.providers)
-        self.admin.router.include(ErasureRoutes(ctx, self.keys, self.request_log, workers))
+        self.alerts = Alerts(
+            ctx,
+            postgres,
+            self.admission,
+            self.keys.book,
+            lambda: self.settings.alert_webhook,
+            lambda: self.current.targets,
+        )
+        self.admin.router.include(self.alerts)
+        self.admin.router.include(ErasureRoutes(ctx, self.keys, self.request_log, self.alerts.outbox, workers))
         ctx.metrics.read_at_scrape(self._read_metrics)
 
     @property

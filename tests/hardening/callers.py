@@ -281,6 +281,7 @@ POST /api/frontrow/events/{event_id}/blocks
 POST /api/frontrow/orders/{order_id}/refund
 POST /api/frontrow/subscriptions
 POST /api/frontrow/venues
+POST /api/gateway/alerts/test
 POST /api/gateway/cache/clear
 POST /api/gateway/erase
 POST /api/gateway/heal

@@ -49,6 +49,7 @@ LEFT_OUT = {
         "curl http://127.0.0.1:8000/api/gateway/providers/groq/test": PROVIDER,
     },
     "gateway/keys.md": {"quartet gateway keys settle": "needs a host that was killed during a request of that key"},
+    "gateway/alerts.md": {"quartet gateway alerts test": "needs a webhook"},
     "gateway/prices.md": {"quartet gateway prices update  ": "downloads the list from the internet"},
     "gateway/mcp.md": {"pip install": "changes the tests' environment", "claude mcp add": "needs Claude Code"},
 }

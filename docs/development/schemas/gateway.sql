@@ -1,6 +1,21 @@
 -- The schema that the migrations in plugins/gateway/migrations make. It is for reading, and nothing runs it.
 -- `python -m tests.schemas.regenerate` writes this file. To change the schema, add a migration.
 
+-- Migrations: 0036_alerts.sql
+CREATE TABLE gateway.alerts (
+    subject text NOT NULL,
+    percent integer NOT NULL,
+    level bigint NOT NULL,
+    kept_until timestamp with time zone,
+    message text,
+    raised_at timestamp with time zone NOT NULL DEFAULT now(),
+    busy_until timestamp with time zone NOT NULL DEFAULT now(),
+    failures integer NOT NULL DEFAULT 0,
+    error text NOT NULL DEFAULT ''::text,
+    CONSTRAINT alerts_pkey PRIMARY KEY (subject, percent)
+);
+CREATE INDEX undelivered_alerts ON gateway.alerts USING btree (failures, raised_at) WHERE message IS NOT NULL;
+
 -- Migrations: 0010_files_and_batches.sql
 CREATE TABLE gateway.batch_results (
     batch text NOT NULL,

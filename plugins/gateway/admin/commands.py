@@ -209,6 +209,12 @@ def _prices(parser: ArgumentParser) -> None:
     order("reset", "delete the uploaded and the downloaded list", lambda given: ("DELETE", "/prices", None))
 
 
+def _alerts(parser: ArgumentParser) -> None:
+    parser.epilog = "example: quartet gateway alerts test"
+    order = _subcommands(parser)
+    order("test", "send a test message to alert_webhook", lambda given: ("POST", "/alerts/test", None))
+
+
 def _upload_of(path: str) -> _Request:
     query = urlencode({"path": Path(path).absolute()}, errors="replace")
     try:
@@ -263,3 +269,4 @@ TEAMS: Final = Command("teams", "Create, change and list the teams of a running 
 SPEND: Final = Command("spend", "Show the spend by day, key, team, model, customer or tag.", _run, _spend, frozenset())
 ERASE: Final = Command("erase", "Erase a customer's name or a tag. Its money stays.", _run, _erase, frozenset())
 PRICES: Final = Command("prices", "Show and update the prices of a running gateway.", _run, _prices, frozenset())
+ALERTS: Final = Command("alerts", "Try the webhook of a running gateway.", _run, _alerts, frozenset())

@@ -6,6 +6,8 @@ import trio
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from host.api import Operation, PluginContext, Request, Response, json_response
+from plugins.gateway.alerts.messages import mention_of
+from plugins.gateway.alerts.outbox import Outbox
 from plugins.gateway.core.labels import ERASED, Labels, stored_name
 from plugins.gateway.keys.manager import KeyManager
 from plugins.gateway.request_log.log import WRITE_INTERVAL_S, RequestLog
@@ -74,10 +76,13 @@ class Erasure(BaseModel):
 class ErasureRoutes:
     """The handler."""
 
-    def __init__(self, ctx: PluginContext, keys: KeyManager, request_log: RequestLog, workers: Workers) -> None:
+    def __init__(
+        self, ctx: PluginContext, keys: KeyManager, request_log: RequestLog, alerts: Outbox, workers: Workers
+    ) -> None:
         self._ctx = ctx
         self._keys = keys
         self._request_log = request_log
+        self._alerts = alerts
         self._workers = workers
         workers.register("erase", self._erase_in_memory)
 
@@ -119,6 +124,8 @@ class ErasureRoutes:
 
     async def _erase_in_memory(self, customer: str, tag: str) -> tuple[int, int]:
         labels = Erasure(customer=customer, tag=tag).labels
+        if customer:
+            await self._alerts.drop_messages(mention_of(customer))
         return await self._keys.ledger.erase_in_memory(labels), await self._request_log.erase_in_memory(labels)
 
 

@@ -25,6 +25,10 @@ class Spend(NamedTuple):
     unsettled: Mapping[str, int]
 
 
+type Place = tuple[str, str, int]
+"""An account, a kind of period, and a period's number."""
+
+
 class Charge(NamedTuple):
     """Nano-dollars to add to an account's spend in one period."""
 
@@ -94,6 +98,9 @@ class Book(Protocol):
             ServiceUnavailable, OutcomeUnknown: send the same batch again.
         """
 
+    async def read_spent(self, places: Sequence[Place]) -> Mapping[Place, int]:
+        """The nano-dollars that these accounts have spent in these periods. It may leave out those with none."""
+
     async def forget(self, tenant: str) -> None:
         """Delete an account's spend."""
 
@@ -132,6 +139,9 @@ class MemoryBook:
         if kind not in self._periods or self._periods[kind][0] < period:
             self._periods[kind] = period, Counter()
         return self._periods[kind][1]
+
+    async def read_spent(self, places: Sequence[Place]) -> Mapping[Place, int]:
+        return {(tenant, kind, period): self._spent_in(kind, period)[tenant] for tenant, kind, period in places}
 
     async def forget(self, tenant: str) -> None:
         for _, spent in self._periods.values():

@@ -28,6 +28,11 @@ def start_of(kind: str, period: int) -> float:
     return (period * 7 + _FIRST_MONDAY if kind == "week" else period) * SECONDS_A_DAY
 
 
+def reset_day(kind: str, period: int) -> str:
+    """The day (UTC) on which the next period begins, as 2027-02-01. Empty for "total"."""
+    return "" if kind == "total" else datetime.fromtimestamp(start_of(kind, period + 1), UTC).date().isoformat()
+
+
 @lru_cache(maxsize=2)
 def _month_of(day: int) -> int:
     at = datetime.fromtimestamp(day * SECONDS_A_DAY, UTC)

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Final
 
-from plugins.gateway.budgets.periods import period_of
+from plugins.gateway.budgets.periods import period_of, reset_day
 from plugins.gateway.budgets.shares import Account
 from plugins.gateway.budgets.tenants import TEAM as TEAM
 from plugins.gateway.core.errors import ApiError
@@ -17,6 +17,8 @@ def refusal(account: Account, what: str, wait_ms: int) -> ApiError:
     if what == "budget":
         holder = who[0].upper() + who[1:]
         message = f"{holder} has used up its budget. An administrator can raise it."
+        if day := reset_day(account.budget_period, period_of(account.budget_period)):
+            message += f" The budget resets on {day} (UTC)."
         if account.spending.unsettled_nano_usd:
             message += " The spend may include an estimate for interrupted requests, which is not settled yet."
         return ApiError(429, "insufficient_quota", message, type="insufficient_quota", should_retry=False)

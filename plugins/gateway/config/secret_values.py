@@ -45,6 +45,11 @@ def _checked(url: UrlSecret) -> UrlSecret:
     return url
 
 
+def _checked_secret(secret: Secret) -> Secret:
+    _checked(UrlSecret(secret.reveal()))
+    return secret
+
+
 def _without_query(url: UrlSecret) -> UrlSecret:
     if "?" in url.reveal() or "#" in url.reveal():
         raise _unusable("a URL without a query")
@@ -59,5 +64,7 @@ Header = Annotated[Secret, BeforeValidator(_as_secret, json_schema_input_type=st
 """The value of a header: text, shown as redacted, or a reference."""
 Url = Annotated[UrlSecret, BeforeValidator(_as_url, json_schema_input_type=str | Secret), AfterValidator(_checked)]
 """An address: text, shown without its password, or a reference."""
+SecretUrl = Annotated[Secret, AfterValidator(_checked_secret)]
+"""An address that is a secret as a whole, so only a reference."""
 BaseUrl = Annotated[Url, AfterValidator(_without_query)]
 """An address that paths are put behind."""

@@ -16,7 +16,7 @@ from plugins.gateway.config.prices import PriceSettings, PriceUpdateSettings
 from plugins.gateway.config.providers import Group, ModelName
 from plugins.gateway.config.providers import GroupSettings as GroupSettings
 from plugins.gateway.config.providers import ProviderSettings as ProviderSettings
-from plugins.gateway.config.secret_values import Header, Url, UrlSecret
+from plugins.gateway.config.secret_values import Header, SecretUrl, Url, UrlSecret
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$")]
 ToolServerName = Annotated[str, Field(pattern=r"^[A-Za-z0-9-]{1,32}$")]
@@ -440,6 +440,11 @@ class Settings(Part):
         default=(), description="Counts in a provider's usage that the gateway does not know, and that cost nothing."
     )
     price_updates: PriceUpdateSettings = PriceUpdateSettings()
+    alert_webhook: SecretUrl | None = Field(
+        default=None,
+        description="The address that gets the alerts about budgets and failing providers, such as an incoming "
+        "webhook of Slack. See /-/manual/gateway/alerts.",
+    )
     body_bytes_max: Size = Field(
         default=32 * 2**20, ge=1024, description="The largest request, including its images and documents."
     )

@@ -12,11 +12,13 @@ from plugins.gateway.litellm.deployments import Deployments
 from plugins.gateway.litellm.findings import printable
 from plugins.gateway.litellm.groups import Groups
 from plugins.gateway.litellm.model_grants import ModelGrants
+from plugins.gateway.litellm.slack_alerts import alert_webhook
 from plugins.gateway.litellm.source import Source
 
 _OTHER_PLUGINS: Final = ("frontrow", "raft", "liveboard")
 """The host starts its built-in plugins unless the configuration disables them."""
 _BY_NAME: Final = ("providers", "models", "prices", "teams", "virtual_keys")
+_SECRETS: Final = ("alert_webhook",)
 _DIFFERENCES: Final = (
     "import-litellm-keys copies keys and teams. It also checks the models and settings in LiteLLM's database.",
     "The import does not see LiteLLM's environment. Write an address from a variable like OPENAI_API_BASE as api_base.",
@@ -67,6 +69,7 @@ def gateway_settings(source: Source) -> dict[str, Any]:
         "models": groups.models,
         "prices": deployments.prices,
         **proxy_settings.access(general, common),
+        **alert_webhook(general, router),
         **proxy_settings.timing(router, common),
         "cache": proxy_settings.cache(common),
         "request_log": proxy_settings.request_log(general),
@@ -84,7 +87,7 @@ def gateway_settings(source: Source) -> dict[str, Any]:
 
 def _blocks(settings: dict[str, Any]) -> list[str]:
     blocks = [_block([plugin], {"enabled": False}) for plugin in _OTHER_PLUGINS]
-    plain = {key: value for key, value in settings.items() if not isinstance(value, dict)}
+    plain = {key: value for key, value in settings.items() if not isinstance(value, dict) or key in _SECRETS}
     blocks.append(_block(["gateway"], plain))
     for key, table in settings.items():
         if key in _BY_NAME:

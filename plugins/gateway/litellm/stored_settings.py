@@ -5,6 +5,7 @@
 
 from typing import Any, Final
 
+from plugins.gateway.litellm import slack_alerts
 from plugins.gateway.litellm.database import Database, Row, filled
 from plugins.gateway.litellm.fates import Fate, rule_of
 from plugins.gateway.litellm.proxy_settings import judge_callbacks, judge_variables
@@ -51,6 +52,8 @@ def _judge_settings(row: Row, source: Source) -> None:
         is_unset_in_both = value in ([], {}) and key not in in_file
         if rule_of(row.id, key).fate is Fate.CARRIED and (value == in_file.get(key) or is_unset_in_both):
             stored.take(key)
+        elif key in slack_alerts.SETTINGS:
+            stored.note(key, "ignored, because the file lacks this value; to get alerts, set alert_webhook")
     judge_callbacks(stored)
     stored.judge_rest(_ADD_IT)
 
