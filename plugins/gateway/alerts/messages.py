@@ -86,7 +86,7 @@ def budget_alert(standing: Standing, percent: int, account: str, names: dict[str
     fields: dict[str, Any] = {"account": account, **names, "percent": percent, "budget_period": standing.kind}
     fields |= {"spent_usd": standing.spent / NANO, "budget_usd": standing.budget / NANO}
     if standing.unsettled:
-        line += f" Of this, {_dollars(standing.unsettled)} is an estimate for interrupted requests."
+        line += " The spend may include an estimate for interrupted requests."
     if day := reset_day(standing.kind, standing.period):
         line += f" The budget resets on {day} (UTC)."
         fields["resets_on"] = day

@@ -1,12 +1,12 @@
 """The book in Postgres. The function `gateway.settle` of the migrations does the work."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from secrets import token_hex
 from typing import TYPE_CHECKING, Final
 
 from pydantic_core import to_json
 
-from plugins.gateway.budgets.books import ALIVE_S, Batch, Claim, Grant, Spend
+from plugins.gateway.budgets.books import ALIVE_S, Batch, Claim, Grant, Place, Spend
 from plugins.gateway.budgets.estimates import Estimate, Hold, Payer, PayerOf, with_holds
 from plugins.gateway.budgets.periods import KINDS, period_of
 
@@ -31,6 +31,11 @@ SELECT id, holders.xmin::text, estimates, holds FROM gateway.holders, LATERAL (
 _SPENT: Final = """
 SELECT tenant, kind, nano_usd FROM gateway.spent JOIN unnest(%s::text[], %s::integer[]) AS present (kind, period)
  USING (kind, period) WHERE NOT starts_with(tenant, 'customer:')
+"""
+_SPENT_AT: Final = """
+SELECT spent.* FROM json_array_elements(%s::json) AS place, LATERAL (
+    SELECT tenant, kind, period, nano_usd FROM gateway.spent
+     WHERE (tenant, kind, period) = (place ->> 0, place ->> 1, (place ->> 2)::integer) LIMIT 1) AS spent
 """
 _UNSETTLED: Final = """
 SELECT tenant, least(sum(nano_usd), 9e18)::bigint FROM gateway.unsettled, unnest(tenants) AS tenant
@@ -69,6 +74,10 @@ class PostgresBook:
             outputs,
         )
         return [Grant(*row) for row in await self._postgres.fetch_all(_SETTLE, values)]
+
+    async def read_spent(self, places: Sequence[Place]) -> Mapping[Place, int]:
+        rows = await self._postgres.fetch_all(_SPENT_AT, (to_json(places).decode(),))
+        return {(tenant, kind, period): nano_usd for tenant, kind, period, nano_usd in rows}
 
     async def forget(self, tenant: str) -> None:
         await self._postgres.execute("DELETE FROM gateway.spent WHERE tenant = %s", (tenant,))
