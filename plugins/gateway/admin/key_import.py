@@ -10,8 +10,9 @@ import psycopg
 from pydantic import BaseModel, ValidationError
 
 from host.api import HostError, PluginContext
+from plugins.gateway.admin.customer_import import EXCEPTIONS, CustomerImport, merged_exceptions, remembered
 from plugins.gateway.budgets.periods import period_of
-from plugins.gateway.config.settings import Settings, TeamSettings
+from plugins.gateway.config.settings import BUDGETS, Settings, TeamSettings
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.keys.admission import TEAM
 from plugins.gateway.keys.history import Change, differences, settings_of
@@ -27,17 +28,18 @@ from plugins.gateway.litellm.source import unused
 _Limits = dict[str, Any]
 _NAME_CHARS_MAX: Final = 56
 """Leaves room for the number that makes a name unique."""
-_BUDGET: Final = frozenset({"budget_usd", "budget_period"})
 _COUNTS_IN: Final = {"day": {"day", "week", "month"}, "week": {"week", "month"}, "month": {"month"}, "total": set()}
 """By a budget's period, the renewing periods that its spend counts for."""
 
 # An imported key gets a name that no key has had, so its id is its name.
 _TAKEN: Final = """
 SELECT name FROM gateway.used_names UNION SELECT 'team:' || name FROM gateway.teams
- UNION SELECT tenant FROM gateway.imported UNION SELECT tenant FROM gateway.spent
+ UNION SELECT tenant FROM gateway.imported WHERE NOT starts_with(tenant, 'customer:')
+ UNION SELECT tenant FROM gateway.spent WHERE NOT starts_with(tenant, 'customer:')
 """
 _RECALL: Final = """
 SELECT source, tenant, limits, nano_usd, resets, lifetime_nano_usd, revoked_limits FROM gateway.imported
+ WHERE NOT starts_with(source, 'customer:')
 """
 _REMEMBER: Final = """
 INSERT INTO gateway.imported (source, tenant, limits, nano_usd, resets, lifetime_nano_usd)
@@ -120,6 +122,7 @@ class _Import:
         self._records = records
         self._settings = settings
         self._charges: list[_Charge] = []
+        self._customers = CustomerImport(connection)
         self._imported: dict[str, _Imported] = {}
         self._taken = {*settings.virtual_keys, *(TEAM + name for name in settings.teams)}
 
@@ -129,6 +132,7 @@ class _Import:
             imported = _Imported(*row)
             self._imported[imported.source] = imported
         self._taken.update(tenant for (tenant,) in await self._fetch(_TAKEN))
+        await self._customers.begin()
 
     async def store(self, account: Account, prefix: str) -> None:
         """`prefix` is `TEAM`, or "" for a key."""
@@ -143,14 +147,15 @@ class _Import:
             period = self._period_of_proxy()
             self._add_spend(account, last, period, last_period=period)
         else:
-            if last.revoked_limits or limits != last.limits:
+            if last.revoked_limits or remembered(limits) != last.limits:
                 await (self._write_team if prefix else self._write_key)(account, last, limits)
             period = limits["budget_period"]
             self._add_spend(account, last, period, last_period=last.limits.get("budget_period", period))
+            self.lines += self._customers.add(last.tenant, account.customer_spends)
         now = _Imported(
             source=account.source,
             tenant=last.tenant,
-            limits_json=json.dumps(limits),
+            limits_json=json.dumps(remembered(limits)),
             nano_usd=account.nano_usd,
             resets=account.resets,
             lifetime_nano_usd=account.lifetime_nano_usd,
@@ -176,6 +181,7 @@ class _Import:
         # Last, because running gateways wait for this lock.
         await self._connection.execute("SELECT pg_advisory_xact_lock(hashtext('gateway.settle'))")
         await self._connection.cursor().executemany(_CHARGE, self._charges)
+        await self._customers.finish()
 
     def _new_tenant(self, account: Account, prefix: str) -> str:
         if account.source == PROXY_TEAM:
@@ -244,6 +250,8 @@ class _Import:
 
     def _report(self, account: Account, last: _Imported, limits: _Limits, *, is_new: bool) -> None:
         verb = "create" if is_new else "change"
+        if EXCEPTIONS in limits:
+            limits = limits | {EXCEPTIONS: len(limits[EXCEPTIONS])}
         self.lines.append(f"{verb} {last.tenant} {json.dumps(limits)} {account.remark}".strip())
 
     def _add_spend(self, account: Account, last: _Imported, period: str, *, last_period: str) -> None:
@@ -291,7 +299,14 @@ def _already_counted(account: Account, last: _Imported) -> int:
 def _merged(ours: _Limits, before: _Limits, theirs: _Limits) -> _Limits:
     """Our limits, with those that LiteLLM has changed. A budget's amount and period change together."""
     changed = {name for name in before | theirs if before.get(name) != theirs.get(name)}
-    if changed & _BUDGET:
-        changed |= _BUDGET
-    kept = {name: value for name, value in ours.items() if name not in (*changed, "name") and value not in ("", [])}
-    return kept | {name: value for name, value in theirs.items() if name in changed}
+    for budget in BUDGETS.items():
+        if changed.intersection(budget):
+            changed.update(budget)
+    exceptions = merged_exceptions(ours, before, theirs)
+    changed.discard(EXCEPTIONS)
+    kept = {
+        name: value
+        for name, value in ours.items()
+        if name not in (*changed, "name", EXCEPTIONS) and value not in ("", [])
+    }
+    return kept | {name: value for name, value in theirs.items() if name in changed} | exceptions

@@ -1,18 +1,26 @@
 """Makes keys and teams from LiteLLM's database. `ownership` decides whose limits bind a key."""
 
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from plugins.gateway.core.usage import NANO
 from plugins.gateway.litellm.conversion import gateway_settings
+from plugins.gateway.litellm.customers import Customers, CustomerSpend
 from plugins.gateway.litellm.database import Database, Row
 from plugins.gateway.litellm.durations import budget_period
 from plugins.gateway.litellm.fates import Fate
 from plugins.gateway.litellm.model_grants import GroupedModel, ModelGrants
-from plugins.gateway.litellm.ownership import Binding, binding_of, losses_of_every_key, proxy_of
+from plugins.gateway.litellm.ownership import (
+    Binding,
+    binding_of,
+    losses_of_chosen,
+    losses_of_every_key,
+    member_budget_of,
+    proxy_of,
+)
 from plugins.gateway.litellm.proxy_settings import PROXY_TEAM
 from plugins.gateway.litellm.restrictions import RATES, Loss, is_blocked, losses_in
 from plugins.gateway.litellm.source import Source
@@ -37,6 +45,7 @@ class Account(NamedTuple):
     remark: str
     team: str = ""
     refusal: str = ""
+    customer_spends: Sequence[CustomerSpend] = ()
 
 
 class Accounts:
@@ -51,6 +60,8 @@ class Accounts:
         self._proxy = proxy_of(root)
         self._grants = ModelGrants(root, map(_grouped, self._database.rows("model")))
         self._shared_losses = losses_of_every_key(self._database)
+        self._customers = Customers(self._database, root.table("litellm_settings"), self._now)
+        self._keys_of_members: dict[str, list[str]] = {}
 
         self.notes = list(self._source.notes)
         for name in only_in_database(self._database, root):
@@ -64,6 +75,10 @@ class Accounts:
             spender = self._account(self._database.row("user", _PROXY_USER))
             self.teams[PROXY_TEAM] = spender._replace(source=PROXY_TEAM)
         self.keys = [self._key(row) for row in self._database.rows("key") if row.get("team_id") != _DASHBOARD_TEAM]
+        self.notes += self._customers.notes
+        for names in self._keys_of_members.values():
+            if len(names) > 1:
+                self.notes.append(f"the keys {', '.join(names)} shared one member's budget; now each can spend it")
 
     def check(self) -> list[str]:
         """One line for each thing in the file or the database that is not carried over.
@@ -84,9 +99,25 @@ class Accounts:
         team = self._team_of(binding)
         refusal = self._why_unusable(binding)
         if not refusal:
-            lost = self._report([*binding.losses(self._proxy), *self._shared_losses], f"key {key.name}")
+            of_customers = losses_of_chosen(self._customers.default_of(row))
+            lost = self._report([*binding.losses(self._proxy), *self._shared_losses, *of_customers], f"key {key.name}")
             refusal = f"it would lose {', '.join(lost)}" if lost else ""
-        return key._replace(team=team, refusal=refusal)
+        if refusal:
+            return key._replace(team=team, refusal=refusal)
+        key = self._with_member_budget(key, binding)
+        customers = self._customers.of(row)
+        return key._replace(team=team, limits=key.limits | customers.limits, customer_spends=customers.spends)
+
+    def _with_member_budget(self, key: Account, binding: Binding) -> Account:
+        """No person who signs in here owns an imported key, so the team's budget per member does not bind it."""
+        if binding.member.get("max_budget") is not None:
+            self._keys_of_members.setdefault(binding.member.id, []).append(key.name)
+        if binding.payer is not binding.member:
+            return key
+        member = self._account(binding.member)
+        budget = {name: member.limits[name] for name in ("budget_usd", "budget_period")}
+        remark = f"it has the budget and the spend of its member; {member.remark}".removesuffix("; ")
+        return member._replace(source=key.source, name=key.name, limits=key.limits | budget, remark=remark)
 
     def _team_of(self, binding: Binding) -> str:
         if binding.owner is not None and binding.owner.exists:
@@ -147,6 +178,8 @@ class Accounts:
             limits["models"] = sorted({pattern for name in models for pattern in self._grants.patterns(name)})
         if row.kind == "key" and row.get("expires"):
             limits["expires"] = str(_last_day(row))
+        if row.kind == "team" and (of_members := member_budget_of(row, self._database)).usd is not None:
+            limits |= of_members.settings("member")
         return limits
 
 

@@ -16,6 +16,7 @@ _CONNECT_TIMEOUT_S: Final = 10
 _TABLE_NAMES: Final = """SELECT relname FROM pg_class
 WHERE relkind IN ('r', 'p') AND NOT relispartition AND pg_table_is_visible(oid) AND starts_with(relname, %s)
 ORDER BY 1"""
+_KEYS_WITH_CUSTOMERS: Final = """SELECT DISTINCT api_key FROM "LiteLLM_DailyEndUserSpend" WHERE end_user_id <> ''"""
 OBJECT_COLUMNS: Final = ("metadata", "router_settings", "litellm_params", "model_info", "param_value")
 _EMPTY: Final[tuple[object, ...]] = (None, "", "{}", "[]", "null", [], {})
 
@@ -67,10 +68,14 @@ class Row:
 
 
 class Database:
-    """Raises `HostError` if it cannot read. `blocking_tables` are the blocking and unknown tables that have rows."""
+    """Raises `HostError` if it cannot read. `blocking_tables` are the blocking and unknown tables that have rows.
+
+    `keys_with_customers` are the digests of the keys that have named an end user, or None if LiteLLM has no record.
+    """
 
     def __init__(self, url: str) -> None:
         self.blocking_tables: list[str] = []
+        self.keys_with_customers: set[str] | None = None
         self._rows: dict[str, dict[str, dict[str, Any]]] = {kind: {} for kind in TABLES}
         try:
             # Behind a pooler, a prepared statement would stay in a connection that LiteLLM uses.
@@ -99,6 +104,8 @@ class Database:
             if kind == "key" or table.name in present:
                 query = f'SELECT {table.id_sql}, to_json(t) FROM "{_PREFIX}{table.name}" t ORDER BY 1'
                 self._rows[kind] = {row_id: filled(columns) for row_id, columns in connection.execute(query)}
+        if "DailyEndUserSpend" in present:
+            self.keys_with_customers = {digest for (digest,) in connection.execute(_KEYS_WITH_CUSTOMERS)} or None
         for name in present:
             if rule_of("table", name).fate is Fate.BLOCKING:
                 any_row = sql.SQL("SELECT FROM {} LIMIT 1").format(sql.Identifier(_PREFIX + name))

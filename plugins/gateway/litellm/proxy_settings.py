@@ -2,6 +2,7 @@
 
 from typing import Any, Final
 
+from plugins.gateway.litellm.customers import plain_default, settings_for
 from plugins.gateway.litellm.durations import budget_period, seconds_of
 from plugins.gateway.litellm.secrecy import variable_in
 from plugins.gateway.litellm.source import Table
@@ -35,6 +36,7 @@ def timeout_of(table: Table, key: str) -> str | None:
 def access(general: Table, common: Table) -> dict[str, Any]:
     """The master key stays a key. The limits of the whole proxy become those of its team."""
     made: dict[str, Any] = {}
+    of_customers = _customer_limits(common)
     team = _proxy_limits(general, common)
     if team:
         made["teams"] = {PROXY_TEAM: team}
@@ -42,9 +44,24 @@ def access(general: Table, common: Table) -> dict[str, Any]:
         general.note("master_key", "missing; if apps use LITELLM_MASTER_KEY, add it to virtual_keys")
         return made
     master: dict[str, Any] = {"key": general.source.secret(general, "master_key", "LITELLM_MASTER_KEY")}
+    master |= of_customers
     if team:
         master["team"] = PROXY_TEAM
     return made | {"virtual_keys": {"master": master}}
+
+
+def _customer_limits(common: Table) -> dict[str, Any]:
+    """The master key's settings for its customers. The import of keys gives the other keys theirs."""
+    default = plain_default(common)
+    if common.take("max_end_user_budget_id", str):
+        text = "import-litellm-keys gives it to each imported key. For the key master, set customer_budget_usd"
+        common.note("max_end_user_budget_id", text)
+        if common.get("max_end_user_budget") is not None:
+            common.note("max_end_user_budget", "ignored; max_end_user_budget_id names the default budget")
+    elif default.usd is not None:
+        text = "each key gives each customer this budget, which never renews. LiteLLM 1.108 does not enforce it"
+        common.note("max_end_user_budget", text)
+    return settings_for(default, {})
 
 
 def _proxy_limits(general: Table, common: Table) -> dict[str, Any]:

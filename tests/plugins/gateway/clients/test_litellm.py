@@ -368,7 +368,7 @@ def test_an_openai_client_keeps_its_key(plain):
 @pytest.mark.parametrize(
     ("lost", "body"),
     [
-        ("member.max_budget", {"user_id": "ann", "team_id": "members"}),
+        ("member.max_budget", {"user_id": "ann", "team_id": "members", "max_budget": 0.001, "budget_duration": "1d"}),
         ("key.model_rpm_limit", {"model_rpm_limit": {"good": 100}}),
         ("key.permissions", {"permissions": {"pii": True}}),
     ],
@@ -382,6 +382,26 @@ def test_a_restriction_stops_the_import_until_it_is_named(plain, lost, body):
         assert outcome(plain, plain.urls[1], "hello", "good", key)[0] == 200
     finally:
         manage(plain, "key/block", key=key)
+
+
+def test_end_users_and_members_keep_their_budgets_and_spend(plain):
+    def statuses(key, **members):
+        return [outcome(plain, url, "hello", "good", key, **members)[0] == 200 for url in plain.urls]
+
+    manage(plain, "budget/new", budget_id="trial", max_budget=0.5, budget_duration="7d")
+    manage(plain, "customer/new", user_id="rich", max_budget=50)
+    manage(plain, "team/new", team_id="thrifty", team_member_budget=0.5)
+    manage(plain, "team/member_add", team_id="thrifty", member={"user_id": "ann", "role": "user"})
+    app = manage(plain, "key/generate", key_alias="shop", end_user_budget_id="trial")["key"]
+    own = manage(plain, "key/generate", key_alias="of-ann", team_id="thrifty", user_id="ann")["key"]
+    spend_a_dollar(plain, own)
+    for customer in ("poor", "rich"):
+        assert outcome(plain, plain.urls[0], "hello", "good", app, user=customer)[0] == 200
+        while not plain.http.get(f"{plain.urls[0]}/customer/info?end_user_id={customer}").json().get("spend"):
+            time.sleep(0.5)
+    plain.import_keys("--apply")
+    assert statuses(own) == statuses(app, user="poor") == [False, False]
+    assert statuses(app, user="rich") == statuses(app, user="new") == statuses(app) == statuses(app) == [True, True]
 
 
 def test_each_setting_has_a_fate(tmp_path):

@@ -22,7 +22,7 @@ CACHE = "litellm_settings: {cache: true, cache_params: {%s}}"
         ("new_section", {"settings": "new_section: {a: 1}"}),
         ("general_settings.allowed_ips", {"settings": "general_settings: {allowed_ips: []}"}),
         ("general_settings.allow_oauth3", {"settings": "general_settings: {allow_oauth3: false}"}),
-        ("litellm_settings.max_end_user_budget", {"settings": "litellm_settings: {max_end_user_budget: 0}"}),
+        ("litellm_settings.max_user_budget", {"settings": "litellm_settings: {max_user_budget: 0}"}),
         ("litellm_settings.max_budget", {"settings": "litellm_settings: {max_budget: os.environ/MOST}"}),
         ("litellm_settings.budget_duration", {"settings": "litellm_settings: {max_budget: 1, budget_duration: 1y}"}),
         ("litellm_settings.ssl_verify", {"settings": "litellm_settings: {ssl_verify: false}"}),
@@ -141,7 +141,8 @@ CHANGES = {
     'ALTER TABLE "LiteLLM_BudgetTable" ADD ceiling int DEFAULT 1': ["key.ceiling"],
     """CREATE TABLE "LiteLLM_OrganizationMembership" (organization_id, user_id, budget_id)
         AS VALUES ('o', 'u', 'b')""": ["organization_member.max_budget"],
-    """CREATE TABLE "LiteLLM_EndUserTable" (user_id, budget_id) AS VALUES ('c', 'b')""": ["customer.max_budget"],
+    """CREATE TABLE "LiteLLM_EndUserTable" (user_id, budget_id) AS VALUES ('c', 'b')""": [],
+    """CREATE TABLE "LiteLLM_EndUserTable" (user_id, models) AS VALUES ('c', '{a}'::text[])""": ["customer.models"],
     'CREATE TABLE "LiteLLM_GuardrailsTable" AS SELECT 1': ["table.GuardrailsTable"],
     'CREATE TABLE "LiteLLM_Curfews" AS SELECT 1': ["table.Curfews"],
     'CREATE TABLE "LiteLLM_Curfews" (); CREATE TABLE "LiteLLM_SpendLogs" AS SELECT 1': [],
