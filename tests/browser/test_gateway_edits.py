@@ -145,3 +145,28 @@ def test_creating_a_team_does_not_replace_one_that_is_newer_than_the_page(open_p
     form.get_by_label("Name").fill("taken")
     form.get_by_role("button", name="Create team").click()
     expect(form.get_by_role("alert")).to_contain_text("There is a team named taken")
+
+
+@pytest.mark.parametrize(("kind", "holder"), [("team", "member"), ("key", "customer")])
+def test_form_sets_the_budget_of_each_customer_or_member(open_page, api, name, kind, holder):
+    form = open_form(open_page, kind, name)
+    form.get_by_label(f"USD per {holder}").fill("2,50")
+    form.get_by_label(f"Period per {holder}").select_option("week")
+    saved = stored_after_saving(form, api, kind, name)
+    assert (saved[f"{holder}_budget_usd"], saved[f"{holder}_budget_period"]) == (2.5, "week")
+
+
+def test_page_of_customers_asks_before_it_replaces_an_exception_that_it_has_not_shown(open_page, api, name):
+    page = open_page(f"/gateway/keys/{name}/customers", allowed=("status of 409",)).page
+    api.patch(f"/keys/{name}", json={"customer_exceptions": {LDAP: 0, "other": 1}}).raise_for_status()
+    page.get_by_label("Name", exact=True).fill(LDAP)
+    page.get_by_label("Budget in USD").fill("1,50")
+    page.get_by_label("Budget period").select_option("day")
+    page.get_by_role("button", name="Set exception").click()
+    expect(page.locator("[data-saved]")).to_contain_text("exception is now 0")
+    page.get_by_role("button", name="Set exception").click()
+    expect(page.get_by_role("row", name=LDAP)).to_contain_text("$1.50 per day")
+    page.get_by_role("button", name="Remove exception other").click()
+    expect(page.get_by_role("row", name="other")).to_have_count(0)
+    [customer] = api.get(f"/keys/{name}/customers").json()["customers"]
+    assert (customer["name"], customer["exception"]) == (LDAP, "1.5/day")

@@ -90,6 +90,25 @@ def test_other_buttons_keep_the_entries_and_a_second_editors_change(hand, theatr
     assert stored(theatre, "key", name)["budget_usd"] == 0
 
 
+def test_exception_is_corrected_after_back(hand, theatre, name):
+    """Forms: customers:set-exception customers:search"""
+
+    def set_exception(usd):
+        hand.do(Enter("#set-exception [name=usd]", usd), "#set-exception [type=submit]")
+        hand.wait_for_text(f"${usd}.00 per month", "#content")
+
+    hand.visit(f"/gateway/keys/{name}/customers")
+    hand.do(Enter("[role=search] [name=customer]", "acme"), "[role=search] [type=submit]")
+    hand.wait_for_text("All exceptions", "#content")
+    set_exception("5")
+    hand.read("document.querySelector('#content').dataset.old = 'yes'")
+    leave_and_return(hand)
+    hand.wait("!document.querySelector('#content').dataset.old")
+    hand.wait_for_text("$5.00 per month", "#content")
+    set_exception("7")
+    assert stored(theatre, "key", name)["customer_exceptions"] == {"acme": 7}
+
+
 def test_cancel_discards_the_entries(hand, name):
     hand.visit(f"/gateway/keys?key={name}")
     hand.do(Enter("#edit-key [name=budget_usd]", "7"), "#edit-key [data-edit-url]")

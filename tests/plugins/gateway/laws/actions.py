@@ -3,9 +3,10 @@
 import copy
 from dataclasses import dataclass, field
 
-from tests.plugins.gateway.laws.site import price_list
+from tests.plugins.gateway.laws.site import MEMBER, price_list
 
 _NO_LIMITS = {"models": None, "budget_usd": None, "budget_period": None}
+_NO_LIMITS |= dict.fromkeys(("customer_budget_usd", "customer_budget_period"))
 
 
 @dataclass
@@ -167,10 +168,43 @@ class EditKey:
     limits: dict
 
     async def do(self, site):
-        if await site.order("PATCH", f"/keys/{self.name}", {"team": None, **_NO_LIMITS, **self.limits}) is None:
+        removed = dict.fromkeys(site.typed.keys.get(self.name, {}).get("customer_exceptions", {}))
+        exceptions = {"customer_exceptions": removed | self.limits.get("customer_exceptions", {})}
+        if (
+            await site.order("PATCH", f"/keys/{self.name}", {"team": None, **_NO_LIMITS, **self.limits, **exceptions})
+            is None
+        ):
             return None
         former, site.typed.keys[self.name] = site.typed.keys[self.name], self.limits
         return EditKey(self.name, former)
+
+
+@dataclass
+class SetException:
+    """Change the exception of one of a stored key's customers. None removes it."""
+
+    name: str
+    customer: str
+    budget: float | str | None
+
+    async def do(self, site):
+        change = {self.customer: self.budget}
+        if await site.order("PATCH", f"/keys/{self.name}", {"customer_exceptions": change}) is None:
+            return None
+        limits = site.typed.keys[self.name]
+        former = limits.get("customer_exceptions", {})
+        exceptions = {customer: budget for customer, budget in (former | change).items() if budget is not None}
+        site.typed.keys[self.name] = limits | {"customer_exceptions": exceptions}
+        return SetException(self.name, self.customer, former.get(self.customer))
+
+
+@dataclass
+class SignIn:
+    """From now on, a person of the group "staff" asks too, with a sign-in and without a key."""
+
+    async def do(self, site):
+        site.secrets[MEMBER] = MEMBER
+        return Irreversible()
 
 
 @dataclass
@@ -210,6 +244,8 @@ class SpendMuch:
     """One request that uses up a budget of a few dollars."""
 
     secret: str
+    customer: str = ""
 
     async def do(self, site):
-        return Irreversible() if self.secret in site.secrets and await site.spend_much(self.secret) else None
+        has_spent = self.secret in site.secrets and await site.spend_much(self.secret, self.customer)
+        return Irreversible() if has_spent else None

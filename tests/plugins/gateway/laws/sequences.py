@@ -12,11 +12,14 @@ from tests.plugins.gateway.laws.actions import (
     Rename,
     RevokeKey,
     RotateKey,
+    SetException,
     SetTeam,
+    SignIn,
     SpendMuch,
     UploadPrices,
     WritePriceFile,
 )
+from tests.plugins.gateway.laws.site import CUSTOMERS, MEMBER
 
 _KEYS = ("a", "a", "b")
 _TEAMS = ("t", "t", "t", "u")
@@ -29,6 +32,20 @@ _LIMITS = (
     {"budget_usd": 1000, "budget_period": "total"},
     {"models": ["one/*"]},
     {"models": ["two/m", "group"]},
+)
+_OF_CUSTOMERS = (
+    {},
+    {"customer_budget_usd": 5},
+    {"customer_budget_usd": 5, "customer_budget_period": "week", "customer_exceptions": {"": "unlimited"}},
+    {"customer_budget_usd": 0, "customer_exceptions": {"ann": 1000}},
+    {"customer_exceptions": {"ann": "5/total", "bob": 0}},
+)
+_OF_MEMBERS = (
+    {},
+    {"member_budget_usd": 0},
+    {"member_budget_usd": 5},
+    {"member_budget_usd": 5, "member_budget_period": "day"},
+    {"member_budget_usd": 1000, "member_budget_period": "total"},
 )
 _GUARDED = ({}, {"keys": ["a"]}, {"teams": ["t"]}, {"except_keys": ["a"]})
 _PRICES = ({"input": 2, "output": 2}, {"input": 30, "output": 30}, None)
@@ -82,6 +99,25 @@ class _Dice(Random):
     def set_team(self):
         return SetTeam(self.choice(_TEAMS), self.choice([*_LIMITS[:3], None]))
 
+    def budget_customers(self):
+        limits = self.choice(_OF_CUSTOMERS)
+        return self.choice([EditKey("a", limits), Configure({"virtual_keys.b": {"key": "text 1", **limits}})])
+
+    def set_exception(self):
+        return SetException("a", self.choice([*CUSTOMERS, ""]), self.choice([0, 5, "5/day", 1000, "unlimited", None]))
+
+    def spend_as_customer(self):
+        return SpendMuch(self.choice(["a 0", "a 0", "text 1"]), self.choice([*CUSTOMERS, ""]))
+
+    def store_member_budget(self):
+        return SetTeam("t", {"member_groups": ["staff"], **self.choice(_OF_MEMBERS)})
+
+    def configure_member_budget(self):
+        return Configure({"teams.t": {"member_groups": ["staff"], **self.choice(_OF_MEMBERS)}})
+
+    def spend_as_member(self):
+        return SpendMuch(MEMBER)
+
     def guard(self):
         return Configure({"filters.personal_data": self.choice(_GUARDED)})
 
@@ -122,6 +158,7 @@ def draw(seed):
     stored_member = CreateKey("a", {"team": "t"})
     configured_member = Configure({"virtual_keys.a": {"key": "text 1", "team": "t"}})
     member = dice.choice([stored_member, configured_member])
+    budget_members = dice.choice([dice.store_member_budget, dice.configure_member_budget])
     themes = [
         ([], [dice.configure_key, dice.create_key, dice.revoke_key]),
         ([], [dice.configure_key, dice.rename_key, dice.spend_much]),
@@ -138,6 +175,8 @@ def draw(seed):
             [CreateKey("a", {"budget_usd": 5}), dice.choice([RecreateKey("a"), RotateKey("a", has_overlap=True)])],
             [dice.spend_with_any_secret, dice.revoke_key, dice.move_key, dice.create_key, dice.pause_key],
         ),
+        ([CreateKey("a")], [dice.budget_customers, dice.set_exception, dice.spend_as_customer]),
+        ([free_key, budget_members(), SignIn()], [budget_members, budget_members, dice.spend_as_member]),
     ]
     scene, kinds = themes[seed % len(themes)]
     return [*scene, *(dice.choice(kinds)() for _ in range(dice.randint(4, 7)))]

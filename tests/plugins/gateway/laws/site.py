@@ -13,6 +13,7 @@ import trio
 
 from host.testing_servers import fresh_database
 from tests.host.review.kit import site_with, write
+from tests.host.sign_in.kit import PROXY_SECRET, signed_in
 from tests.plugins.gateway.laws import provider
 from tests.plugins.gateway.laws.hosts import run_command, serving
 from tests.web.kit import ROOT
@@ -20,6 +21,8 @@ from tests.web.kit import ROOT
 API = "/api/gateway"
 MODELS = ("one/m", "two/m", "group")
 NOBODY = "no key"
+MEMBER = "a signed-in member"
+CUSTOMERS = ("ann", "bob")
 _TOKEN = "the-token-of-the-administrator-0123456789"
 _FIRST_SECTION = {
     "providers": {name: {} for name in provider.NAMES},
@@ -48,6 +51,7 @@ class Question(NamedTuple):
     secret: str
     model: str
     may_be_cached: bool = False
+    customer: str = ""
 
 
 class Answer(NamedTuple):
@@ -110,9 +114,9 @@ class Site(ExitStack):
         assert answer.status_code < 500, answer.text
         return answer if answer.is_success else None
 
-    async def spend_much(self, secret):
+    async def spend_much(self, secret, customer):
         async with self._host.clients() as clients:
-            answer = await self._ask(clients[0], Question(secret, "one/m"), provider.COSTLY)
+            answer = await self._ask(clients[0], Question(secret, "one/m", customer=customer), provider.COSTLY)
         # A report makes each worker write its bills.
         await self.order("GET", "/keys")
         self.typed.has_spent_much |= answer.status == 200
@@ -125,6 +129,7 @@ class Site(ExitStack):
 
     async def _behaviour(self, http):
         questions = [Question(secret, model) for secret in self.secrets for model in MODELS]
+        questions += [Question(secret, "one/m", customer=name) for secret in self.secrets for name in CUSTOMERS]
         questions.append(Question(NOBODY, "simulated/echo"))
         answers = {question: await self._ask(http, question) for question in questions}
         for secret in self.secrets:
@@ -140,6 +145,9 @@ class Site(ExitStack):
         if question.may_be_cached:
             body["temperature"] = 0
         headers = {} if question.secret == NOBODY else {"authorization": f"Bearer {self.secrets[question.secret]}"}
+        if question.secret == MEMBER:
+            headers = signed_in("Ada", "staff")
+        headers["x-quartet-customer"] = question.customer
         with trio.fail_after(60):
             answer = await http.post("/v1/chat/completions", json=body, headers=headers)
         if not answer.is_success or question.secret == NOBODY:
@@ -164,6 +172,8 @@ class Site(ExitStack):
         site["server"]["workers"] = self.around.workers
         site["postgres"] = {"url": self._postgres_url}
         site["admin"] = {"token": self._file("token", _TOKEN)}
+        site["sign_in"] = {f"{part}_header": f"Remote-{part}" for part in ("id", "name", "groups")}
+        site["sign_in"] |= {"proxy_secret": self._file("proxy-secret", PROXY_SECRET), "private_paths": []}
         return write(self.folder, site)
 
     def _file(self, name, text):

@@ -34,7 +34,7 @@ def keeps_the_laws(tmp_path, postgres_server_url):
     return check
 
 
-@pytest.mark.parametrize("seed", seeds(18))
+@pytest.mark.parametrize("seed", seeds(22))
 async def test_a_random_sequence_keeps_the_laws(keeps_the_laws, seed):
     await keeps_the_laws(draw(seed), workers_for(seed))
 
