@@ -6,6 +6,7 @@ import trio
 from pydantic_core import to_json
 
 from host.api import ASGIApp, Message
+from plugins.gateway.core.labels import NO_LABELS, Labels, headers_of
 from plugins.gateway.core.reading import object_in
 from plugins.gateway.keys.admission import TENANT, WAIT_S
 
@@ -24,6 +25,7 @@ class InnerClient:
         *,
         uses_cache: bool = False,
         wait_s: float | None = None,
+        labels: Labels = NO_LABELS,
     ) -> None:
         self.status = 0
         self.headers: dict[bytes, bytes] = {}
@@ -32,7 +34,7 @@ class InnerClient:
             "type": "http",
             "method": "POST",
             "path": path,
-            "headers": [(b"content-type", b"application/json")],
+            "headers": [(b"content-type", b"application/json"), *headers_of(labels)],
             "http_version": "1.1",
             "quartet.request_id": request_id,
             WAIT_S: wait_s,

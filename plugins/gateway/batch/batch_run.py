@@ -17,6 +17,7 @@ from plugins.gateway.batch.lines import Line, answered, read_lines, unanswered
 from plugins.gateway.batch.records import ACTIVE, Batch, Counts, File, Status
 from plugins.gateway.batch.store import BatchStore
 from plugins.gateway.config.settings import BatchSettings
+from plugins.gateway.core.labels import NO_LABELS, Labels
 from plugins.gateway.core.reading import object_in
 from plugins.gateway.core.usage import nested
 
@@ -26,8 +27,8 @@ WAIT_S: Final = 1.0
 WAIT_S_MAX: Final = 60.0
 _PASSING: Final = frozenset({429, 500, 502, 503, 504})
 
-Ask = Callable[[str, bytes, str, str], Awaitable[Answer]]
-"""Asks an endpoint with a body as a key, under the id of the request."""
+Ask = Callable[[str, bytes, str, str, Labels], Awaitable[Answer]]
+"""Asks an endpoint with a body as a key, under the id and the labels of the request."""
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("plugin.gateway")
 
@@ -71,7 +72,7 @@ class BatchRun:
         content = await self._store.content(batch.tenant, batch.input_file_id) or b""
         lines, faults = await trio.to_thread.run_sync(read_lines, content, batch.endpoint, self._settings.requests_max)
         if faults:
-            await self._change(ACTIVE, status="failed", failed_at=_now(), faults=faults)
+            await self._change(ACTIVE, status="failed", failed_at=_now(), faults=faults, labels=NO_LABELS)
             return
         total = Counts(total=len(lines)).model_dump()
         await self._change(("validating",), status="in_progress", in_progress_at=_now(), request_counts=total)
@@ -116,13 +117,16 @@ class BatchRun:
 
     async def _answer_to(self, line: Line) -> Answer | None:
         """The answer to a line, None when none was asked for any more."""
+        batch = self.batch
         failed, attempt = 0, 1
         while True:
             async with self._turns:
                 if self._stopped.is_set():
                     return None
                 try:
-                    answer = await self._ask(self.batch.endpoint, line.body, self.batch.tenant, self._request_id(line))
+                    answer = await self._ask(
+                        batch.endpoint, line.body, batch.tenant, self._request_id(line), batch.labels
+                    )
                 except Exception:
                     log.exception("a request of a batch failed", batch=self.batch.id, line=line.number)
                     answer = Answer(500, {}, b'{"error": {"message": "the gateway failed at this request"}}')
@@ -160,6 +164,7 @@ class BatchRun:
             "request_counts": counts.model_dump(),
             "output_file_id": await self._file("output", good),
             "error_file_id": await self._file("error", bad),
+            "labels": NO_LABELS,
         }
         await self._change(("finalizing", "cancelling"), **ended)
 

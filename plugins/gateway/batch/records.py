@@ -5,6 +5,8 @@ from typing import Any, Final, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from plugins.gateway.core.labels import NO_LABELS, Labels
+
 Status = Literal["validating", "in_progress", "finalizing", "completed", "failed", "expired", "cancelling", "cancelled"]
 ACTIVE: Final[tuple[Status, ...]] = ("validating", "in_progress", "finalizing", "cancelling")
 """The statuses of batches that still need processing."""
@@ -71,11 +73,13 @@ class Batch(BaseModel):
     metadata: dict[str, str] | None = None
     output_expires_after: Expiry | None = None
     faults: list[dict[str, Any]] = Field(default_factory=list)
+    labels: Labels = NO_LABELS
+    """Those in the headers of the request that created it. It keeps them only until its end, so none needs erasing."""
 
     def document(self) -> dict[str, Any]:
         """As clients read it."""
         errors = {"object": "list", "data": self.faults} if self.faults else None
-        shown = self.model_dump(exclude={"tenant", "faults", "output_expires_after"})
+        shown = self.model_dump(exclude={"tenant", "faults", "output_expires_after", "labels"})
         return {"object": "batch", "errors": errors} | shown
 
     def counted(self, completed: int, failed: int) -> "Batch":

@@ -10,6 +10,7 @@ from pydantic import AfterValidator, BaseModel, ConfigDict, Field
 
 from host.api import Operation, Request, Response, json_response, operations_of, routes_of
 from plugins.gateway.api.forms import form_of
+from plugins.gateway.api.http_input import headers_by_name
 from plugins.gateway.api.keyed_routes import KeyedRoutes
 from plugins.gateway.api.operations import ERRORS
 from plugins.gateway.api.paging import page_of
@@ -20,6 +21,7 @@ from plugins.gateway.batch.store import BatchStore
 from plugins.gateway.budgets.refusals import check_budgets
 from plugins.gateway.config.settings import BatchSettings
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.labels import labels_in_headers
 from plugins.gateway.keys.admission import Key
 from plugins.gateway.upstream.attempt import RELAYED
 
@@ -151,7 +153,12 @@ class BatchRoutes:
             raise _no_such("File", wanted.input_file_id, param="input_file_id")
         now = int(time.time())
         batch = Batch(
-            id=new_id("batch_"), tenant=key.tenant, created_at=now, expires_at=now + window_s, **wanted.model_dump()
+            id=new_id("batch_"),
+            tenant=key.tenant,
+            created_at=now,
+            expires_at=now + window_s,
+            labels=labels_in_headers(headers_by_name(request.scope["headers"])),
+            **wanted.model_dump(),
         )
         await self._store.add_batch(batch)
         self._wake()

@@ -52,7 +52,7 @@ def local(**more: Any) -> dict[str, Any]:
 
 @asynccontextmanager
 async def connected(house: House, key: str = "", mode: str = "auto") -> AsyncIterator[Client]:
-    headers = {"authorization": f"Bearer {key or TOKEN}"}
+    headers = {"authorization": f"Bearer {key or TOKEN}", "x-quartet-customer": "ann"}
     async with (
         httpx2.AsyncClient(headers=headers, timeout=START_S, trust_env=False) as http,
         Client(
@@ -163,7 +163,7 @@ async def test_calls_are_in_the_request_log(tmp_path: Path, bodies: bool) -> Non
             await client.call_tool("broken_add", {})
             with pytest.raises(MCPError):
                 await client.call_tool("no\0body", {})
-        logged = (await house.gateway.request_log.search(Search(key="alice")))[::-1]
+        logged = (await house.gateway.request_log.search(Search(key="alice", customer="ann")))[::-1]
         assert [(each.endpoint, each.model, each.target, each.status, each.error) for each in logged] == [
             ("mcp", "near_add", "near", 200, ""),
             ("mcp", "near_add", "near", 502, "tool_error"),

@@ -10,6 +10,7 @@ from plugins.gateway.core.labels import ERASED, Labels, stored_name
 from plugins.gateway.core.usage import Usage
 from tests.plugins.gateway.admin.labels_kit import SPEND, in_both_storages, logged, spend, sums
 from tests.plugins.gateway.keys.kit import make
+from tests.plugins.gateway.keys.people_kit import ADA, API, LEA, ROOT, ZOE, chat, open_site
 from tests.plugins.gateway.kit import open_house
 
 ERASE = "/api/gateway/erase"
@@ -104,3 +105,35 @@ async def test_an_erased_name_is_gone_and_its_money_stays(tmp_path, postgres_url
         assert "name the customer: shop." in (await house.http.post(ERASE, json={"customer": "cy"})).json()["warning"]
         for wrong in ({}, {"customer": " "}, {"customer": "a", "tag": "b"}, {"tag": ERASED}):
             assert (await house.http.post(ERASE, json=wrong)).status_code == 422
+
+
+@in_both_storages
+async def test_members_and_leads_see_only_the_customers_of_their_keys(tmp_path, postgres_url, use_postgres):
+    sets = (f"plugins.gateway.use_postgres={str(use_postgres).lower()}",)
+    async with open_site(tmp_path, *sets, postgres_url=postgres_url) as host:
+
+        async def use_key(who, name, team, customer):
+            made = (await host.http.post(f"{API}/keys", json={"name": name, "team": team}, headers=who)).json()
+            headers = {
+                "authorization": f"Bearer {made['key']}",
+                "x-quartet-customer": customer,
+                "x-quartet-tags": customer,
+            }
+            (await chat(host, headers)).raise_for_status()
+
+        async def seen(who, by, **query):
+            answer = await host.http.get(SPEND, params={"by": by, "sort": "name", **query}, headers=who)
+            return [line[by] for line in answer.json()["lines"]]
+
+        await use_key(ROOT, "app", "b", "former")
+        (await host.http.delete(f"{API}/keys/app", headers=ROOT)).raise_for_status()
+        for each in ((ROOT, "app", "a", "present"), (ADA, "own", "a", "of-ada"), (ZOE, "own", "b", "of-zoe")):
+            await use_key(*each)
+        for by in ("customer", "tag"):
+            assert [await seen(who, by) for who in (ADA, LEA)] == [["of-ada"], ["of-ada", "present"]]
+        assert [await seen(who, "customer", key="app") for who in (ROOT, LEA)] == [["former", "present"], ["present"]]
+        assert await seen(ADA, "day", customer="of-zoe") == []
+        assert await seen(LEA, "person_name") == ["", "Ada"]
+        for path in ("/gateway/spend", f"{SPEND}.csv?by=customer"):
+            assert "of-zoe" not in (await host.http.get(path, headers=LEA)).text
+        assert (await host.http.post(ERASE, json={"customer": "of-ada"}, headers=LEA)).status_code == 401

@@ -7,8 +7,9 @@ import trio
 from anthropic import Anthropic
 from openai import OpenAI
 
-from plugins.gateway.core.labels import stored_name
-from tests.plugins.gateway.admin.labels_kit import logged, sums
+from plugins.gateway.core.labels import NO_LABELS, stored_name
+from tests.plugins.gateway.admin.labels_kit import in_both_storages, logged, sums
+from tests.plugins.gateway.batch.kit import as_file, line, upload
 from tests.plugins.gateway.extension.kit import BOB, open_extended
 from tests.plugins.gateway.keys.kit import STRANGER, make
 from tests.plugins.gateway.kit import open_house
@@ -106,6 +107,23 @@ async def test_litellms_members_name_labels_before_they_are_dropped(tmp_path, me
         (await house.http.post(CHAT, json=body, headers={"x-litellm-tags": "header"})).raise_for_status()
         assert await sums(house, "customer,tags", "requests") == [("ann", "body,header", 1)]
         assert "body" not in str(providers.asked[0].body)
+
+
+@in_both_storages
+async def test_a_batchs_lines_get_the_headers_that_created_it(tmp_path, postgres_url, use_postgres):
+    async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=use_postgres) as house:
+        key = await make(house, "app")
+        lines = [line(1), line(2, body={"model": ECHO, "messages": HELLO, "user": "own"})]
+        file = (await upload(house, key, as_file(lines))).json()["id"]
+        asked = {"input_file_id": file, "endpoint": CHAT, "completion_window": "24h"}
+        for named in ({"x-quartet-tags": "night"}, {"x-quartet-customer": "Zoë".encode()}):
+            batch = (await house.http.post("/v1/batches", json=asked, headers={"x-api-key": key, **named})).json()
+            assert "labels" not in batch
+            while (stored := await house.gateway.batches.store.batch("app", batch["id"])).status != "completed":  # noqa: ASYNC110
+                await trio.sleep(0.02)
+            assert stored.labels == NO_LABELS
+        expected = [("", "night", 1), ("Zoë", "", 2), ("own", "night", 1)]
+        assert await sums(house, "customer,tags", "requests", sort="name") == expected
 
 
 async def test_a_request_over_its_rate_limit_names_its_customer(tmp_path):
