@@ -56,6 +56,8 @@ async def test_each_kind_of_answer_counts_down_the_keys_own_requests(tmp_path):
     async with open_scripted(tmp_path) as (house, scripted):
         scripted.scripts |= {"a": with_limits, "b": refuse}
         key = await make(house, "app", requests_per_minute=7)
+        # A slow machine must not give the bucket time to refill.
+        house.gateway.admission.by_name["app"].requests.per_s = 1e-6
         authorized = {"authorization": f"Bearer {key}"}
         answers = [
             await ask(house, key, stream=True),

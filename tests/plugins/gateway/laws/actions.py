@@ -77,7 +77,20 @@ class UploadPrices:
         if answer is None:
             return None
         former, site.typed.uploaded_price = site.typed.uploaded_price, self.usd
-        return UploadPrices(former)
+        was_file, site.typed.has_uploaded_file = site.typed.has_uploaded_file, False
+        return Irreversible() if was_file else UploadPrices(former)
+
+
+@dataclass
+class UploadPriceFile:
+    """Load the price file as `prices update --file` does, whether the configuration names it or not."""
+
+    async def do(self, site):
+        typed = site.typed
+        if await site.order("PUT", f"/prices?path={site.folder}/prices.json", price_list(typed.price_in_file)) is None:
+            return None
+        typed.uploaded_price, typed.has_uploaded_file = typed.price_in_file, True
+        return Irreversible()
 
 
 @dataclass
@@ -92,6 +105,7 @@ class CreateKey:
         answer = await site.order("POST", "/keys", {"name": self.name, **self.limits})
         if answer is None:
             return None
+        site.keys_made[self.name] += 1
         site.typed.keys[self.name] = self.limits
         site.typed.labels[self.name] = [_note_secret(site, answer, self.label)]
         return Irreversible()

@@ -1,8 +1,10 @@
 """Takes a site through a sequence of actions, and checks the laws on the way."""
 
 import copy
+from collections import Counter
 
 from tests.laws import first_broken_law
+from tests.plugins.gateway.alerts.kit import receiving
 from tests.plugins.gateway.laws.actions import CreateKey, Irreversible, PauseKey, RotateKey, SetTeam, UploadPrices
 from tests.plugins.gateway.laws.provider import providers
 from tests.plugins.gateway.laws.site import NOBODY, Site, Surroundings, Typed
@@ -10,8 +12,8 @@ from tests.plugins.gateway.laws.site import NOBODY, Site, Surroundings, Typed
 
 async def verdict_on(actions, folder, postgres_server_url, workers, tally):
     """The first `BrokenLawError`, or None."""
-    async with providers() as provider_url:
-        around = Surroundings(folder, postgres_server_url, provider_url, workers)
+    async with providers() as provider_url, receiving() as webhook:
+        around = Surroundings(folder, postgres_server_url, provider_url, workers, webhook)
         return await first_broken_law(_judge(actions, around, tally))
 
 
@@ -31,6 +33,7 @@ async def _judge(actions, around, tally):
         async with site.running():
             tally.compare("restart", behaviour, await _behaviour(site, tally))
         await _check_restore(site, behaviour, tally)
+        _check_alerts(site, tally)
         if not site.typed.has_spent_much:
             await _check_path(site, behaviour, tally)
 
@@ -69,6 +72,13 @@ async def _check_restore(site, behaviour, tally):
             tally.compare("restore", behaviour, await _behaviour(restored, tally))
 
 
+def _check_alerts(site, tally):
+    """No restart, restore or further worker repeats an alert. Only another key of the same name can."""
+    counts = Counter((each.get("key"), str(each)) for each in site.around.webhook.fields)
+    for (name, alert), count in counts.items():
+        tally.compare("restart", {alert: min(count, max(1, site.keys_made[name]))}, {alert: count})
+
+
 async def _check_path(site, behaviour, tally):
     """Build a twin from what the operator has typed last."""
     typed = site.typed
@@ -77,7 +87,8 @@ async def _check_path(site, behaviour, tally):
         first, *later = typed.labels[name]
         steps += [CreateKey(name, limits, first), *(RotateKey(name, has_overlap=True, label=label) for label in later)]
     steps += map(PauseKey, typed.paused)
-    if typed.uploaded_price is not None:
+    # A site that names the price file behaves as if nobody had uploaded that file.
+    if typed.uploaded_price is not None and not (typed.has_uploaded_file and "price_updates" in typed.section):
         steps.append(UploadPrices(typed.uploaded_price))
     files = Typed(copy.deepcopy(typed.section), price_in_file=typed.price_in_file)
     with Site(site.around, files, dict(site.secrets)) as twin:

@@ -16,6 +16,7 @@ from tests.plugins.gateway.laws.actions import (
     SetTeam,
     SignIn,
     SpendMuch,
+    UploadPriceFile,
     UploadPrices,
     WritePriceFile,
 )
@@ -147,7 +148,7 @@ class _Dice(Random):
         return WritePriceFile(self.choice([7, 8, 9]))
 
     def upload_prices(self):
-        return UploadPrices(self.choice([3, 4, None]))
+        return self.choice([UploadPrices(self.choice([3, 4, None])), UploadPriceFile()])
 
 
 def draw(seed):

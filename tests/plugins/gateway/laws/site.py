@@ -4,6 +4,7 @@ import copy
 import hashlib
 import json
 import tempfile
+from collections import Counter
 from contextlib import ExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -14,6 +15,7 @@ import trio
 from host.testing_servers import fresh_database
 from tests.host.review.kit import site_with, write
 from tests.host.sign_in.kit import PROXY_SECRET, signed_in
+from tests.plugins.gateway.alerts.kit import Receiver
 from tests.plugins.gateway.laws import provider
 from tests.plugins.gateway.laws.hosts import run_command, serving
 from tests.web.kit import ROOT
@@ -43,6 +45,7 @@ class Typed:
     """The labels of each stored key's working secrets, the oldest first."""
     paused: set = field(default_factory=set)
     uploaded_price: float | None = None
+    has_uploaded_file: bool = False
     price_in_file: float = 7
     has_spent_much: bool = False
 
@@ -68,6 +71,7 @@ class Surroundings:
     postgres_server_url: str
     provider_url: str
     workers: int
+    webhook: Receiver
 
 
 def price_list(usd):
@@ -87,6 +91,8 @@ class Site(ExitStack):
         self.folder = Path(tempfile.mkdtemp(dir=around.folder))
         self._postgres_url = self.enter_context(fresh_database(around.postgres_server_url))
         self._host = None
+        self.keys_made = Counter()
+        """How many keys have had each name."""
 
     @asynccontextmanager
     async def running(self):
@@ -98,6 +104,9 @@ class Site(ExitStack):
         former, self.typed = self.typed, typed
         self._write()
         if await self._host.reload():
+            self.keys_made.update(
+                typed.section.get("virtual_keys", {}).keys() - former.section.get("virtual_keys", {}).keys()
+            )
             return True
         self.typed = former
         self._write()
@@ -164,6 +173,7 @@ class Site(ExitStack):
         for settings in section.get("virtual_keys", {}).values():
             label = settings["key"]
             settings["key"] = self._file(label, self.secrets.setdefault(label, text_for(label)))
+        section["alert_webhook"] = self.around.webhook.setting(self.folder)
         prices = self._file("prices.json", json.dumps(price_list(self.typed.price_in_file)))
         if "price_updates" in section:
             section["price_updates"] = prices

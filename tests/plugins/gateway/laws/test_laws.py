@@ -2,10 +2,20 @@
 
 import pytest
 
+from plugins.gateway.alerts import service as alerts
 from tests.examples import seeds
 from tests.laws import BrokenLawError, Tally, shrink
 from tests.laws_command import workers_for
-from tests.plugins.gateway.laws.actions import Configure, CreateKey, RecreateKey, RevokeKey, SpendMuch, UploadPrices
+from tests.plugins.gateway.laws.actions import (
+    Configure,
+    CreateKey,
+    RecreateKey,
+    RevokeKey,
+    SpendMuch,
+    UploadPriceFile,
+    UploadPrices,
+    WritePriceFile,
+)
 from tests.plugins.gateway.laws.judge import verdict_on
 from tests.plugins.gateway.laws.sequences import draw
 
@@ -19,12 +29,23 @@ SHRUNK = {
         RevokeKey("a"),
         Configure({"virtual_keys.a": {"key": "a 1", "budget_usd": 5}}),
     ],
+    "the price file is uploaded, named and changed": [
+        CreateKey("b"),
+        UploadPriceFile(),
+        Configure({"price_updates": {}}),
+        WritePriceFile(9),
+    ],
+    "a used-up budget": [CreateKey("a", {"budget_usd": 5}), SpendMuch("a 0"), CreateKey("b")],
     "an uploaded price list": [CreateKey("b"), UploadPrices(3)],
 }
 
 
 @pytest.fixture
-def keeps_the_laws(tmp_path, postgres_server_url):
+def keeps_the_laws(tmp_path, postgres_server_url, monkeypatch):
+    # A host inside the test lives too briefly for the usual intervals.
+    monkeypatch.setattr(alerts, "LOOK_INTERVAL_S", 0.05)
+    monkeypatch.setattr(alerts, "SEND_INTERVAL_S", 0.05)
+
     async def check(actions, workers=1):
         tally = Tally()
         broken = await verdict_on(actions, tmp_path, postgres_server_url, workers, tally)

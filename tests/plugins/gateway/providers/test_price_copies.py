@@ -119,3 +119,17 @@ async def test_another_host_reads_the_file_that_was_loaded(site, file, monkeypat
         await one.http.put(PRICES, json=listed_at(8))
         await eventually(lambda: price_at(two) == 8)
         assert await price_after_change(two, file, listed_at(9)) == 9
+
+
+async def test_a_copy_of_the_download_hides_no_later_download(site, monkeypatch):
+    async def download(settings):
+        return "the mirror", json.dumps(listed_at(prices.pop(0))).encode()
+
+    prices = [7, 8]
+    monkeypatch.setattr(price_updates, "download", download)
+    async with site() as house:
+        await house.http.put(PRICES, json=listed_at(7))
+        for _ in range(2):
+            await house.http.post(f"{PRICES}/update")
+    async with site() as house:
+        assert price_at(house) == 8
