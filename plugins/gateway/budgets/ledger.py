@@ -4,7 +4,7 @@ from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
-from itertools import batched, starmap
+from itertools import batched, islice, starmap
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import trio
@@ -25,6 +25,8 @@ UNPRICED: Final = "unpriced:"
 LABELLED_LINES_MAX: Final = 50_000
 """So many lines with a customer or tags stay in memory. Then the amounts of the oldest go to `OTHERS`."""
 OTHERS: Final = "(others)"
+LINES_PER_WRITE: Final = 2000
+"""A larger write would hold up the event loop, and the budgets of all hosts."""
 _AMOUNTS: Final = 8
 _FIRST_DAY: Final = date(1970, 1, 1)
 _LINES_PER_TURN: Final = 1000
@@ -107,6 +109,11 @@ class Ledger:
         """Whether Postgres lacks some lines."""
         return self.postgres is not None and bool(self._lines)
 
+    @property
+    def has_backlog(self) -> bool:
+        """Whether Postgres lacks more lines than one write takes, as after an outage."""
+        return self.postgres is not None and len(self._lines) > LINES_PER_WRITE
+
     def add(self, bill: Bill) -> None:
         """Record one call to a provider."""
         place = _place_of(bill, period_of("day"))
@@ -116,9 +123,11 @@ class Ledger:
         _add_to(amounts, bill)
 
     def take_unwritten(self) -> list[Line]:
-        """Hand over the lines that Postgres lacks."""
+        """Hand over the lines that Postgres lacks. Of a backlog, only the oldest."""
         if not self.has_unwritten:
             return []
+        if self.has_backlog:
+            return [_line(place, self._close(place)) for place in list(islice(self._lines, LINES_PER_WRITE))]
         lines = list(self.in_memory())
         self._lines.clear()
         self._labelled.clear()

@@ -275,6 +275,8 @@ class Budgets:
         async with self._settling:
             if self._batch is not None:
                 await self._settle()
+            while self._ledger.has_backlog:
+                await self._settle()
             for account in accounts:
                 self._share(account).renew_at = -math.inf
             if accounts or self._has_unwritten():
@@ -402,8 +404,10 @@ class Budgets:
         for share in self._shares.values():
             share.hand_over_bills()
         self._batch_count += 1
+        # A result is never saved before its line.
+        results = [] if self._ledger.has_backlog else self.results.take()
         lines = self._ledger.take_unwritten()
-        return Batch(self._batch_count, lines, charges, self.open_calls.estimates(), self.results.take())
+        return Batch(self._batch_count, lines, charges, self.open_calls.estimates(), results)
 
     def _claims(self) -> tuple[list[Share], list[Claim]]:
         """Ask only for waiters that all their accounts have room for: the others must not keep money from anybody."""

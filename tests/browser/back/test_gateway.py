@@ -153,6 +153,19 @@ def test_search_is_corrected_after_back(hand, path):
     assert "model=second" in hand.read("location.search")
 
 
+def test_the_name_to_erase_is_corrected_after_back(hand, theatre, name):
+    """Forms: spend:erase"""
+    question = {"model": "demo", "messages": [{"role": "user", "content": "Hello"}], "max_tokens": 1, "user": name}
+    theatre.http.post("/v1/chat/completions", json=question).raise_for_status()
+    hand.visit("/gateway/spend")
+    hand.do("details:has(#erase) summary", Enter("#erase [name=name]", "mistyped"))
+    leave_and_return(hand)
+    hand.wait("document.querySelector('#erase [name=name]').value === 'mistyped'")
+    hand.do(Enter("#erase [name=name]", name), "#erase button")
+    hand.wait_for_text("Erased the customer from 1 line", "[data-saved]")
+    assert theatre.http.get(f"{API}/spend", params={"customer": name}).json()["lines"] == []
+
+
 def test_older_requests_keep_a_typed_search(hand, theatre):
     """Forms: requests:get"""
     question = {"model": "demo", "messages": [{"role": "user", "content": "Hello"}], "max_tokens": 1}

@@ -5,6 +5,7 @@ import io
 from decimal import Decimal
 
 from plugins.gateway.admin import erasing, spend_table
+from plugins.gateway.budgets import ledger
 from plugins.gateway.core.bills import Bill
 from plugins.gateway.core.labels import ERASED, Labels, stored_name
 from plugins.gateway.core.usage import Usage
@@ -51,6 +52,7 @@ async def test_each_report_adds_up_to_the_ledger(tmp_path, postgres_url, use_pos
 @in_both_storages
 async def test_json_and_page_have_pages_and_the_csv_is_complete(tmp_path, postgres_url, use_postgres, monkeypatch):
     monkeypatch.setattr(spend_table, "LINES_PER_RANGE", 550)
+    monkeypatch.setattr(ledger, "LINES_PER_WRITE", 300)
     monkeypatch.setattr(spend_table, "MANY_LINES", 1000)
     async with open_house(tmp_path, postgres_url=postgres_url, use_postgres=use_postgres) as house:
         for number in range(1, 1202):
@@ -109,8 +111,7 @@ async def test_an_erased_name_is_gone_and_its_money_stays(tmp_path, postgres_url
 
 @in_both_storages
 async def test_members_and_leads_see_only_the_customers_of_their_keys(tmp_path, postgres_url, use_postgres):
-    sets = (f"plugins.gateway.use_postgres={str(use_postgres).lower()}",)
-    async with open_site(tmp_path, *sets, postgres_url=postgres_url) as host:
+    async with open_site(tmp_path, postgres_url=postgres_url, use_postgres=use_postgres) as host:
 
         async def use_key(who, name, team, customer):
             made = (await host.http.post(f"{API}/keys", json={"name": name, "team": team}, headers=who)).json()

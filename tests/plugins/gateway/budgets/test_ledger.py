@@ -39,6 +39,14 @@ def test_a_full_memory_forgets_the_oldest_names_and_no_money(monkeypatch: pytest
     }
 
 
+def test_a_backlog_is_handed_over_in_parts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ledger, "LINES_PER_WRITE", 2)
+    lines = Ledger(object(), None)
+    for number in range(5):
+        lines.add(bill(number, f"c{number}"))
+    assert [[line.nano_usd for line in lines.take_unwritten()] for _ in range(4)] == [[0, 1], [2, 3], [4], []]
+
+
 async def test_one_write_takes_lines_of_one_row_corrections_and_the_longest_tags(
     tmp_path: Path, postgres_url: str
 ) -> None:
