@@ -117,12 +117,21 @@ class PostgresSums:
 
     async def _read_page_of_customers(self, grouping: Grouping, take: TakeRows) -> None:
         """Find the page's customers first. Ranking a million by one sum is quicker than computing all their sums."""
-        query = f"""
-            SELECT customer FROM {self._lines(self._source(grouping))} GROUP BY customer HAVING {_IS_NOT_EMPTY}
-             ORDER BY {_order_of(grouping)} LIMIT %(limit)s OFFSET %(offset)s
-        """
-        customers = [row[0] for row in await self._fetch(query, limit=grouping.limit, offset=grouping.offset)]
+        customers: list[str] = []
+        # By name, the page is usually among the first lines of the index.
+        lines = grouping.offset + LINES_PER_RANGE
+        if grouping.sort == "name" and (found := await self._fetch(_END_OF_RANGE, after="", lines=lines)):
+            customers = await self._customers(grouping, "customer <= %(end)s", end=found[0][0])
+        if len(customers) != grouping.limit:
+            customers = await self._customers(grouping)
         await self._read(grouping._replace(offset=0), take, "customer = ANY(%(customers)s)", customers=customers)
+
+    async def _customers(self, grouping: Grouping, condition: str = "true", **values: object) -> list[str]:
+        query = f"""
+            SELECT customer FROM {self._lines(self._source(grouping), condition)} GROUP BY customer
+            HAVING {_IS_NOT_EMPTY} ORDER BY {_order_of(grouping)} LIMIT %(limit)s OFFSET %(offset)s
+        """
+        return [row[0] for row in await self._fetch(query, limit=grouping.limit, offset=grouping.offset, **values)]
 
     async def _read_by_customers(self, grouping: Grouping, take: TakeRows) -> None:
         """Read one range of names after the other, so that no statement takes long."""

@@ -60,6 +60,8 @@ async def test_json_and_page_have_pages_and_the_csv_is_complete(tmp_path, postgr
         first = await spend(house, by="customer")
         assert (len(first["lines"]), first["lines"][0]["customer"], first["next_offset"]) == (100, "c1201", 100)
         assert (await spend(house, by="customer", offset=1200))["next_offset"] is None
+        assert await sums(house, "customer", sort="name", limit=2, offset=1) == [("c10", 10), ("c100", 100)]
+        assert len(await sums(house, "customer", sort="name", limit=1000)) == 1000
         page = (await house.http.get("/gateway/spend?by=customer&offset=50")).text
         assert [text in page for text in (">c1152<", ">c1151<", "offset=0", "offset=100")] == [False, True, True, True]
         assert ("Show by customer" in (await house.http.get("/gateway/spend")).text) == use_postgres
