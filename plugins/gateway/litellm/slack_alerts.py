@@ -49,7 +49,7 @@ def _types(general: Table) -> list[str]:
     names = _names(given)
     if others := [name for name in names if name not in _TYPES]:
         general.note("alert_types", f"{_listed(others)} ignored; the gateway lacks these alerts")
-    types = [name for name in _TYPES if name in names]
+    types: list[str] = [name for name in _TYPES if name in names]
     if (_BUDGETS in types) != any(name in types for name in _OUTAGES):
         general.note("alert_types", "the gateway sends the alerts of both budgets and outages")
     return types
