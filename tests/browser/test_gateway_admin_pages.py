@@ -64,7 +64,7 @@ def test_a_key_is_made_shown_once_and_revoked(open_page: Open, host_url: str) ->
         expect(page.get_by_role("row", name="page-key page-team")).to_have_count(1)
         page.go_back()
     finally:
-        for name in ("page-key created by an administrator", "page-team"):
+        for name in ("page-key secret made by an administrator", "page-team"):
             row = page.get_by_role("row").filter(has=page.get_by_role("rowheader", name=name, exact=True))
             row.get_by_role("button", name=re.compile("Revoke|Delete")).click()
             row.get_by_role("button", name="Sure?").click()
