@@ -61,7 +61,9 @@ def test_a_key_is_made_shown_once_and_revoked(open_page: Open, host_url: str) ->
         )
         assert answer.status_code == 200
         page.get_by_role("link", name="page-key").click()
+        page.get_by_role("link", name="Its requests").click()
         expect(page.get_by_role("row", name="page-key page-team")).to_have_count(1)
+        page.go_back()
         page.go_back()
     finally:
         for name in ("page-key secret made by an administrator", "page-team"):

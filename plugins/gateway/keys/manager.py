@@ -296,7 +296,8 @@ class KeyManager:
             log.warning("keys and spend could not be read; those in memory are used", reason=str(error))
 
     async def _put_in_effect(self, key: Key) -> None:
-        self._mark_stored(has_keys=self.is_stored)
+        if self.is_stored:
+            self._mark_stored(has_keys=True)
         self._admission.add(key)
         # Another host may restore the loaded row, and the next load must not skip it.
         self._loaded.pop(key.name, None)

@@ -1,7 +1,9 @@
 """A key's id, its rotation and its pause, with Postgres and in memory."""
 
+import sys
 import time
 from functools import partial
+from pathlib import Path
 
 import pytest
 import trio
@@ -13,6 +15,7 @@ from tests.plugins.gateway.kit import open_house
 from tests.waiting import eventually
 
 KEYS = "/api/gateway/keys"
+TOOL_SERVER = [sys.executable, str(Path(__file__).parents[1] / "mcp_peer.py")]
 
 
 @pytest.fixture(params=["postgres", "memory"])
@@ -121,7 +124,7 @@ async def test_another_host_takes_a_new_secret_at_once_and_shares_its_queries(tm
 
 
 async def test_a_refusal_names_its_key_and_its_reason_on_each_entry(opened):
-    async with opened() as house:
+    async with opened(tool_servers={"peer": {"command": TOOL_SERVER}}) as house:
         await house.http.put("/api/gateway/teams/t", json={})
         secrets = {name: await make(house, name, team="t") for name in ("revoked", "paused", "expired", "rotated")}
         await house.http.delete(f"{KEYS}/revoked")
@@ -132,6 +135,7 @@ async def test_a_refusal_names_its_key_and_its_reason_on_each_entry(opened):
             headers = {"x-api-key": secret}
             answers = [await ask(house, secret)]
             answers += [await house.http.get(path, headers=headers) for path in ("/v1/files", "/v1/models")]
+            answers.append(await house.http.post("/mcp", json={}, headers=headers))
             for answer in answers:
                 assert answer.status_code == 401
                 assert answer.json()["error"]["message"].count(name) == 2
@@ -142,11 +146,11 @@ async def test_a_refusal_names_its_key_and_its_reason_on_each_entry(opened):
 
             async def logged(name=name):
                 found = (await house.http.get("/api/gateway/requests", params={"key": name})).json()["requests"]
-                return len(found) == 4 and found
+                return len(found) == 5 and found
 
             found = await eventually(logged)
             assert {(each["error"], each["team"]) for each in found} == {(f"key_{name}", "t")}
-            assert sorted(each["endpoint"] for each in found) == ["chat", "files", "models", "realtime"]
+            assert sorted(each["endpoint"] for each in found) == ["chat", "files", "mcp", "models", "realtime"]
 
 
 async def test_a_pause_holds_a_batch_back_and_a_new_key_of_the_name_does_not_continue_one(opened):

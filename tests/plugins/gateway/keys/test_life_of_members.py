@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.host.sign_in.kit import signed_in
 from tests.plugins.gateway.keys.people_kit import ADA, API, BEN, LEA, ROOT, ZOE, chat, listed, open_site, spenders
 from tests.waiting import eventually
 
@@ -63,18 +64,20 @@ async def test_a_removal_names_the_keys_whose_working_secret_the_person_has_seen
 
 
 async def test_a_sign_in_key_keeps_its_files_until_its_person_is_removed(host):
-    async def files():
-        answer = await host.http.get("/v1/files", headers=ADA)
+    async def files(who):
+        answer = await host.http.get("/v1/files", headers=who)
         return answer.is_success and answer.json()
 
     await host.http.post("/v1/files", files={"file": ("a.txt", b"x")}, data={"purpose": "user_data"}, headers=ADA)
     await chat(host, ADA)
     [former] = await listed(host, ADA)
     await host.http.delete(f"{API}/keys/{former}", headers=ADA)
-    assert len((await files())["data"]) == 1
+    assert len((await files(ADA))["data"]) == 1
 
     await remove(host, "Ada")
-    assert (await eventually(files))["data"] == []
-    assert await spenders(host, ADA) == {}
+    # The host reports the same groups only once per minute.
+    newcomer = signed_in("Ada", "a", "newcomers")
+    assert (await eventually(lambda: files(newcomer)))["data"] == []
+    assert await spenders(host, newcomer) == {}
     assert await spenders(host, ROOT) == {"Ada": 1}
-    assert (await host.http.get(f"{API}/keys/{former}/history", headers=ADA)).status_code == 404
+    assert (await host.http.get(f"{API}/keys/{former}/history", headers=newcomer)).status_code == 404
