@@ -5,10 +5,12 @@ from pathlib import Path
 import psycopg
 
 import plugins.gateway
+from host.api import Postgres
+from host.services.migrations import migrate
 from plugins.gateway.responses.owners import Owners
 from tests.plugins.gateway.kit import open_house
 
-MIGRATIONS = sorted(Path(plugins.gateway.__file__).with_name("migrations").glob("*.sql"))
+MIGRATIONS = Path(plugins.gateway.__file__).with_name("migrations")
 EARLIER_DATA = """
 INSERT INTO gateway.keys (name, digest, limits) VALUES ('live', 'x', '{}');
 INSERT INTO gateway.spent VALUES ('spender', 'total', 0, 1), ('team:search', 'total', 0, 1), ('live', 'total', 0, 1);
@@ -19,13 +21,16 @@ INSERT INTO gateway.memberships VALUES ('removed', '[]', 0, 0), ('present', '["a
 """
 
 
-def test_the_migration_finds_revoked_keys_and_removed_people(postgres_url):
+async def test_the_migration_finds_revoked_keys_and_removed_people(tmp_path, postgres_url):
+    for migration in MIGRATIONS.glob("*.sql"):
+        if migration.name < "0033":
+            migration.copy_into(tmp_path)
+    async with Postgres(postgres_url, name="test") as postgres:
+        await migrate(postgres, "gateway", tmp_path)
+        with psycopg.connect(postgres_url) as connection:
+            connection.execute(EARLIER_DATA)
+        await migrate(postgres, "gateway", MIGRATIONS)
     with psycopg.connect(postgres_url) as connection:
-        connection.execute("CREATE SCHEMA gateway")
-        for migration in MIGRATIONS:
-            if migration.name.startswith("0033"):
-                connection.execute(EARLIER_DATA)
-            connection.execute(migration.read_text())
         used = dict(connection.execute("SELECT * FROM gateway.used_names").fetchall())
         assert used == {"live": True, "spender": False, "uploader": False, "owner": False}
         assert connection.execute("SELECT id FROM gateway.keys").fetchall() == [("live",)]

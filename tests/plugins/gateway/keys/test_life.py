@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 import trio
-from trio_websocket import ConnectionRejected, open_websocket_url
 
 from tests.plugins.gateway.batch.kit import CHAT, as_file, line, upload
 from tests.plugins.gateway.keys.kit import ask, make
@@ -15,6 +14,12 @@ from tests.plugins.gateway.kit import open_house
 from tests.waiting import eventually
 
 KEYS = "/api/gateway/keys"
+HANDSHAKE = {
+    "connection": "Upgrade",
+    "upgrade": "websocket",
+    "sec-websocket-version": "13",
+    "sec-websocket-key": "AAAAAAAAAAAAAAAAAAAAAA==",
+}
 TOOL_SERVER = [sys.executable, str(Path(__file__).parents[1] / "mcp_peer.py")]
 
 
@@ -136,13 +141,10 @@ async def test_a_refusal_names_its_key_and_its_reason_on_each_entry(opened):
             answers = [await ask(house, secret)]
             answers += [await house.http.get(path, headers=headers) for path in ("/v1/files", "/v1/models")]
             answers.append(await house.http.post("/mcp", json={}, headers=headers))
+            answers.append(await house.http.get("/v1/realtime?model=m", headers=headers | HANDSHAKE))
             for answer in answers:
                 assert answer.status_code == 401
                 assert answer.json()["error"]["message"].count(name) == 2
-            url = f"{house.url.replace('http', 'ws')}/v1/realtime?model=m"
-            with pytest.raises(ConnectionRejected):
-                async with open_websocket_url(url, extra_headers=[(b"x-api-key", secret.encode())]):
-                    pass
 
             async def logged(name=name):
                 found = (await house.http.get("/api/gateway/requests", params={"key": name})).json()["requests"]
