@@ -20,13 +20,15 @@ _PREPARATION: Final = (
     # Compiling these queries takes longer than it saves.
     "SET LOCAL jit = off",
     "SET LOCAL work_mem = '64MB'",
+    # The other cores serve requests.
+    "SET LOCAL max_parallel_workers_per_gather = 0",
     "SET LOCAL cursor_tuple_fraction = 1",
 )
 _AMOUNTS: Final = ", ".join(SUMMED)
 _IS_UNPRICED: Final = f"starts_with(model, '{UNPRICED}')"
 _MODEL: Final = f"CASE WHEN {_IS_UNPRICED} THEN substr(model, {len(UNPRICED) + 1}) ELSE model END"
 _LEDGER: Final = f"""
-SELECT {DAY} AS day, tenant, team, {_MODEL} AS model, model_group, tier, '' COLLATE "C" AS customer,
+SELECT {DAY} AS day, tenant, team, {_MODEL} AS model, model_group, tier, ''::text COLLATE "C" AS customer,
        '{{}}'::text[] COLLATE "C" AS tags, {_AMOUNTS},
        {_IS_UNPRICED} OR ({MAY_BE_UNPRICED} AND model = ANY(%(not_free)s)) AS is_unpriced
   FROM gateway.ledger WHERE {IN_PERIOD}
@@ -112,7 +114,7 @@ class PostgresSums:
             await self._read(grouping, take)
 
     async def has_many_labels(self) -> bool:
-        query = f"SELECT FROM {self._lines(_LABELLED)} OFFSET {MANY_LINES} LIMIT 1"
+        query = f"SELECT FROM {self._lines([_LABELLED])} OFFSET {MANY_LINES} LIMIT 1"
         return bool(await self._fetch(query))
 
     async def _read_page_of_customers(self, grouping: Grouping, take: TakeRows) -> None:
@@ -128,7 +130,7 @@ class PostgresSums:
 
     async def _customers(self, grouping: Grouping, condition: str = "true", **values: object) -> list[str]:
         query = f"""
-            SELECT customer FROM {self._lines(self._source(grouping), condition)} GROUP BY customer
+            SELECT customer FROM {self._lines(self._tables(grouping), condition)} GROUP BY customer
             HAVING {_IS_NOT_EMPTY} ORDER BY {_order_of(grouping)} LIMIT %(limit)s OFFSET %(offset)s
         """
         return [row[0] for row in await self._fetch(query, limit=grouping.limit, offset=grouping.offset, **values)]
@@ -143,7 +145,7 @@ class PostgresSums:
 
     async def _read(self, grouping: Grouping, take: TakeRows, condition: str = "true", **values: object) -> None:
         names = [_value_of(column) for column in grouping.by]
-        lines = self._lines(self._source(grouping), condition)
+        lines = self._lines(self._tables(grouping), condition)
         if "tag" in grouping.by:
             lines = f"({_EACH_TAG} {lines}) AS tagged"
         query = f"""
@@ -159,15 +161,18 @@ class PostgresSums:
         cursor = await self._connection.execute(query, self._values | values, prepare=False)
         return await cursor.fetchall()
 
-    def _source(self, grouping: Grouping) -> str:
+    def _tables(self, grouping: Grouping) -> tuple[str, ...]:
         """The ledger alone answers a report that knows neither customers nor tags, however many there are."""
         if self._selection.customer or self._selection.tag:
-            return _LABELLED
-        return f"{_LEDGER} AND NOT is_labelled UNION ALL {_LABELLED}" if grouping.has_labels else _LEDGER
+            return (_LABELLED,)
+        return (f"{_LEDGER} AND NOT is_labelled", _LABELLED) if grouping.has_labels else (_LEDGER,)
 
-    def _lines(self, source: str, condition: str = "true") -> str:
+    def _lines(self, tables: Sequence[str], condition: str = "true") -> str:
+        """Each table gets the conditions itself. Above the union, Postgres would use no index for the customer."""
         filters = [text for name, text in _FILTERS.items() if getattr(self._selection, name)]
-        return f"({source}) AS line WHERE {' AND '.join((_OF_PAYERS, condition, *filters))}"
+        where = " AND ".join((_OF_PAYERS, condition, *filters))
+        union = " UNION ALL ".join(f"SELECT * FROM ({table}) AS line WHERE {where}" for table in tables)
+        return f"({union}) AS lines"
 
 
 def _order_of(grouping: Grouping) -> str:
