@@ -6,10 +6,25 @@ from contextlib import asynccontextmanager
 import httpx
 import trio
 
-from host.api import PoolLimits, TrioTransport
+from host.api import OutcomeUnknown, PoolLimits, ServiceUnavailable, TrioTransport
 from tests.plugins.gateway.budgets.meter import PRICE
 from tests.plugins.gateway.keys.limits_kit import outcome
 from tests.plugins.gateway.kit import AS_ADMIN, open_house
+
+
+class Unreliable:
+    """Loses some requests to a book, and some of its answers."""
+
+    def __init__(self, book, lot):
+        self.book, self.lot, self.rate = book, lot, 0.05
+
+    async def settle(self, batch, claims):
+        if self.lot.random() < self.rate:
+            raise ServiceUnavailable("lost on the way there")
+        grants = await self.book.settle(batch, claims)
+        if self.lot.random() < self.rate:
+            raise OutcomeUnknown("lost on the way back")
+        return grants
 
 
 @asynccontextmanager

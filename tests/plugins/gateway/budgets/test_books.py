@@ -8,7 +8,6 @@ from random import Random
 import pytest
 import trio
 
-from host.api import OutcomeUnknown, ServiceUnavailable
 from plugins.gateway.budgets.books import Batch, Charge, MemoryBook
 from plugins.gateway.budgets.estimates import Payer
 from plugins.gateway.budgets.ledger import Ledger, line_of
@@ -18,6 +17,7 @@ from plugins.gateway.budgets.reservations import Budgets
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.admission import Key
+from tests.plugins.gateway.budgets.kit import Unreliable
 from tests.plugins.gateway.kit import open_house
 
 BUDGETS = {"a": 3000, "b": 8000, "team": 9000}
@@ -29,21 +29,6 @@ COST_MAX = 200
 class Truth:
     spent: Counter = field(default_factory=Counter)
     running: Counter = field(default_factory=Counter)
-
-
-class Unreliable:
-    """Loses some requests to a book, and some of its answers."""
-
-    def __init__(self, book, lot):
-        self.book, self.lot, self.rate = book, lot, 0.05
-
-    async def settle(self, batch, claims):
-        if self.lot.random() < self.rate:
-            raise ServiceUnavailable("lost on the way there")
-        grants = await self.book.settle(batch, claims)
-        if self.lot.random() < self.rate:
-            raise OutcomeUnknown("lost on the way back")
-        return grants
 
 
 def accounts_of(prefix):

@@ -1,6 +1,7 @@
 """Budgets per customer. Each question costs ten cents."""
 
 import gc
+import json
 from contextlib import asynccontextmanager
 
 import pytest
@@ -10,8 +11,11 @@ from host.api import ServiceUnavailable
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.pruning import prune_customers
 from plugins.gateway.budgets.tenants import customer_tenant
+from plugins.gateway.keys.clashes import with_twins
+from plugins.gateway.keys.key import Key
+from plugins.gateway.keys.sub_budgets import Budget, CustomerBudgets
 from tests.plugins.gateway.budgets.kit import all_at_once, ask, metered
-from tests.plugins.gateway.budgets.meter import question
+from tests.plugins.gateway.budgets.meter import PRICE, question
 from tests.plugins.gateway.keys.kit import make
 from tests.plugins.gateway.keys.limits_kit import outcome
 from tests.waiting import eventually
@@ -166,6 +170,40 @@ async def test_a_background_response_of_a_spent_customer_is_refused_at_once(site
         await edit(house, customer_budget_period="total")
         body = {"model": "meter/m", "input": "hi", "background": True, "user": "ann"}
         assert outcome(await house.http.post("/v1/responses", json=body, headers={"x-api-key": key})) == SPENT
+
+
+async def test_a_shadow_counts_for_its_customer(site, meter):
+    config = {"models": {"g": {"targets": ["meter/m"], "shadow": "meter/n"}}, "prices": {"n": PRICE}}
+    async with site(config, customer_budget_usd=5) as (house, key):
+        await ask(house, key, question("ann") | {"model": "g"})
+        with trio.fail_after(30):
+            while (await balance(house, key, "ann"))["customer"]["spent_usd"] != 0.2:  # noqa: ASYNC110
+                await trio.sleep(0.01)
+
+
+async def test_a_batch_fails_only_the_lines_beyond_a_customers_budget(site, meter):
+    lines = (
+        {"custom_id": str(number), "method": "POST", "url": "/v1/chat/completions", "body": question(name)}
+        for number, name in enumerate(["ann"] * 5 + ["bob"])
+    )
+    async with site(customer_budget_usd=0.2) as (house, key):
+        headers, files = {"x-api-key": key}, {"file": ("in.jsonl", "\n".join(map(json.dumps, lines)))}
+        file = (await house.http.post("/v1/files", data={"purpose": "batch"}, files=files, headers=headers)).json()
+        wanted = {"input_file_id": file["id"], "endpoint": "/v1/chat/completions", "completion_window": "24h"}
+        batch = (await house.http.post("/v1/batches", json=wanted, headers=headers)).json()
+        with trio.fail_after(60):
+            while batch["status"] != "completed":
+                await trio.sleep(0.02)
+                batch = (await house.http.get(f"/v1/batches/{batch['id']}", headers=headers)).json()
+    assert (batch["request_counts"]["failed"], meter.requests) == (3, {"ann": 2, "bob": 1})
+
+
+def test_twins_give_each_customer_the_stricter_budget():
+    def key(default, **exceptions):
+        return Key("app", customer_budgets=CustomerBudgets(default, exceptions))
+
+    both = with_twins(key(Budget(5, "day"), a=9.0, b="unlimited"), [key(Budget(), a="20/week", c=1.0)]).customer_budgets
+    assert [both.of(name) for name in "abcd"] == [(9, "week"), (None, "day"), (1, "month"), (5, "day")]
 
 
 async def test_without_the_book_only_customers_with_a_budget_are_refused(site, monkeypatch):

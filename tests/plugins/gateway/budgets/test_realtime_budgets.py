@@ -71,11 +71,12 @@ async def phone(folder, budget_usd, **config):
         headers = [(b"x-api-key", (await make(house, "phone", budget_usd=budget_usd)).encode())]
 
         @asynccontextmanager
-        async def session():
+        async def session(customer=""):
+            sent = [*headers, (b"x-quartet-customer", customer.encode())]
             stream = await trio.open_tcp_stream("127.0.0.1", int(house.url.rpartition(":")[2]))
             async with stream, trio.open_nursery() as tasks:
                 yield await wrap_client_stream(
-                    tasks, stream, "127.0.0.1", "/v1/realtime?model=voice", extra_headers=headers
+                    tasks, stream, "127.0.0.1", "/v1/realtime?model=voice", extra_headers=sent
                 )
                 tasks.cancel_scope.cancel()
 
@@ -167,3 +168,13 @@ async def test_open_response_of_a_key_without_a_budget_has_an_estimate_for_a_kil
             voice.may_end.set()
             await until(socket, "response.done")
             assert await estimates() == []
+
+
+async def test_a_session_ends_when_its_customers_budget_is_used_up(tmp_path):
+    async with phone(tmp_path, None) as (house, voice, session):
+        await house.http.patch("/api/gateway/keys/phone", json={"customer_exceptions": {"ann": 0.15}})
+        voice.may_end.set()
+        async with session("ann") as socket, session("bob") as other:
+            for each in (socket, socket, other, other, other):
+                assert (await until(each, "response.done", "response.create"))["type"] == "response.done"
+            assert "The customer 'ann'" in (await until(socket, "error"))["error"]["message"]
