@@ -129,7 +129,7 @@ class SpendRoutes:
             "linked": linked,
             "rows_shown": ROWS_SHOWN,
             "export": {
-                "query": urlencode(filters | {"by": ",".join(by)}),
+                "query": urlencode(filters | {"by": ",".join(query.by if "by" in asked else by)}),
                 "details": urlencode(filters | {"by": ",".join(by + _DETAILS)}) if has_details else "",
                 "name": _file_name(query),
             },
