@@ -67,7 +67,7 @@ def test_the_configuration_of_codex_names_the_gateway() -> None:
 @pytest.mark.parametrize("block", [block for block in blocks("toml", PAGES) if not block.startswith(CODEX)])
 def test_every_configuration_is_one(block: str, monkeypatch: pytest.MonkeyPatch) -> None:
     for variable in ("AWS_BEARER_TOKEN_BEDROCK", *re.findall(r'env = "(\w+)"', block)):
-        monkeypatch.setenv(variable, "a-key")
+        monkeypatch.setenv(variable, "https://example.org" if variable.endswith("_URL") else "a-key")
     Settings.model_validate(tomllib.loads(block)["plugins"]["gateway"], context={"env": os.environ})
 
 
