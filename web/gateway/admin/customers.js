@@ -24,7 +24,10 @@ function seenFor(name) {
 /** @param {string} name @param {Exception} exception @returns {Promise<string | null>} null after a conflict, else a warning or "" */
 async function change(name, exception) {
   const { key } = one("#set-exception", HTMLFormElement).dataset;
-  const body = { customer_exceptions: { [name]: exception }, shown: { customer_exceptions: { [name]: seenFor(name) } } };
+  const body = {
+    customer_exceptions: { [name]: exception },
+    shown: { customer_exceptions: { [name]: seenFor(name) } },
+  };
   try {
     const { data } = await requestJson(`/api/gateway/keys/${key}`, { method: "PATCH", body });
     return data.warning ?? "";
@@ -32,7 +35,9 @@ async function change(name, exception) {
     if (!(error instanceof Problem) || error.type !== "edit-conflict") throw error;
     const [stored] = Object.values(error.body.conflicts[0].stored);
     told.set(name, /** @type {Exception} */ (stored));
-    tell(`Nothing was saved, because this customer's exception is now ${stored ?? "removed"}. Press the button again to replace it.`);
+    tell(
+      `Nothing was saved, because this customer's exception is now ${stored ?? "removed"}. Press the button again to replace it.`,
+    );
     return null;
   }
 }

@@ -1,10 +1,12 @@
 """A team's budget per member. Each question costs ten cents."""
 
+import psycopg
 import pytest
 
 from tests.plugins.gateway.budgets.meter import PRICE, question
 from tests.plugins.gateway.keys.limits_kit import outcome
 from tests.plugins.gateway.keys.people_kit import ADA, API, BEN, LEA, ROOT, open_site
+from tests.web.kit import ROOT as CHECKOUT
 
 SPENT = "insufficient_quota"
 
@@ -59,3 +61,18 @@ async def test_a_member_sees_only_their_own_budget_and_spend(site):
         assert await members_for(LEA) == await members_for(ROOT) == {"Ada": 0.2, "Ben": 0.1}
         balance = (await host.http.get("/v1/balance", headers=ADA)).json()
     assert (balance["remaining_usd"], balance["member"]["budget_usd"]) == (0.8, 1)
+
+
+async def test_the_upgrade_finds_a_members_spend_in_the_ledger(tmp_path, postgres_url, meter):
+    migration = next(CHECKOUT.glob("plugins/gateway/migrations/0035_*.sql")).read_text()
+    [statement] = (each for each in migration.split(";") if "WITH days AS" in each)
+    providers = {"meter": {"base_url": meter.url}}
+    async with open_site(tmp_path, postgres_url=postgres_url, providers=providers, prices={"m": PRICE}) as host:
+        _, laptop = await own_key(host, ADA, "my.laptop")
+        for who in (ADA, laptop, BEN):
+            await ask(host, who)
+    with psycopg.connect(postgres_url) as connection:
+        take_rows = "DELETE FROM gateway.spent WHERE starts_with(tenant, 'member:') RETURNING *"
+        booked = sorted(connection.execute(take_rows))
+        connection.execute(statement)
+        assert sorted(connection.execute(take_rows)) == booked != []
