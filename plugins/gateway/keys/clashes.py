@@ -11,9 +11,9 @@ from typing import Final, NamedTuple, TypeVar
 
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.config.settings import GRANTS
+from plugins.gateway.config.sub_budgets import Budget, strictest_budget, strictest_customer_budgets
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.key import Key, bucket_of, per_minute_of
-from plugins.gateway.keys.sub_budgets import Budget, strictest_budget, strictest_customer_budgets
 
 _Limit = TypeVar("_Limit", int, date)
 _PERIODS: Final = ("day", "week", "month", "total")

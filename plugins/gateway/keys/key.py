@@ -13,10 +13,10 @@ from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.refusals import TEAM
 from plugins.gateway.clock import now_ms
 from plugins.gateway.config.settings import KeySettings, LimitedSettings, TeamSettings
+from plugins.gateway.config.sub_budgets import NO_BUDGET, NO_CUSTOMER_BUDGETS, Budget, CustomerBudgets
 from plugins.gateway.core.key_ids import name_of
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.keys.sub_budgets import NO_BUDGET, NO_CUSTOMER_BUDGETS, Budget, CustomerBudgets
 
 GROUPS: Final = ("member_groups", "lead_groups")
 ABSENCE_DAYS_MAX: Final = 30

@@ -8,9 +8,9 @@ from typing import Final
 from weakref import WeakValueDictionary
 
 from plugins.gateway.budgets.tenants import CUSTOMER, customer_tenant, member_tenant
+from plugins.gateway.config.sub_budgets import Budget
 from plugins.gateway.core.limits import Spending
 from plugins.gateway.keys.key import Key
-from plugins.gateway.keys.sub_budgets import Budget
 
 CURRENT_S: Final = 3.0
 """How long the book's figures count as current. The spend of members is read more often than that."""

@@ -10,9 +10,9 @@ from functools import cache
 from typing import Any, Final, NamedTuple
 
 from plugins.gateway.config.customer_exceptions import UNLIMITED, written_exception
+from plugins.gateway.config.sub_budgets import NO_BUDGET, Budget, strictest_budget
 from plugins.gateway.core.labels import stored_name
 from plugins.gateway.core.usage import NANO
-from plugins.gateway.keys.sub_budgets import NO_BUDGET, Budget, strictest_budget
 from plugins.gateway.litellm.database import Database, Row
 from plugins.gateway.litellm.durations import budget_period
 from plugins.gateway.litellm.source import Table

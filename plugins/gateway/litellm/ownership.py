@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from typing import Final
 
-from plugins.gateway.keys.sub_budgets import NO_BUDGET, Budget, strictest_budget
+from plugins.gateway.config.sub_budgets import NO_BUDGET, Budget, strictest_budget
 from plugins.gateway.litellm.customers import budget_in
 from plugins.gateway.litellm.database import Database, Row
 from plugins.gateway.litellm.fates import Fate, Rule

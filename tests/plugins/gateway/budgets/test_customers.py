@@ -11,9 +11,9 @@ from host.api import ServiceUnavailable
 from plugins.gateway.budgets.periods import period_of
 from plugins.gateway.budgets.pruning import prune_customers
 from plugins.gateway.budgets.tenants import customer_tenant
+from plugins.gateway.config.sub_budgets import Budget, CustomerBudgets
 from plugins.gateway.keys.clashes import with_twins
 from plugins.gateway.keys.key import Key
-from plugins.gateway.keys.sub_budgets import Budget, CustomerBudgets
 from tests.plugins.gateway.budgets.kit import all_at_once, ask, metered
 from tests.plugins.gateway.budgets.meter import PRICE, question
 from tests.plugins.gateway.keys.kit import make

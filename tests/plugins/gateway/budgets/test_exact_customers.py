@@ -17,9 +17,9 @@ from plugins.gateway.budgets.estimates import Payer
 from plugins.gateway.budgets.ledger import Ledger, line_of
 from plugins.gateway.budgets.postgres_book import PostgresBook
 from plugins.gateway.budgets.reservations import Budgets
+from plugins.gateway.config.sub_budgets import Budget, CustomerBudgets
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.keys.key import Key
-from plugins.gateway.keys.sub_budgets import Budget, CustomerBudgets
 from plugins.gateway.keys.subaccounts import Subaccounts
 from tests.host.sign_in.kit import proxy_sets
 from tests.plugins.gateway.budgets.kit import Unreliable
