@@ -95,7 +95,7 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         hookspecs=Hooks,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=("0032_one_settle.sql",),
+        breaking_migrations=("0032_without_old_hosts.sql",),
         workers="every",
         workers_config={"use_postgres": True, "use_redis": True},
         starts_without_postgres=lambda gateway: gateway.starts_without_postgres,

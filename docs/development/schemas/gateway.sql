@@ -138,8 +138,8 @@ CREATE TABLE gateway.issuers (
 );
 CREATE INDEX issuers_by_expiry ON gateway.issuers USING btree (expires_at);
 
--- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql, 0032_one_settle.sql,
---   0033_life_of_keys.sql
+-- Migrations: 0001_keys_and_ledger.sql, 0019_weeks.sql, 0026_makers_of_keys.sql, 0028_grants.sql,
+--   0032_without_old_hosts.sql, 0033_life_of_keys.sql
 CREATE TABLE gateway.keys (
     name text NOT NULL,
     digest bytea NOT NULL,
@@ -338,7 +338,7 @@ CREATE TABLE gateway.taken_from_redis (
     CONSTRAINT taken_from_redis_pkey PRIMARY KEY (entry)
 );
 
--- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql, 0028_grants.sql, 0032_one_settle.sql
+-- Migrations: 0011_teams.sql, 0019_weeks.sql, 0021_people.sql, 0028_grants.sql, 0032_without_old_hosts.sql
 CREATE TABLE gateway.teams (
     name text NOT NULL,
     limits jsonb NOT NULL,

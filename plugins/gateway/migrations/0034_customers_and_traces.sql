@@ -69,7 +69,7 @@ END
 $$;
 
 -- Adds an array of lines to both tables. Several lines may belong to one row, and their amounts may be negative.
-CREATE OR REPLACE FUNCTION gateway.write_lines(lines json) RETURNS void LANGUAGE plpgsql AS $$
+CREATE FUNCTION gateway.write_lines(lines json) RETURNS void LANGUAGE plpgsql AS $$
 DECLARE
     has_labels boolean;
 BEGIN

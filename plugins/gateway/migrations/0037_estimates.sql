@@ -82,8 +82,6 @@ BEGIN
 END
 $$;
 
-DROP FUNCTION gateway.settle;
-
 -- Writes a holder's batch once, and answers each of its claims. `budgets/books.py` explains the columns.
 CREATE FUNCTION gateway.settle(
     me text, my_seat text, alive_s float8, batch_number bigint, lines json, charges json, claims json,
