@@ -84,6 +84,7 @@ class _Remembered(NamedTuple):
     """A request that has passed all checks, and the `_rights_of` its key at that time."""
 
     parsed: ParsedRequest
+    cache_key: bytes
     rights: object
     customer: str
 
@@ -249,17 +250,13 @@ class Api:
         is_seen = len(exchange.raw) in self._memo_sizes and not controls.no_store
         digest = _digest(exchange, controls) if is_seen else b""
         remembered = self._memo.get(digest) if is_seen and not controls.no_cache else None
-        if remembered is not None and remembered.rights == _rights_of(key) and remembered.parsed.key is not None:
-            parsed = remembered.parsed
+        if remembered is not None and remembered.rights == _rights_of(key):
+            parsed, cache_key = remembered.parsed, remembered.cache_key
             if remembered.customer:
                 exchange.labels = with_customer(exchange.labels, remembered.customer)
             exchange.set_request(parsed)
             allowed = self._admission.check(key, parsed.model, parsed.route, exchange.scope, exchange.headers)
-            hit = (
-                self._store.get(remembered.parsed.key, now_ms(), controls.age_ms_max)
-                if allowed is parsed.route
-                else None
-            )
+            hit = self._store.get(cache_key, now_ms(), controls.age_ms_max) if allowed is parsed.route else None
             if hit is not None and hit[0].can_be(stream=parsed.stream):
                 await self.delivery.hit(exchange, parsed, *hit)
                 return
@@ -276,10 +273,11 @@ class Api:
     async def _admit(self, exchange: Exchange) -> Key:
         """Identify the key, read the body into `exchange.raw`, and count the request against the key's limits."""
         headers = exchange.headers
-        kind = media_type_of(headers.get(b"content-type", b""))
-        exchange.is_form = kind == "multipart/form-data" and exchange.endpoint in RELAYED
-        if not exchange.is_form and not kind.startswith("application/json"):
-            raise ApiError(415, "unsupported_media_type", "send the request as application/json")
+        if (content_type := headers.get(b"content-type", b"")) != b"application/json":
+            kind = media_type_of(content_type)
+            exchange.is_form = kind == "multipart/form-data" and exchange.endpoint in RELAYED
+            if not exchange.is_form and not kind.startswith("application/json"):
+                raise ApiError(415, "unsupported_media_type", "send the request as application/json")
         try:
             key = self._admission.identify(headers, exchange.scope.get(TENANT), exchange.scope)
         except UnknownSecretError:
@@ -365,9 +363,8 @@ class Api:
         uses_state = names_file or touches_state(exchange.endpoint, body)
         # The meaning of these requests depends on more than their bytes and their key's rights.
         if parsed.key is not None and not (uses_state or objects or is_canary or route.is_of_client):
-            self._remember(
-                digest or _digest(exchange, controls), len(exchange.raw), _Remembered(parsed, rights, customer)
-            )
+            remembered = _Remembered(parsed, parsed.key, rights, customer)
+            self._remember(digest or _digest(exchange, controls), len(exchange.raw), remembered)
         exchange.set_request(parsed)
         call = self._call(exchange, key, body, raw, parsed, media)
         call.sticky = sticky

@@ -20,6 +20,8 @@ INTERRUPTED: Final = "(interrupted requests)"
 """Stands in the ledger for the model of an estimate."""
 RENEW_S: Final = 3.0
 """How often the estimates of long calls are brought up to date. This also tells the book that the process lives."""
+YOUNG_S: Final = 0.1
+"""A younger call gets its estimate with a later write. Keys that send many requests send such short ones."""
 
 
 class Payer(NamedTuple):
@@ -58,7 +60,8 @@ class OpenCalls:
     def __init__(self, wake: Callable[[], None]) -> None:
         self.payer_of: PayerOf = lambda bill: None
         self._wake = wake
-        self._calls: dict[LikelyBill, tuple[_Origin, int] | None] = {}
+        self._calls: dict[LikelyBill, tuple[_Origin, int] | float] = {}
+        """The estimate of each call, or when the call began if it needs a new one."""
         self._payers: dict[_Origin, Payer | None] = {}
         self._has_changed = False
         self._renew_at = -math.inf
@@ -71,9 +74,9 @@ class OpenCalls:
         """Whether the book should get new estimates."""
         return self._has_changed or (bool(self._calls) and trio.current_time() >= self._renew_at)
 
-    def add(self, call: LikelyBill) -> None:
+    def add(self, call: LikelyBill, began_s: float = -math.inf) -> None:
         """A call has begun, or its cost has changed."""
-        self._calls[call] = None
+        self._calls[call] = began_s
         if not self._has_changed:
             self._has_changed = True
             self._wake()
@@ -86,13 +89,17 @@ class OpenCalls:
     def estimates(self) -> list[Estimate]:
         """One estimate per payer, for the next write."""
         self._has_changed = False
-        if trio.current_time() >= self._renew_at:
-            self._renew_at = trio.current_time() + RENEW_S
-            self._calls = dict.fromkeys(self._calls)
+        now = trio.current_time()
+        is_renewal = now >= self._renew_at
+        if is_renewal:
+            self._renew_at = now + RENEW_S
         requests = Counter[_Origin]()
         costs = Counter[_Origin]()
         for call, known in self._calls.items():
-            origin, nano_usd = known or self._estimate(call)
+            if not isinstance(known, tuple) and now - known < YOUNG_S:
+                self._has_changed = True
+                continue
+            origin, nano_usd = known if isinstance(known, tuple) and not is_renewal else self._estimate(call)
             if nano_usd:
                 requests[origin] += 1
                 costs[origin] += nano_usd

@@ -47,8 +47,10 @@ class MemoryCache:
 
     def get(self, key: bytes, now_ms: int, age_ms_max: int | None = None) -> tuple[Entry, int] | None:
         """The answer and its age, or None if there is none that is young enough."""
-        slot = self._slots.get(key)
-        if slot is None:
+        # `get` would look the key up twice.
+        try:
+            slot = self._slots[key]
+        except KeyError:
             return None
         age_ms = max(0, now_ms - slot.stored_ms)
         return None if age_ms_max is not None and age_ms > age_ms_max else (slot.entry, age_ms)

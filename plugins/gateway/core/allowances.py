@@ -5,6 +5,11 @@ from typing import Any, Final, NamedTuple
 
 HEADER_PREFIXES: Final = (b"x-ratelimit-", b"anthropic-ratelimit-")
 
+_OPENAI_NAMES: Final = {
+    name: tuple(f"x-ratelimit-{part}-{name}".encode() for part in ("limit", "remaining", "reset"))
+    for name in ("requests", "tokens")
+}
+
 
 class Allowance(NamedTuple):
     """A limit on "requests" or "tokens" per minute. After `reset_s` without a request, all of it is available."""
@@ -22,12 +27,10 @@ def allowance_of(name: str, limit: int, level: float) -> Allowance:
 
 def openai_headers(allowances: Iterable[Allowance]) -> list[tuple[bytes, bytes]]:
     """The reset is a duration."""
-    headers = []
+    headers: list[tuple[bytes, bytes]] = []
     for name, limit, remaining, reset_s in allowances:
-        unit = name.encode()
-        headers.append((b"x-ratelimit-limit-" + unit, b"%d" % limit))
-        headers.append((b"x-ratelimit-remaining-" + unit, b"%d" % remaining))
-        headers.append((b"x-ratelimit-reset-" + unit, _duration(reset_s)))
+        of_limit, of_remaining, of_reset = _OPENAI_NAMES[name]
+        headers += (of_limit, b"%d" % limit), (of_remaining, b"%d" % remaining), (of_reset, _duration(reset_s))
     return headers
 
 
@@ -42,8 +45,8 @@ def realtime_limits(allowances: Iterable[Allowance]) -> list[dict[str, Any]]:
 def _duration(seconds: float) -> bytes:
     """As Go writes it: 0s, 12ms, 1.5s, 6m0s, 1h0m2s."""
     total_ms = round(seconds * 1000)
-    if 0 < total_ms < 1000:
-        return b"%dms" % total_ms
+    if total_ms < 1000:
+        return b"%dms" % total_ms if total_ms > 0 else b"0s"
     minutes, rest_ms = divmod(total_ms, 60_000)
     text = b"%gs" % (rest_ms / 1000)
     if minutes >= 60:

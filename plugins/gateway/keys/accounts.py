@@ -97,7 +97,7 @@ class Accounts:
 
     def with_id(self, key_id: str) -> Key | None:
         """The key that has this id, whether it is valid or not."""
-        key = self.by_name.get(name_of(key_id))
+        key = self.by_name.get(key_id) or self.by_name.get(name_of(key_id))
         return key if key is not None and key.tenant == key_id else self.temporary.get(key_id)
 
     def configured_as(self, stored: Key) -> str:

@@ -180,7 +180,10 @@ class Key:
     @property
     def is_valid(self) -> bool:
         """Whether it is not paused or expired, its team still exists, and its owner is still in that team."""
-        if self.paused_by or self.awaits_id or self.has_expired or self.owner_has_left or self.owner_is_absent:
+        if self.paused_by or self.awaits_id or self.owner_has_left:
+            return False
+        can_end = self.expires is not None or self.owner_seen_day is not None
+        if can_end and (self.has_expired or self.owner_is_absent):
             return False
         return self.team is not None or not self.team_name
 

@@ -231,6 +231,8 @@ class OwnTariff(Tariff):
         return cost
 
     def is_exact(self, usage: Usage, at: float) -> bool:
+        if not (usage.kinds or usage.tier or usage.cached_tokens):
+            return True
         if (fees := _fees(usage)) and (self.listed is None or not self.listed.is_exact(Usage(kinds=fees), at)):
             return False
         rule = self._rule(usage.input_tokens, usage.tier, at)

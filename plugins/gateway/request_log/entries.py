@@ -19,6 +19,8 @@ _TEXT_MAX: Final = 256
 _OF_ONLY_ATTEMPT: Final = ("attempt_start_ms", "attempt_duration_ms")
 """Most requests are answered by their only attempt. These two columns then stand for the JSON in `attempts`."""
 
+_NO_ATTEMPTS: Final = ("", None, None, None)
+
 
 class FailedAttempt(BaseModel):
     """Why a target gave no answer. `status` is the provider's own, if it sent an error."""
@@ -140,7 +142,7 @@ class Noted(NamedTuple):
             self.failures,
             record.labels.customer,
             record.labels.tags or None,
-            *_columns_of_attempts(record),
+            *(_columns_of_attempts(record) if record.traces else _NO_ATTEMPTS),
         )
 
     def logged(self) -> Logged:
@@ -158,8 +160,6 @@ class Noted(NamedTuple):
 def _columns_of_attempts(record: Record) -> tuple[str, str | None, float | None, float | None]:
     """`provider_request_id`, `attempts` and the two columns of an only attempt."""
     traces = record.traces
-    if not traces:
-        return "", None, None, None
     last = traces[-1]
     if len(traces) == 1 and last.status == 200 and last.outcome == ANSWERED and record.target:
         start_ms = (last.began_ns - record.began_ns) // 1000 / 1000

@@ -103,7 +103,7 @@ class Record(NamedTuple):
 class OpenCalls(Protocol):
     """Keeps the calls that providers work on. Each is a function that returns its bill after a kill."""
 
-    def add(self, call: Callable[[], Bill]) -> None:
+    def add(self, call: Callable[[], Bill], began_s: float = ...) -> None:
         """A call has begun, or its cost has changed."""
 
     def discard(self, call: Callable[[], Bill]) -> None:

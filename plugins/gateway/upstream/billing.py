@@ -68,16 +68,17 @@ async def reserve(telemetry: Telemetry, call: Call) -> None:
         # The wait does not shorten the provider's time.
         call.deadline_s += trio.current_time() - began_s
     call.at = time.time()
-    note_start(telemetry, likely)
+    note_start(telemetry, likely, trio.current_time())
 
 
-def note_start(telemetry: Telemetry, likely: LikelyCost) -> None:
+def note_start(telemetry: Telemetry, likely: LikelyCost, now_s: float) -> None:
     """A call goes out. Until `settle`, a kill leaves an estimate of its cost."""
     call = likely.call
     call.likely = likely
-    likely.began_s = trio.current_time()
+    likely.began_s = now_s
     if telemetry.open_calls is not None and call.endpoint not in COUNTED:
-        telemetry.open_calls.add(likely.bill)
+        # A hold counts at once after a kill, and only the estimate says for whom.
+        telemetry.open_calls.add(likely.bill, now_s if call.reserve is None else -math.inf)
 
 
 def _is_used_up(call: Call) -> bool:

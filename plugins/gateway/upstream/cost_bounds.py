@@ -124,6 +124,9 @@ def cost_of(call: Call, target: Target, usage: Usage) -> int:
         usage = usage._replace(kinds=(*usage.kinds, ("output_image_tokens", usage.output_tokens)))
     if target.price.unit and target.price.unit not in dict(usage.kinds):
         usage = usage._replace(kinds=usage.kinds + _units(call))
+    is_plain = not (usage.parts or usage.model or usage.geo or call.route.overrides)
+    if is_plain and call.body.keys().isdisjoint(_PRICED_HINTS):
+        return min(target.tariff.cost(usage, usage.tier, call.at), COST_MAX)
     # The tier that the answer names counts. The request's counts where the answer names none.
     asked = _tier(body := _priced_body(call, target))
     tier = tuple((dict(asked) | dict(usage.tier)).items()) if asked else usage.tier

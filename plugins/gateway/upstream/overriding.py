@@ -20,7 +20,7 @@ def overrides_of(call: Call, target: Target) -> Overrides | None:
 
 def overridden_body(call: Call, target: Target) -> dict[str, Any]:
     """The client's request as it goes to a target: `call.body` itself if the target has no overrides."""
-    overrides = overrides_of(call, target)
+    overrides = overrides_of(call, target) if call.route.overrides else None
     return call.body if overrides is None else overrides.of_client(call.endpoint, call.body)
 
 

@@ -24,9 +24,8 @@ from plugins.gateway.responses.origins import origins_of
 from plugins.gateway.telemetry.counters import Record, Telemetry
 from plugins.gateway.upstream.asking import Asker
 from plugins.gateway.upstream.attempt import Upstreams, relay
-from plugins.gateway.upstream.billing import bill, charge_for, note_answer, note_start, settle
+from plugins.gateway.upstream.billing import bill, charge_for, note_answer, settle
 from plugins.gateway.upstream.calls import Call, Meta, Outcome, Sink, StreamInterrupted
-from plugins.gateway.upstream.likely_cost import LikelyCost
 from plugins.gateway.upstream.overdue import OverdueChecks
 from plugins.gateway.upstream.response import UpstreamResponse
 from plugins.gateway.upstream.search import Means, Race, Search
@@ -79,8 +78,6 @@ class Pipeline:
         try:
             if call.issuers is not None and (carried := carried_by(call)) is not None:
                 call.origins = await origins_of(carried, call.issuers)
-            if call.reserve is None:
-                note_start(self._telemetry, LikelyCost(call))
             opened = await self._search(call).run()
             return await self._hand_on(opened, call, sink)
         finally:

@@ -20,8 +20,9 @@ from plugins.gateway.core.traces import CANCELLED
 from plugins.gateway.providers.targets import Target
 from plugins.gateway.telemetry.counters import Telemetry
 from plugins.gateway.upstream.asking import Asker
-from plugins.gateway.upstream.billing import note_unused, reserve
+from plugins.gateway.upstream.billing import note_start, note_unused, reserve
 from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call
+from plugins.gateway.upstream.likely_cost import LikelyCost
 from plugins.gateway.upstream.overdue import OverdueChecks, due_at
 from plugins.gateway.upstream.response import UpstreamResponse
 
@@ -122,6 +123,8 @@ class Search:
                 continue
             lane.attempt, lane.index = Attempt(self._targets[index], now_s, now_s), index
             call.asked_s = call.asked_s or now_s
+            if call.likely is None:
+                note_start(means.telemetry, LikelyCost(call), now_s)
             try:
                 return await means.asker.ask(call, lane.attempt, permit)
             except AttemptFailed as failed:
