@@ -85,7 +85,7 @@ async def test_the_page_shows_unsettled_money_only_where_there_is_some(
         assert "nsettled" not in (await house.http.get("/gateway/keys")).text
         row = await listed(house) | {"spent_usd": 1.0, "unsettled_usd": 0.25}
         monkeypatch.setattr(house.gateway.keys, "listed", lambda: [row])
-        assert "$0.25 of it is unsettled" in (await house.http.get("/gateway/keys")).text
+        assert "$0.25 is unsettled" in (await house.http.get("/gateway/keys")).text
 
 
 @pytest.mark.slow

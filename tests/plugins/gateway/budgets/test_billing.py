@@ -21,7 +21,9 @@ REPORT = Usage(70, 3)
 class Bills(list):
     """Stands in for `Telemetry`. Each bill is its micro-dollars, and whether they are estimated."""
 
-    def billed(self, tenant, target, usage, cost_nano_usd, team, request_id):
+    open_calls = None
+
+    def billed(self, tenant, target, usage, cost_nano_usd, *origin):
         self.append((cost_nano_usd / 1000, usage.is_estimated))
 
 

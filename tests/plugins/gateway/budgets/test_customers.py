@@ -235,7 +235,7 @@ async def test_past_customers_leave_no_memory_no_hold_and_one_row(tmp_path, mete
         await eventually(has_few_accounts)
         await keys.budgets.flush()
         assert not await postgres.fetch_all("SELECT FROM gateway.holds WHERE tenant = ANY(%s)", (tenants,))
-        assert {tenant for tenant, _ in await keys.book.read_spend()} == {"app"}
+        assert {tenant for tenant, _ in (await keys.book.read_spend()).spent} == {"app"}
         old = (tenants[0], period_of("month") - 2)
         await postgres.execute("INSERT INTO gateway.spent VALUES (%s, 'month', %s, 1)", old)
         await prune_customers(postgres)

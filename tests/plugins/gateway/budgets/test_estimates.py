@@ -235,7 +235,7 @@ async def test_retry_after_an_attempt_that_cost_money_is_reserved_anew():
         steps.append("reserved")
         return SimpleNamespace(release=lambda: steps.append("released"))
 
-    call.reserve, telemetry = set_aside, SimpleNamespace(billed=lambda *_: steps.append("billed"))
+    call.reserve, telemetry = set_aside, SimpleNamespace(billed=lambda *_: steps.append("billed"), open_calls=None)
     await reserve(telemetry, call)
     await reserve(telemetry, call)
     call.unused.append(Unused(TARGETS.target("mine/m"), Usage(10, 400)))
