@@ -114,11 +114,11 @@ def _grant_alone(claim: Claim, spent: int) -> Grant:
 
 
 class MemoryBook:
-    """The book of one process that has no storage. It keeps only the present periods."""
+    """The book of one process that has no storage. It keeps the present periods and the last ones."""
 
     def __init__(self, ledger: Ledger | None = None) -> None:
         self._ledger = ledger
-        self._periods: dict[str, tuple[int, Counter[str]]] = {}
+        self._periods: dict[tuple[str, int], Counter[str]] = {}
         self._written = 0
 
     async def settle(self, batch: Batch, claims: Sequence[Claim]) -> Sequence[Grant]:
@@ -136,13 +136,15 @@ class MemoryBook:
         return spent[claim.tenant]
 
     def _spent_in(self, kind: str, period: int) -> Counter[str]:
-        if kind not in self._periods or self._periods[kind][0] < period:
-            self._periods[kind] = period, Counter()
-        return self._periods[kind][1]
+        if (kind, period) not in self._periods:
+            for past in [each for each in self._periods if each[0] == kind and each[1] < period - 1]:
+                del self._periods[past]
+            self._periods[kind, period] = Counter()
+        return self._periods[kind, period]
 
     async def read_spent(self, places: Sequence[Place]) -> Mapping[Place, int]:
         return {(tenant, kind, period): self._spent_in(kind, period)[tenant] for tenant, kind, period in places}
 
     async def forget(self, tenant: str) -> None:
-        for _, spent in self._periods.values():
+        for spent in self._periods.values():
             del spent[tenant]
