@@ -12,6 +12,8 @@ from trio_websocket import ConnectionClosed
 
 from host.api import Person
 from plugins.gateway.batch.internal_requests import ask
+from plugins.gateway.budgets.results import Results
+from plugins.gateway.core.labels import NO_LABELS
 from tests.host.sign_in.kit import open_socket, simulated_issuer
 from tests.plugins.gateway.keys.people_kit import ADA, API, ROOT, chat, listed, open_site, put_team
 from tests.plugins.gateway.realtime_kit import SimulatedRealtime, provider, section
@@ -169,5 +171,6 @@ async def test_a_stopped_key_gets_nothing_on_any_path(tmp_path, issuer):
         assert (await host.http.get("/v1/realtime?model=voice", headers=key | UPGRADE)).status_code == 401
         # A batch that is under way asks for each line like this.
         with host.application.supervisor.service_of("gateway") as models:
-            line = await ask(models._app, "/v1/responses", b'{"model": "simulated/echo", "input": "hi"}', name, "1")
+            body = b'{"model": "simulated/echo", "input": "hi"}'
+            line = await ask(models._app, Results(), "/v1/responses", body, name, "1", NO_LABELS)
         assert line.status == 401
