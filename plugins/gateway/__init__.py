@@ -27,6 +27,7 @@ from host.api import (
     operations_of,
 )
 from plugins.gateway.admin.customer_budgets import CustomerBudgetRoutes
+from plugins.gateway.admin.erasing import ErasureRoutes
 from plugins.gateway.admin.key_history import HistoryRoutes
 from plugins.gateway.admin.key_routes import KeyRoutes
 from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
@@ -175,9 +176,10 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
         RequestLogRoutes,
         SettleRoutes,
         SpendRoutes,
+        ErasureRoutes,
         ProviderRoutes,
+        Alerts,
     )
-    own += operations_of(Alerts)
     if not state.settings.demo:
         # These two then answer 404 to everybody.
         own = tuple(replace(each, admin=False) if each.path.endswith(("/fault", "/heal")) else each for each in own)

@@ -79,6 +79,7 @@ GET /frontrow/shop/{name}
 GET /gateway
 GET /gateway/keys
 GET /gateway/keys/{name}
+GET /gateway/keys/{name}/customers
 GET /gateway/providers
 GET /gateway/requests
 GET /gateway/requests/{number}
