@@ -29,7 +29,6 @@ from tests.plugins.liveboard.conftest import Client
 TOKEN = "an-admin-token-that-nobody-guesses"
 KEY = "sk-a-virtual-key-that-nobody-guesses"
 SHOWN = {"stranger": "", "wrong": "not-the-token", "key": KEY, "administrator": TOKEN}
-BODILESS = ("/pause", "/resume")
 REFUSED = (401, 403)
 # A hold's token that nobody was given; what needs none takes it for an empty document.
 UNISSUED = json.dumps({"token": "A" * 80}).encode()
@@ -77,8 +76,7 @@ async def asked(client: httpx.AsyncClient, method: str, path: str, token: str, b
     headers = {"authorization": f"Bearer {token}"} if token else {}
     kind = "application/pdf" if "/pdf/" in path else "application/json"
     # The host refuses a needless body before a handler can check the caller.
-    takes_none = method in ("GET", "DELETE") or (path.startswith("/api/gateway/keys/") and path.endswith(BODILESS))
-    sent = {} if takes_none else {"content": body, "headers": headers | {"content-type": kind}}
+    sent = {} if method in ("GET", "DELETE") else {"content": body, "headers": headers | {"content-type": kind}}
     async with client.stream(method, url, **{"headers": headers, **sent}) as answer:
         # Reading the body keeps the connection for the next request. Streams have no length, and may never end.
         if "content-length" in answer.headers:

@@ -28,6 +28,13 @@ _USED_NAME: Final = (
 )
 
 
+class NoOptions(BaseModel):
+    """An empty object. It may be left out."""
+
+    # A route without a declared body refuses a stranger's body before it refuses the stranger.
+    model_config = ConfigDict(extra="forbid", frozen=True)
+
+
 class Rotation(BaseModel):
     """How a key gets its new secret."""
 
@@ -154,7 +161,14 @@ class KeyRoutes:
         """Let only the newest secret work."""
         return await self._apply(request, self._keys.life.end_overlap)
 
-    @Operation("POST", f"{_KEY}/pause", "Refuse a key until it is resumed", responses=_LISTED, admin_or=MEMBERS)
+    @Operation(
+        "POST",
+        f"{_KEY}/pause",
+        "Refuse a key until it is resumed",
+        request=NoOptions,
+        responses=_LISTED,
+        admin_or=MEMBERS,
+    )
     async def pause_key(self, request: Request) -> Response:
         """Pause a key."""
         return await self._apply(request, self._keys.life.pause)
@@ -163,6 +177,7 @@ class KeyRoutes:
         "POST",
         f"{_KEY}/resume",
         "Let a paused key work again",
+        request=NoOptions,
         responses={**_LISTED, 403: "A higher role has paused it"},
         admin_or=MEMBERS,
     )
@@ -200,6 +215,8 @@ class KeyRoutes:
 
     async def _apply(self, request: Request, step: Callable[[str, Actor], Awaitable[None]]) -> Response:
         viewer = Viewer(self._ctx, self._keys, request)
+        if await request.body():
+            await request.json(NoOptions)
         name = await self._changeable_name(request, viewer)
         async with self._keys.changing():
             await step(name, viewer)
