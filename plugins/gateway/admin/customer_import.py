@@ -47,9 +47,11 @@ class CustomerImport:
         for spend in spends:
             totals[spend.name, spend.period] += spend.nano_usd
             renewals[spend.name] = spend.resets
-        now, dues = datetime.now(UTC).isoformat(), []
+        now = datetime.now(UTC).isoformat()
+        dues = []
         for (name, kind), nano_usd in totals.items():
-            tenant, resets = customer_tenant(key_id, name), renewals[name]
+            tenant = customer_tenant(key_id, name)
+            resets = renewals[name]
             counted, last_resets = self._last.get(f"{tenant}:{kind}", (0, resets))
             if (counted, last_resets) == (nano_usd, resets):
                 continue
@@ -75,7 +77,9 @@ def remembered(limits: dict[str, Any]) -> dict[str, Any]:
 
 def merged_exceptions(ours: dict[str, Any], before: dict[str, Any], theirs: dict[str, Any]) -> dict[str, Any]:
     """Our exceptions, with those that LiteLLM has changed. All three are limits, and `before` is `remembered`."""
-    merged, earlier, present = dict(ours.get(EXCEPTIONS, {})), before.get(EXCEPTIONS, {}), theirs.get(EXCEPTIONS, {})
+    merged = dict(ours.get(EXCEPTIONS, {}))
+    earlier = before.get(EXCEPTIONS, {})
+    present = theirs.get(EXCEPTIONS, {})
     for name in merged | present:
         if earlier.get(_hash_of(name)) == present.get(name):
             continue

@@ -57,7 +57,8 @@ class HistoryRoutes:
     async def team_history(self, request: Request) -> Response:
         """The history of a team. An administrator also gets that of a deleted one."""
         viewer = Viewer(self._ctx, self._keys, request)
-        name, paging = request.params["name"], request.query_as(Paging)
+        name = request.params["name"]
+        paging = request.query_as(Paging)
         await self._keys.refresh()
         may_see = NAME.fullmatch(name) and (viewer.is_admin or name in viewer.own_teams)
         if not may_see or not (self._keys.teams.exists(name) or await self._has_changes(TEAM + name)):
@@ -85,7 +86,8 @@ class HistoryRoutes:
         }
 
     async def _of_key(self, viewer: Viewer, request: Request) -> dict[str, Any]:
-        name, paging = name_of(request.params["name"]), request.query_as(Paging)
+        name = name_of(request.params["name"])
+        paging = request.query_as(Paging)
         await self._keys.refresh()
         # Postgres refuses some texts that are no names.
         teams = await self._keys.store.last_teams(name) if NAME.fullmatch(name) else {}

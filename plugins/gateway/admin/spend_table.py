@@ -83,11 +83,13 @@ class PostgresSums:
     def __init__(self, connection: Any, selection: Selection) -> None:
         self._connection = connection
         self._selection = selection
-        self._values = {name: getattr(selection, name) for name in ("first", "last", *_FILTERS)} | {
+        filters = {name: getattr(selection, name) for name in ("first", "last", *_FILTERS)}
+        owners = {payer.key: owner for payer, owner in selection.payers.items()}
+        self._values = filters | {
             "not_free": list(selection.not_free),
             "key_ids": [payer.key for payer in selection.payers],
             "payers": [f"{payer.key} {payer.team}" for payer in selection.payers],
-            "owners": to_json({payer.key: owner for payer, owner in selection.payers.items()}).decode(),
+            "owners": to_json(owners).decode(),
         }
 
     async def rows(self, grouping: Grouping) -> list[Row]:
@@ -137,10 +139,12 @@ class PostgresSums:
 
     async def _read_by_customers(self, grouping: Grouping, take: TakeRows) -> None:
         """Read one range of names after the other, so that no statement takes long."""
-        condition, after = "true", ""
+        condition = "true"
+        after = ""
         while found := await self._fetch(_END_OF_RANGE, after=after, lines=LINES_PER_RANGE):
             await self._read(grouping, take, f"{condition} AND customer <= %(end)s", after=after, end=found[0][0])
-            condition, after = "customer > %(after)s", found[0][0]
+            condition = "customer > %(after)s"
+            after = found[0][0]
         await self._read(grouping, take, condition, after=after)
 
     async def _read(self, grouping: Grouping, take: TakeRows, condition: str = "true", **values: object) -> None:

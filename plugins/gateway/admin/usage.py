@@ -20,7 +20,8 @@ async def usage_of(ledger: Ledger, *, is_stored: bool) -> dict[str, Any]:
     dearest = sorted(sums.items(), key=lambda item: item[1]["nano_usd"], reverse=True)
     lines = []
     for (key, team, model), counts in dearest[: USAGE_LINES_MAX if is_stored else None]:
-        nano_usd, unpriced = counts.pop("nano_usd"), counts.pop("unpriced_requests")
+        nano_usd = counts.pop("nano_usd")
+        unpriced = counts.pop("unpriced_requests")
         cost_usd = None if unpriced == counts["requests"] else nano_usd / NANO
         row = {"key": key, "team": team, "model": model, **counts, "cost_usd": cost_usd}
         lines.append(row | {"unpriced_requests": unpriced} if unpriced else row)

@@ -92,7 +92,8 @@ class SpendWatch:
 
 
 def _standing_of(account: Key) -> Standing:
-    kind, spending = account.budget_period, account.spending
+    kind = account.budget_period
+    spending = account.spending
     period = period_of(kind)
     budget = spending.budget_nano_usd or 0
     return Standing(account.tenant, kind, period, budget, spending.spent(period), spending.unsettled_nano_usd)

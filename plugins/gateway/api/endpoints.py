@@ -251,7 +251,8 @@ class Api:
         digest = _digest(exchange, controls) if is_seen else b""
         remembered = self._memo.get(digest) if is_seen and not controls.no_cache else None
         if remembered is not None and remembered.rights == _rights_of(key):
-            parsed, cache_key = remembered.parsed, remembered.cache_key
+            parsed = remembered.parsed
+            cache_key = remembered.cache_key
             if remembered.customer:
                 exchange.labels = with_customer(exchange.labels, remembered.customer)
             exchange.set_request(parsed)

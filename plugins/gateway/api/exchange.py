@@ -124,7 +124,9 @@ class Exchange:
         """Record the error that the client gets in place of the response or its remainder."""
         self.status, self.error = error.status, error.code or error.type
         if isinstance(error, KeyRefusedError):
-            self.key, self.team, self.error = error.key_id, self.team or error.team, error.reason
+            self.key = error.key_id
+            self.team = self.team or error.team
+            self.error = error.reason
 
     @property
     def paid_call(self) -> Call | None:

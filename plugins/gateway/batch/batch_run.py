@@ -118,7 +118,8 @@ class BatchRun:
     async def _answer_to(self, line: Line) -> Answer | None:
         """The answer to a line, None when none was asked for any more."""
         batch = self.batch
-        failed, attempt = 0, 1
+        failed = 0
+        attempt = 1
         while True:
             async with self._turns:
                 if self._stopped.is_set():

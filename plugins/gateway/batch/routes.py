@@ -207,10 +207,12 @@ def _read_upload(raw: bytes, content_type: bytes) -> tuple[dict[str, str], str, 
         if name not in _FIELDS:
             raise ApiError(400, "unknown_parameter", f"Unknown parameter: {name[:100]!r}.", param=name[:100])
     fields = {name: text[:100] for name, text in form.items() if name != "file"}
-    filename, content = "file", form["file"].encode() if "file" in form else None
+    filename = "file"
+    content = form["file"].encode() if "file" in form else None
     for name, upload in form.file_fields:
         if name == "file":
-            filename, content = (upload.filename or "file").replace("\0", ""), upload.content
+            filename = (upload.filename or "file").replace("\0", "")
+            content = upload.content
         else:
             fields[name] = upload.content[:100].decode("utf-8", "replace")
     if content is None:

@@ -39,7 +39,8 @@ class MemoryCache:
         """Apply these limits to the stored answers too."""
         if (bytes_max, ttl_ms) == (self.bytes_max, self.ttl_ms):
             return
-        self.bytes_max, self.ttl_ms = bytes_max, ttl_ms
+        self.bytes_max = bytes_max
+        self.ttl_ms = ttl_ms
         before, self._slots = self._slots, self._no_slots()
         with suppress(KeyError):
             while True:

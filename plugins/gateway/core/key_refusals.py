@@ -12,7 +12,9 @@ class KeyRefusedError(ApiError):
 
     def of(self, key_id: str, team: str, reason: str) -> Self:
         """This error, with what the request log gets."""
-        self.key_id, self.team, self.reason = key_id, team, reason
+        self.key_id = key_id
+        self.team = team
+        self.reason = reason
         return self
 
 

@@ -30,7 +30,8 @@ class Spending:
 
     def set(self, period: int, spent_nano_usd: int) -> None:
         """Take a book's figure."""
-        self.period, self.spent_nano_usd = period, spent_nano_usd
+        self.period = period
+        self.spent_nano_usd = spent_nano_usd
 
     def inherit_usage(self, before: "Spending") -> None:
         """Copy the period and the amount spent from `before`."""

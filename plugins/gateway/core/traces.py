@@ -30,7 +30,8 @@ class Trace:
 
 def provider_request_id_in(headers: Iterable[tuple[bytes, bytes]], usual_name: bytes) -> str:
     """The id in a provider's answer, or "". It may be a proxy's answer, so the names of other providers count too."""
-    names, found = _id_headers(), b""
+    names = _id_headers()
+    found = b""
     for name, value in headers:
         lower = name.lower()
         if lower == usual_name:

@@ -57,7 +57,8 @@ class Billing:
 
     def _key_of(self, bill: Bill) -> Key:
         """The bill's key, in the bill's team."""
-        admission, team = self._admission, bill.team
+        admission = self._admission
+        team = bill.team
         key = admission.with_id(bill.tenant) or Key(bill.tenant)
         if team is None or team == key.team_name:
             return key

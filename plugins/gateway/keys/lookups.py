@@ -39,8 +39,11 @@ class Lookups:
         """Serve lookups until cancelled."""
         while True:
             await self._asked.wait()
-            digests, answered = self._digests, self._answered
-            self._digests, self._asked, self._answered = set(), trio.Event(), trio.Event()
+            digests = self._digests
+            answered = self._answered
+            self._digests = set()
+            self._asked = trio.Event()
+            self._answered = trio.Event()
             await self._look_up(digests)
             answered.set()
             await trio.sleep(DISTANCE_S)

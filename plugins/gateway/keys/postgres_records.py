@@ -62,7 +62,8 @@ class PostgresStore:
         if changed := list(versions.keys() - rows.keys()):
             fetched = await self._postgres.fetch_all(f"{SELECT_KEYS} WHERE id = ANY(%s)", (changed,))
             rows |= {row[0]: row for row in fetched}
-        self._versions, self._rows = versions, rows
+        self._versions = versions
+        self._rows = rows
         return [rows[key_id] for key_id in versions if key_id in rows]
 
     @asynccontextmanager

@@ -99,7 +99,8 @@ class Subaccounts:
 
     def customer(self, key: Key, name: str) -> Subaccount:
         """The account of one of the key's customers."""
-        tenant, settings = customer_tenant(key.tenant, name), key.customer_budgets
+        tenant = customer_tenant(key.tenant, name)
+        settings = key.customer_budgets
         account = self._customers.get(tenant)
         if account is None or account.settings is not settings:
             account = self._customers[tenant] = _subaccount(tenant, settings.of(name), settings, key.tenant, name)
@@ -113,7 +114,8 @@ class Subaccounts:
         return None if key.customer_budgets.of(name).usd is None else self.customer(key, name)
 
     def _member(self, team: str, tag: str, name: str) -> Subaccount:
-        tenant, budget = member_tenant(team, tag), self._teams[team].member_budget
+        tenant = member_tenant(team, tag)
+        budget = self._teams[team].member_budget
         account = self.members.get(tenant)
         if account is None or account.settings != budget:
             account = self.members[tenant] = _subaccount(tenant, budget, budget, team, name)

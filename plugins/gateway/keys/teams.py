@@ -228,7 +228,12 @@ class TeamManager:
 
 
 def _change(name: str, before: TeamSettings | None, after: TeamSettings | None, by: Maker) -> Change:
-    action = "create" if before is None else "delete" if after is None else "edit"
+    if before is None:
+        action = "create"
+    elif after is None:
+        action = "delete"
+    else:
+        action = "edit"
     return Change(TEAM + name, action, by, differences(settings_of(before), settings_of(after)))
 
 

@@ -86,7 +86,8 @@ class Customers:
 
     def of(self, key: Row) -> KeyCustomers:
         """What a key gets."""
-        default, naming = self.default_of(key), self._database.keys_with_customers
+        default = self.default_of(key)
+        naming = self._database.keys_with_customers
         if self._is_large and naming is not None and key.id not in naming:
             self.notes["end users: keys that have never named one get only the default budget"] = None
             return KeyCustomers(settings_for(self._budget_of(default), {}), [])

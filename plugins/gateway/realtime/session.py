@@ -236,7 +236,8 @@ class Session:
 
     def _likely_bill(self) -> Bill:
         """What the open responses have cost if the process is killed now."""
-        exchange, reservations = self._exchange, self._reservations
+        exchange = self._exchange
+        reservations = self._reservations
         nano_usd = reservations.likely_nano_usd() * reservations.open_count
         return Bill(exchange.key, "", Usage(), nano_usd, exchange.team, group=self._group, labels=exchange.labels)
 

@@ -218,7 +218,8 @@ class Search(BaseModel):
 
     def finds(self, noted: Noted) -> bool:
         """Whether a request fits. Postgres does the same in SQL."""
-        record, duration_ms = noted.record, round(noted.record.duration_us) / 1000
+        record = noted.record
+        duration_ms = round(noted.record.duration_us) / 1000
         return (
             (self.before is None or noted.number < self.before)
             and self.key in ("", record.key)
