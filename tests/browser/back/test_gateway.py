@@ -11,6 +11,12 @@ pytestmark = pytest.mark.browser
 
 API = "/api/gateway"
 KINDS = pytest.mark.parametrize("kind", ["key", "team"])
+HOLD_FETCHES = """{
+  const send = fetch;
+  const { promise, resolve } = Promise.withResolvers();
+  window.release = resolve;
+  window.fetch = (...given) => promise.then(() => send(...given));
+}"""
 
 
 @pytest.fixture(autouse=True)
@@ -73,6 +79,23 @@ def test_second_one_is_created_after_back(hand, name, kind):
     unfold(hand, kind)
     assert hand.value(f"#new-{kind} [name=name]") == ""
     create(hand, kind, f"{name}-2")
+
+
+def test_late_values_after_back_leave_the_open_form_and_the_selection(hand, page):
+    field = "document.querySelector('#new-key [name=name]')"
+    page.add_init_script(HOLD_FETCHES)
+    hand.visit("/gateway/keys")
+    leave_and_return(hand)
+    unfold(hand, "key")
+    hand.do(Enter("#new-key [name=name]", "half-typed"))
+    hand.read(f"{field}.setSelectionRange(0, 4)")
+    unfold(hand, "team")
+    hand.read("document.querySelector('#content').dataset.old = 'yes'")
+    hand.read("release()")
+    hand.wait("!document.querySelector('#content').dataset.old")
+    assert hand.read("document.querySelectorAll('#content details[open]').length") == 2
+    assert hand.read(f"document.activeElement === {field}")
+    assert hand.read(f"[{field}.value, {field}.selectionStart, {field}.selectionEnd]") == ["half-typed", 0, 4]
 
 
 def test_other_buttons_keep_the_entries_and_a_second_editors_change(hand, theatre, name):

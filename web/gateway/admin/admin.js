@@ -19,9 +19,10 @@ export const drafts = new Drafts({
 /**
  * Puts what a page shows now in the place of what is there.
  * @param {string} url
+ * @param {{keepsUnfolded?: boolean}} [options] whether the sections that the user has opened stay open
  * @throws {Problem} when the host refuses it
  */
-export async function show(url) {
+export async function show(url, { keepsUnfolded = false } = {}) {
   const response = await reach(url, { headers: { accept: "text/html" } });
   const text = await response.text().catch(connectionFailed);
   if (!response.ok) throw problemFrom(response, text);
@@ -29,14 +30,41 @@ export async function show(url) {
   const focused = document.activeElement;
   const content = one("#content", HTMLElement, page);
   drafts.keep("carried");
+  if (keepsUnfolded) unfoldLikePage(content);
   one("#content", HTMLElement).replaceWith(content);
   begin();
   drafts.restore();
   if (focused === null || focused.isConnected || document.activeElement !== document.body) return;
-  const isSame = (/** @type {Element} */ each) => (focused.matches("input, select") ? each.getAttribute("name") === focused.getAttribute("name") : each.isEqualNode(focused));
-  const twin = [...content.querySelectorAll(focused.localName)].find(isSame);
+  const twin = [...content.querySelectorAll(focused.localName)].find((each) => isSame(each, focused));
   content.tabIndex = -1;
   (twin instanceof HTMLElement ? twin : content).focus({ preventScroll: true });
+  if (hasCaret(focused) && hasCaret(twin)) twin.setSelectionRange(focused.selectionStart, focused.selectionEnd);
+}
+
+/** Whether two elements are renderings of one. @param {Element} fresh @param {Element} old */
+function isSame(fresh, old) {
+  if (!old.matches("input, select, textarea")) return fresh.isEqualNode(old);
+  const isInSameForm = fresh.closest("form")?.getAttribute("id") === old.closest("form")?.getAttribute("id");
+  return isInSameForm && fresh.getAttribute("name") === old.getAttribute("name");
+}
+
+/** @param {Element | undefined} field @returns {field is HTMLInputElement | HTMLTextAreaElement} */
+function hasCaret(field) {
+  const isField = field instanceof HTMLInputElement || field instanceof HTMLTextAreaElement;
+  return isField && field.selectionStart !== null;
+}
+
+/** Opens the sections that are open on the page. @param {HTMLElement} content */
+function unfoldLikePage(content) {
+  const open = [...document.querySelectorAll("#content details[open] > summary")].map((each) => each.textContent);
+  for (const summary of content.querySelectorAll("details > summary")) {
+    if (open.includes(summary.textContent)) summary.parentElement?.setAttribute("open", "");
+  }
+}
+
+/** Shows the stored values of now. The user may already be at work on the page when they arrive. */
+function refresh() {
+  void attempt(() => show(location.href, { keepsUnfolded: true }));
 }
 
 /**
@@ -121,10 +149,10 @@ document.addEventListener("click", (event) => {
 addEventListener("popstate", () => void attempt(() => show(location.href)));
 // After Back, the browser shows the page from one of its caches, with the stored values of that time.
 addEventListener("pageshow", ({ persisted }) => {
-  if (persisted) void attempt(() => show(location.href));
+  if (persisted) refresh();
 });
 addEventListener("DOMContentLoaded", () => {
   drafts.arrive();
-  if (drafts.isReturn) void attempt(() => show(location.href));
+  if (drafts.isReturn) refresh();
 });
 begin();
