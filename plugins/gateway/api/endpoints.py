@@ -49,13 +49,13 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.core.cache_key import digest_of_body, narrowed_key
 from plugins.gateway.core.counting import COUNTED, count_document, estimated
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, media_parts
+from plugins.gateway.core.estimate import Media, advisors_in, estimate_prompt, may_have_media, media_parts
 from plugins.gateway.core.key_refusals import KeyRefusedError, UnknownSecretError
 from plugins.gateway.core.labels import customer_in, customer_in_unparsed, labels_in_headers, with_customer
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
-from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
+from plugins.gateway.keys.admission import NAMING_MODELS, TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of, customer_asked_by
 from plugins.gateway.litellm.requests import with_own_fallbacks, with_own_labels, without_own_members
 from plugins.gateway.media_types import media_type_of
@@ -325,14 +325,16 @@ class Api:
             self._check_body(exchange, body)
         name = exchange.model
         route = self._targets.resolve(name) if exchange.is_stranger else await self.search.resolve(name)
-        self._targets.require_prices(route)
+        if self._targets.awaits_prices:
+            self._targets.require_prices(route)
         route = self._admission.check(key, exchange.model, route, exchange.scope, headers)
         if self._settings.litellm_requests and ("fallbacks" in body or "disable_fallbacks" in body):
             check = partial(self._admission.check, key, scope=exchange.scope, headers=headers)
             route = with_own_fallbacks(route, body, lambda other: check(other, self._targets.resolve(other)))
             self._targets.require_prices(route)
             raw = normal_form(body)
-        self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
+        if not NAMING_MODELS.isdisjoint(body):
+            self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)
         names_file = "file_ids" in body if exchange.is_form else may_name_file(raw)
@@ -342,7 +344,7 @@ class Api:
             and await inline_files(body, key.tenant, self._read_file, self._settings.body_bytes_max)
         ):
             raw = normal_form(body)
-        media = media_parts(body)
+        media = media_parts(body) if exchange.is_form or may_have_media(raw) else ()
         objects = None if key.is_open or route.is_simulated else operators_objects_in(body, media)
         if objects:
             require_grants(objects, key.may_name)
@@ -530,27 +532,20 @@ class Api:
     ) -> Call:
         headers = exchange.headers
         route = parsed.route
-        call = Call(
-            exchange.request_id,
-            exchange.endpoint,
-            route,
-            body,
-            raw,
-            parsed.stream,
-            key.tenant,
-            team=key.team_name,
-            group=route.name if route.name in self._targets.groups else "",
-            labels=exchange.labels,
-            deadline_s=trio.current_time() + self._settings.clocks.total,
-            forwarded=forwarded_of(headers),
-            prompt_tokens=estimate_prompt(body, raw, media),
-            media=media,
-            issuers=None if route.is_simulated else self._responses.store.issuers,
-            targets=self._targets,
-            reserve=self._limits.reserver(key, exchange.labels.customer),
-            is_repeat=headers.get(b"x-stainless-retry-count", b"0") != b"0",
-            expects_events=expects_events(exchange.endpoint, body, route),
-        )
+        deadline_s = trio.current_time() + self._settings.clocks.total
+        # A class takes keywords several times as slowly as assignments.
+        call = Call(exchange.request_id, exchange.endpoint, route, body, raw, parsed.stream, key.tenant, deadline_s)
+        call.team = key.team_name
+        call.group = route.name if route.name in self._targets.groups else ""
+        call.labels = exchange.labels
+        call.forwarded = forwarded_of(headers)
+        call.prompt_tokens = estimate_prompt(body, raw, media)
+        call.media = media
+        call.issuers = None if route.is_simulated else self._responses.store.issuers
+        call.targets = self._targets
+        call.reserve = self._limits.reserver(key, exchange.labels.customer)
+        call.is_repeat = headers.get(b"x-stainless-retry-count", b"0") != b"0"
+        call.expects_events = expects_events(exchange.endpoint, body, route)
         if exchange.endpoint != "responses" or not body.get("background"):
             call.client_timeout_s = client_timeout_of(headers)
         if call.reserve is not None:

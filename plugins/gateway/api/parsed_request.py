@@ -113,8 +113,9 @@ def parse_body(raw: bytes) -> dict[str, Any]:
         raise ApiError(400, None, message) from None
     if not isinstance(body, dict):
         raise ApiError(400, None, "the request body must be a JSON object")
-    for name, (kind, expected) in _TYPES.items():
-        if name in body and not isinstance(body[name], kind) and body[name] is not None:
+    for name in filter(body.__contains__, _TYPES):
+        kind, expected = _TYPES[name]
+        if not isinstance(body[name], kind) and body[name] is not None:
             raise ApiError(400, "invalid_type", f"Invalid type for '{name}': expected {expected}.", param=name)
     return body
 
@@ -162,9 +163,8 @@ def forwarded_of(headers: Mapping[bytes, bytes]) -> tuple[tuple[bytes, bytes], .
 
 def client_timeout_of(headers: Mapping[bytes, bytes]) -> float:
     """The seconds of silence after which the client gives up, or infinity if it declares no usable number."""
-    for name in _TIMEOUTS:
-        value = headers.get(name)
-        if value is not None and value.replace(b".", b"", 1).isdigit() and (seconds := float(value)) > 0:
+    for value in filter(None, map(headers.get, _TIMEOUTS)):
+        if value.replace(b".", b"", 1).isdigit() and (seconds := float(value)) > 0:
             return seconds
     return math.inf
 

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from datetime import date, timedelta
 from functools import lru_cache
 from itertools import batched, islice, starmap
+from operator import add
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import trio
@@ -219,19 +220,12 @@ def _place_of(bill: Bill, day: int) -> _Place:
 
 def _add_to(amounts: list[int], bill: Bill) -> None:
     usage = bill.usage
-    amounts[0] += 1
-    amounts[1] += usage.is_estimated
-    amounts[2] += usage.input_tokens
-    amounts[3] += usage.cached_tokens
-    amounts[4] += usage.output_tokens
-    amounts[5] += usage.reasoning_tokens
-    amounts[6] += usage.written_tokens
-    amounts[7] += bill.nano_usd
+    tokens = usage.input_tokens, usage.cached_tokens, usage.output_tokens, usage.reasoning_tokens, usage.written_tokens
+    _add_amounts(amounts, (1, usage.is_estimated, *tokens, bill.nano_usd))
 
 
 def _add_amounts(sums: list[int], amounts: Sequence[int]) -> None:
-    for index, amount in enumerate(amounts):
-        sums[index] += amount
+    sums[:] = map(add, sums, amounts, strict=True)
 
 
 def _line(place: _Place, amounts: Sequence[int]) -> Line:

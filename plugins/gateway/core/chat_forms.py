@@ -100,7 +100,7 @@ def regulate_whole(document: dict[str, Any], answer_id: str) -> tuple[bool, bool
     is_changed, is_final = False, True
     try:
         for choice in choices:
-            if has_content(choice.get("error")):
+            if "error" in choice and has_content(choice["error"]):
                 raise_if_error(choice)
             given = choice.get("finish_reason")
             reason = finish_reason_of(given) if given else given
@@ -111,8 +111,10 @@ def regulate_whole(document: dict[str, Any], answer_id: str) -> tuple[bool, bool
             is_final &= bool(reason) and reason in CACHED_REASONS
             message = choice.get("message") or {}
             is_changed |= flatten_content(message)
+            if not message.get("tool_calls"):
+                continue
             is_changed |= _remove_empty_calls(message)
-            for index, call in enumerate(message.get("tool_calls") or ()):
+            for index, call in enumerate(message["tool_calls"] or ()):
                 is_changed |= _regulate_call(call, call_id_of(answer_id, index))
     except UpstreamError as error:
         error.usage = reported_by_openai(document)

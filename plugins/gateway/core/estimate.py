@@ -118,6 +118,11 @@ def answer_count(body: Mapping[str, Any], raw: bytes = b"") -> int:
     return count * len(prompts) if isinstance(prompts, list) and prompts and not isinstance(prompts[0], int) else count
 
 
+def may_have_media(raw: bytes) -> bool:
+    """Whether a request in normal form may have `media_parts`. Each has a type, which a plain text lacks."""
+    return b'"type"' in raw
+
+
 def media_parts(body: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """The pictures, files and recordings in a request of any of the three APIs."""
     found: list[Mapping[str, Any]] = []

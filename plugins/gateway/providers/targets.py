@@ -74,6 +74,7 @@ class Target:
     route: "Route | None" = field(default=None, repr=False, compare=False)
     """The route to this target alone, once a client has asked for it."""
     _templates: dict[tuple[str, int], RequestTemplate] = field(default_factory=dict)
+    _serves: dict[str, bool] = field(default_factory=dict, init=False, repr=False)
     rests: dict[int, Rest] = field(default_factory=dict)
     """By the index of the provider's account."""
     turn: int = 0
@@ -111,6 +112,12 @@ class Target:
     def is_healthy(self) -> bool:
         """Whether nothing is known against it, so that it does not matter who asks."""
         return self.breaker.state == "closed" and not self.rests
+
+    def serves(self, endpoint: str) -> bool:
+        """Whether it has a codec for this endpoint."""
+        if endpoint not in self._serves:
+            self._serves[endpoint] = self.codec(endpoint) is not None
+        return self._serves[endpoint]
 
     def codec(self, endpoint: str, body: Mapping[str, Any] | None = None) -> Codec | None:
         """This target's codec for an endpoint, or None if there is none."""
@@ -180,7 +187,7 @@ class Member:
         """Whether nothing speaks against the target for a request that needs only text."""
         target = self.target
         window = self.context or target.window
-        return target.is_healthy and (window is None or prompt_tokens <= window) and target.codec(endpoint) is not None
+        return target.is_healthy and (window is None or prompt_tokens <= window) and target.serves(endpoint)
 
     def is_unlikely_to_fit(self, prompt_tokens: int, needs: frozenset[Need]) -> bool:
         """Whether known model data says the target cannot serve the request. Configuration takes precedence."""
@@ -378,6 +385,10 @@ class Targets:
             route = Route(name, members, group.strategy, group.hedge, shadow, group.cache, overrides, {}, timeouts)
             self._routes[name] = route
             return route
+        known = self._targets.get(name)
+        if known is not None and known.route is not None and "*" in self._settings.direct_models:
+            self._targets.move_to_end(name)
+            return known.route
         if not self._is_direct(full_name := self.names.full_name(name)) and not is_offered:
             raise not_found(name)
         target = self.target(full_name)
@@ -550,7 +561,7 @@ def plan(
     """
     if len(route.members) == 1 and not needs:
         only = route.members[0].target
-        if only.codec(endpoint) is not None:
+        if only.serves(endpoint):
             return [only]
     if route.strategy == "priority" and not needs:
         ready = [member.target for member in route.members if member.is_ready(endpoint, prompt_tokens)]
@@ -564,7 +575,7 @@ def plan(
             cost=_cost_now(member.target, prompt_tokens) if route.strategy == "cheapest" else 0.0,
             context_tokens=member.context,
             is_open=not member.target.is_healthy and member.target.wait_ms(now_ms, caller) > 0,
-            is_capable=member.target.codec(endpoint) is not None and not needs & member.lacks,
+            is_capable=member.target.serves(endpoint) and not needs & member.lacks,
             is_unlikely_to_fit=member.is_unlikely_to_fit(prompt_tokens, needs),
         )
         for member in route.members

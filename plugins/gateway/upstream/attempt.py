@@ -68,9 +68,9 @@ class Upstreams:
         A cancellation closes the connection at once.
         """
         attempt = attempt or Attempt(target, trio.current_time(), trio.current_time())
-        if batches := batches_for(call, target):
+        if call.endpoint == "embeddings" and (batches := batches_for(call, target)):
             return await embed_in_batches(call, batches, attempt, self.attempt)
-        body = overridden_body(call, target)
+        body = overridden_body(call, target) if call.route.overrides else call.body
         if body is not call.body:
             attempt.overridden = overridden_names(call, target, body)
             # A relayed call is not copied, because `_ask` sets its `expects_events`.
@@ -142,7 +142,7 @@ class Upstreams:
                 trace.status = reply.status
                 id_header = target.provider.described.request_id_header
                 trace.provider_request_id = provider_request_id_in(reply.headers, id_header)
-            opened = UpstreamResponse(target, reply, began_ns, reader=reader, left_out=outgoing.left_out)
+            opened = UpstreamResponse(target, reply, began_ns, reader, outgoing.left_out)
             if attempt.overridden:
                 opened.left_out = tuple(dict.fromkeys((*attempt.overridden, *outgoing.left_out)))
             if not 200 <= reply.status < 300:
@@ -211,7 +211,7 @@ async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) ->
     await sink.begin(meta)
     if whole is not None:
         await sink.whole(whole)
-        outcome = Outcome(meta, usage, cost, is_final=whole.is_final)
+        outcome = Outcome(meta, usage, cost, whole.is_final)
         await sink.end(None, outcome)
         return outcome
     assert reader is not None
@@ -223,7 +223,7 @@ async def relay(opened: UpstreamResponse, meta: Meta, call: Call, sink: Sink) ->
             break
         await sink.frames(frames)
         frames = await opened.more(frames_now)
-    outcome = Outcome(meta, *charge_for(opened, call), is_final=reader.is_final)
+    outcome = Outcome(meta, *charge_for(opened, call), reader.is_final)
     await sink.end(reader, outcome)
     await opened.drain()
     return outcome
@@ -253,7 +253,7 @@ def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], wi
 def _adapted(call: Call, target: Target, codec: Codec, body: dict[str, Any]) -> Outgoing:
     is_stream = call.stream and codec.streams
     accepted = None if call.endpoint in RELAYED else target.accepted
-    overrides = overrides_of(call, target)
+    overrides = overrides_of(call, target) if call.route.overrides else None
     if overrides is not None:
         write = partial(_written, call, target, is_stream)
         outgoing = overridden_request(overrides, call.endpoint, codec, body, write, accepted)

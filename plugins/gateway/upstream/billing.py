@@ -136,7 +136,7 @@ def usage_of(opened: UpstreamResponse, call: Call) -> Usage:
     # A report of seconds alone says nothing about a model that is priced by tokens.
     if reported is not None and reported.kinds and not (target.price.unit or reported.total_tokens or reported.parts):
         reported = None
-    if reported is not None and call.endpoint in _TEXTS and _is_blank(reported):
+    if reported is not None and not reported.input_tokens and call.endpoint in _TEXTS and _is_blank(reported):
         reported = None
     if reported is not None and reported.output_tokens and call.endpoint in _ONLY_READ:
         reported = reported._replace(output_tokens=0, reasoning_tokens=0)

@@ -94,7 +94,7 @@ class Pipeline:
         if len(route.members) == 1 and not route.depends_on_needs:
             # There is nothing to plan.
             only = route.members[0].target
-            if only.codec(call.endpoint) is not None:
+            if only.serves(call.endpoint):
                 return Search(call, (only,), self._means)
         is_troubled = len(route.members) > 1 and not all(member.target.is_healthy for member in route.members)
         needs = needs_of(call.body) if route.depends_on_needs else frozenset()

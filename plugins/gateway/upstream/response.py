@@ -47,12 +47,12 @@ class UpstreamResponse:
     target: Target
     reply: Reply
     began_ns: int
+    reader: Reader | None = None
+    left_out: tuple[str, ...] = ()
     first_token_us: float = 0.0
     whole: Whole | None = None
-    reader: Reader | None = None
     frames: list[bytes] = field(default_factory=list)
     content_type: bytes = b"text/event-stream"
-    left_out: tuple[str, ...] = ()
     issuing: Issuing | None = None
     _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
     _parts: AsyncIterator[bytes] | None = None

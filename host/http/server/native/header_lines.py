@@ -25,7 +25,7 @@ class HeaderLines:
     __slots__ = ("_lines", "_values", "get")
 
     def __init__(self) -> None:
-        self._lines: dict[tuple[bytes, bytes], bytes] = {}
+        self._lines: dict[tuple[bytes, ...], bytes] = {}
         self.get = self._lines.get
         """The line of a name and value, None when it is not known."""
         self._values: Counter[bytes] = Counter()

@@ -6,6 +6,7 @@ there at once; in chunks for HTTP/1.1; by the connection's end for HTTP/1.0.
 
 import os
 from collections.abc import Iterable
+from itertools import repeat
 
 from host.http.server.limits import KIB
 from host.http.server.native.connection import Connection
@@ -130,31 +131,29 @@ class Http1Cycle(RequestResponseCycle):
         """The status line and the app's headers without those that are the server's to set; the length among them."""
         server_state = self._connection.server_state
         known, date_line = server_state.header_lines, server_state.date_line
-        lines = [STATUS_LINES.get(status) or status_line(status)]
+        given = list(map(tuple, headers))
+        # Most lines are known, and are found without a step for each.
+        lines = list(map(known.get, given, repeat(b"")))
         length: int | None = None
-        for name, value in headers:
-            own = name
-            if name != b"content-length":
-                line = known.get((name, value))
-                if line is not None:
-                    lines.append(line)
-                    continue
-                own = name.lower()
-            if own == b"content-length":
+        index = -1
+        for _ in range(lines.count(b"")):
+            index = lines.index(b"", index + 1)
+            name, value = given[index]
+            own = name.lower()
+            if own not in _SERVERS_OWN:
+                lines[index] = known.make(name, value)
+            elif own == b"content-length":
                 if length is not None or not value.isdigit():
                     raise ValueError("an answer has at most one Content-Length, which is a number")
                 length = int(value)
                 if status != 204:
                     # RFC 9110 §8.6 forbids it with a 204.
-                    lines += (b"content-length: ", value, b"\r\n")
-            elif own not in _SERVERS_OWN:
-                lines.append(known.make(name, value))
+                    lines[index] = b"content-length: %b\r\n" % value
             elif own == b"date":
                 date_line = header_line(own, value)
             elif own == b"connection" and b"close" in value.lower():
                 self.keep_alive = False
-        lines.append(date_line)
-        return lines, length
+        return [STATUS_LINES.get(status) or status_line(status), *lines, date_line], length
 
     def _will_leave_body_unread(self) -> bool:
         """Whether part of the request may stay unread, which prevents reusing the connection."""

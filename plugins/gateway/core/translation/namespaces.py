@@ -37,9 +37,12 @@ def items_with_tools(body: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 def all_tools(body: Mapping[str, Any]) -> list[dict[str, Any]]:
     """The tools of a request of any API, with those of its input items. It passes over malformed ones."""
-    lists = (
-        [holder.get("tools") for holder in (body, *items_with_tools(body))] if "input" in body else [body.get("tools")]
-    )
+    if "input" in body:
+        lists = [holder.get("tools") for holder in (body, *items_with_tools(body))]
+    elif "tools" in body:
+        lists = [body["tools"]]
+    else:
+        return []
     return [tool for tools in lists if isinstance(tools, list) for tool in tools if isinstance(tool, dict)]
 
 
