@@ -108,6 +108,18 @@ async def test_a_budget_alerts_at_both_thresholds_and_its_429_has_the_reset(site
         assert reset in (await spend(house, key, 1)).json()["error"]["message"]
 
 
+@only_postgres
+async def test_an_estimate_of_a_killed_host_alerts_and_is_named_as_one(site, receiver):
+    async with site() as house:
+        await make(house, "app", budget_usd=10)
+        async with house.gateway.ctx.postgres.transaction() as connection:
+            await connection.execute("INSERT INTO gateway.holders VALUES ('dead', 'seat', 1, now())")
+            await connection.execute("INSERT INTO gateway.holds VALUES ('app', 'dead', 9e9, 0)")
+        [text] = await receiver.texts(1)
+        assert "has reached 80 % of its monthly budget: $9.00 of $10.00." in text
+        assert "estimate" in text
+
+
 async def test_a_changed_budget_alerts_only_at_thresholds_that_are_new(site, receiver):
     async with site() as house:
         key = await make(house, "app", budget_usd=10)
