@@ -104,7 +104,6 @@ class SimulatedIssuer:
     def __init__(self):
         self.url = ""
         self.is_up = True
-        self.requests = 0
         self.rotate("first")
 
     @property
@@ -135,7 +134,6 @@ def simulated_issuer(tls=None):
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
-            issuer.requests += 1
             self.send_response(200 if issuer.is_up else 502)
             body = json.dumps(issuer.document(self.path)).encode()
             self.send_header("content-length", str(len(body)))

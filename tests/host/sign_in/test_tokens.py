@@ -98,9 +98,9 @@ async def test_the_host_follows_the_issuer_through_outages_and_new_keys(tmp_path
         assert (await status(issuer.token()), await status(first)) == (200, 401)
 
         monkeypatch.setattr(checks, "_FETCH_PAUSE_S", 3600)
-        asked = issuer.requests
+        issuer.rotate("third")
         assert [await status(issuer.token({"kid": str(number)})) for number in range(5)] == [401] * 5
-        assert issuer.requests == asked
+        assert await status(issuer.token()) == 401, "one of these tokens has made the host fetch the new key"
 
         issuer.is_up = False
         monkeypatch.setattr(checks, "_FETCH_PAUSE_S", 0)
