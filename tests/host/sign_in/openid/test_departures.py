@@ -28,4 +28,4 @@ async def test_a_key_stops_at_a_renewal_and_a_removal_ends_the_session_first(pro
         notes = removal.raise_for_status().json()["notes"]
         assert [each["plugin"] for each in notes] == ["quartet_sign_in", "host", "gateway"]
         assert await ada.person() is None
-        assert "Incorrect API key" in (await host.http.get("/v1/models", headers=key)).text
+        assert "was revoked" in (await host.http.get("/v1/models", headers=key)).text
