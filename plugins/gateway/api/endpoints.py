@@ -55,7 +55,7 @@ from plugins.gateway.core.labels import customer_in, customer_in_unparsed, label
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.operators_objects import operators_objects_in
 from plugins.gateway.core.provider_state import STATE_MEMBERS, may_name_file, touches_state
-from plugins.gateway.keys.admission import NAMING_MODELS, TENANT, WAIT_S, Key
+from plugins.gateway.keys.admission import TENANT, WAIT_S, Key
 from plugins.gateway.keys.balances import balance_of, customer_asked_by
 from plugins.gateway.litellm.requests import with_own_fallbacks, with_own_labels, without_own_members
 from plugins.gateway.media_types import media_type_of
@@ -325,16 +325,14 @@ class Api:
             self._check_body(exchange, body)
         name = exchange.model
         route = self._targets.resolve(name) if exchange.is_stranger else await self.search.resolve(name)
-        if self._targets.awaits_prices:
-            self._targets.require_prices(route)
+        self._targets.require_prices(route)
         route = self._admission.check(key, exchange.model, route, exchange.scope, headers)
         if self._settings.litellm_requests and ("fallbacks" in body or "disable_fallbacks" in body):
             check = partial(self._admission.check, key, scope=exchange.scope, headers=headers)
             route = with_own_fallbacks(route, body, lambda other: check(other, self._targets.resolve(other)))
             self._targets.require_prices(route)
             raw = normal_form(body)
-        if not NAMING_MODELS.isdisjoint(body):
-            self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
+        self._admission.check_fallbacks(key, body, is_confined=self._targets.confines(route))
         if exchange.endpoint == "messages" and "tools" in body:
             self._check_advisors(exchange, key, route, body)
         names_file = "file_ids" in body if exchange.is_form else may_name_file(raw)

@@ -44,8 +44,6 @@ FIRST_KEY: Final = f"Its administrator creates one with `quartet gateway keys cr
 NOT_LOADED: Final = "The gateway has not loaded its keys yet, because Postgres is unavailable. Try again later."
 NOT_LOADED_RETRY_S: Final = 2.0
 _PROVIDER_FALLBACKS: Final = ("models", "fallbacks")
-NAMING_MODELS: Final = frozenset((*_PROVIDER_FALLBACKS, "tools", "input", "plugins"))
-"""The members of a request that `Admission.check_fallbacks` reads."""
 """Providers that are gateways themselves take further models in these parameters."""
 
 

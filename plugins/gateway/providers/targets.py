@@ -385,10 +385,6 @@ class Targets:
             route = Route(name, members, group.strategy, group.hedge, shadow, group.cache, overrides, {}, timeouts)
             self._routes[name] = route
             return route
-        known = self._targets.get(name)
-        if known is not None and known.route is not None and "*" in self._settings.direct_models:
-            self._targets.move_to_end(name)
-            return known.route
         if not self._is_direct(full_name := self.names.full_name(name)) and not is_offered:
             raise not_found(name)
         target = self.target(full_name)
