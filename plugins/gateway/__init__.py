@@ -30,6 +30,7 @@ from plugins.gateway.admin.customer_budgets import CustomerBudgetRoutes
 from plugins.gateway.admin.erasing import ErasureRoutes
 from plugins.gateway.admin.key_history import HistoryRoutes
 from plugins.gateway.admin.key_routes import KeyRoutes
+from plugins.gateway.admin.lesson_routes import LessonRoutes
 from plugins.gateway.admin.price_routes import PRICES, PriceRoutes
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.routes import BASE, AdminRoutes
@@ -178,6 +179,7 @@ def quartet_routes(ctx: PluginContext, state: Gateway) -> Iterable[Mount | Page]
         SpendRoutes,
         ErasureRoutes,
         ProviderRoutes,
+        LessonRoutes,
         Alerts,
     )
     if not state.settings.demo:

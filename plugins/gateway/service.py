@@ -30,6 +30,7 @@ from plugins.gateway.admin.erasing import ErasureRoutes
 from plugins.gateway.admin.groups import check_groups, publish_groups
 from plugins.gateway.admin.key_history import HistoryRoutes
 from plugins.gateway.admin.key_routes import KeyRoutes
+from plugins.gateway.admin.lesson_routes import LessonRoutes
 from plugins.gateway.admin.price_routes import PriceRoutes
 from plugins.gateway.admin.provider_routes import ProviderRoutes
 from plugins.gateway.admin.public_view import PublicView
@@ -229,12 +230,13 @@ class Gateway:
         self.prices = PriceRoutes(
             ctx, self.price_updates, lambda: self.current.targets, self.keys.ledger, self.telemetry
         )
-        self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared)
+        self._lessons = LessonRoutes(ctx, self._shared.lessons, lambda: self.current.targets, workers)
+        self.providers = ProviderRoutes(ctx, lambda: self.current, self._shared, self._lessons)
         settling = SettleRoutes(ctx, Settler(self.admission, self.keys, postgres))
         self.history = HistoryRoutes(ctx, self.keys)
         self.customer_budgets = CustomerBudgetRoutes(ctx, self.admission, self.keys)
         self.admin.router.include(KeyRoutes(ctx, self.keys, self._review_limits), self.history, self.customer_budgets)
-        self.admin.router.include(settling, self.spend, self.prices, self.providers)
+        self.admin.router.include(settling, self.spend, self.prices, self.providers, self._lessons)
         self.alerts = Alerts(
             ctx,
             postgres,
@@ -311,6 +313,7 @@ class Gateway:
             # This comes last, because the other workers tell this one of new prices only once it is ready.
             await nursery.start(self.price_updates.run)
             nursery.start_soon(self._disconnects.run)
+            nursery.start_soon(self._lessons.run)
             nursery.start_soon(self.transport.run_watch)
             nursery.start_soon(self._run_sweeps)
             self.current.api.delivery.nursery = nursery

@@ -6,6 +6,7 @@ from typing import Any, Final, get_args
 import httpx
 
 from host.api import Operation, PluginContext, Request, Response, json_response
+from plugins.gateway.admin.lesson_routes import LessonRoutes
 from plugins.gateway.admin.provider_check import ProviderTest, check_provider
 from plugins.gateway.admin.provider_lines import NewProvider, lines_of
 from plugins.gateway.api.generation import Generation
@@ -22,10 +23,13 @@ _FRESH: Final = {"Cache-Control": "no-store"}
 class ProviderRoutes:
     """The handlers and the page's data."""
 
-    def __init__(self, ctx: PluginContext, current: Callable[[], Generation], shared: SharedState) -> None:
+    def __init__(
+        self, ctx: PluginContext, current: Callable[[], Generation], shared: SharedState, lessons: LessonRoutes
+    ) -> None:
         self._ctx = ctx
         self._current = current
         self._shared = shared
+        self._lessons = lessons
 
     @Operation(
         "POST",
@@ -65,7 +69,8 @@ class ProviderRoutes:
             for provider in targets.providers.values()
             if not provider.is_simulated or (targets.offers_simulated and not provider.name.startswith("proof"))
         ]
-        return {"is_admin": True, "providers": shown, "known": KNOWN, "kinds": get_args(Kind)}
+        lessons = await self._lessons.documents(list(targets.providers))
+        return {"is_admin": True, "providers": shown, "lessons": lessons, "known": KNOWN, "kinds": get_args(Kind)}
 
 
 def _shown(provider: Provider) -> dict[str, Any]:

@@ -5,7 +5,7 @@ once and written in normal form. It then runs in a flight if it is cacheable, or
 """
 
 import time
-from collections.abc import Awaitable, Mapping, Sequence
+from collections.abc import Awaitable, Collection, Mapping
 from functools import partial
 from typing import Any, Final, NamedTuple
 
@@ -111,7 +111,7 @@ class Api:
         self._semantic = shared.semantic
         self._spans = shared.spans
         self._request_log = shared.request_log
-        self.search = ModelSearch(shared.transport, targets)
+        self.search = ModelSearch(pipeline.upstreams.lists, targets)
         self._responses = shared.responses
         self._read_file = shared.read_file
         self._check_body = shared.check_body
@@ -128,9 +128,9 @@ class Api:
         return len(self.delivery.flights)
 
     @property
-    def found_models(self) -> Mapping[str, Sequence[str]]:
+    def found_models(self) -> Mapping[str, Collection[str]]:
         """The models that providers have reported, by provider name."""
-        return self.search.lists.found
+        return self._targets.names.found
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve one request."""
@@ -206,7 +206,7 @@ class Api:
             await self._charge(exchange, key)
             name = path.removeprefix(MODELS).lstrip("/")
             if not self._is_visitor(key, exchange):
-                await (self.search.resolve(name) if name else self.search.lists.refresh())
+                await (self.search.describe(name) if name else self.search.lists.refresh())
             offers = self._targets.offers(self.found_models)
             if name:
                 body = model_document(self._targets, offers, self._admission, key, exchange, name)

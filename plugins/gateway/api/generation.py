@@ -36,9 +36,12 @@ def generation(
         if provider.supplier is not None and shared.lease_of is not None:
             plugin, region = provider.supplier
             provider.lease = shared.lease_of(plugin, name, region)
-    pipeline = Pipeline(settings, Upstreams(shared.transport, settings.clocks), shared.telemetry)
+    upstreams = Upstreams(shared.transport, settings.clocks, targets, shared.lessons)
+    pipeline = Pipeline(settings, upstreams, shared.telemetry)
     api = Api(settings, targets, pipeline, shared)
     if before is not None:
+        same = [name for name, provider in before.targets.providers.items() if provider == targets.providers.get(name)]
+        shared.lessons.keep_only(same)
         api.delivery.nursery = before.api.delivery.nursery
         has_same_groups = settings.models == before.settings.models and settings.providers == before.settings.providers
         if has_same_groups and settings.standbys.enabled:

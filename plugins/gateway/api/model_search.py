@@ -5,7 +5,6 @@ from typing import Final
 import trio
 from cachetools import TTLCache
 
-from host.api import TrioTransport
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.providers.targets import Route, Targets
@@ -17,8 +16,8 @@ MOVED_MAX: Final = 4096
 class ModelSearch:
     """Fetches lists only for a name that has failed, so a name that works keeps its meaning and its speed."""
 
-    def __init__(self, transport: TrioTransport, targets: Targets) -> None:
-        self.lists = ProviderModels(transport, targets.providers, targets.names.found)
+    def __init__(self, lists: ProviderModels, targets: Targets) -> None:
+        self.lists = lists
         self._targets = targets
         self._moved: TTLCache[tuple[str, str], str] | None = None
 
@@ -31,6 +30,13 @@ class ModelSearch:
                 raise
         await self.lists.refresh(RETRY_S)
         return self._targets.resolve(name)
+
+    async def describe(self, name: str) -> None:
+        """Read the lists that say more about a model. Raises `ApiError` 404."""
+        route = await self.resolve(name)
+        for member in route.members:
+            if member.target.provider.described.model_list is not None:
+                await self.lists.refresh(only=member.target.provider.name)
 
     def meant(self, tenant: str, name: str) -> str:
         """The name, or the `provider/model` to which it has moved for this key."""

@@ -7,6 +7,7 @@ from pydantic import BaseModel, ConfigDict
 
 from host.api import Operation
 from plugins.gateway.core.dialects.relayed import PATHS
+from plugins.gateway.core.listed_models import LIFECYCLES
 
 
 class ErrorAnswer(BaseModel):
@@ -77,7 +78,13 @@ V1: Final = (
         responses={200: "Amounts", 401: ERRORS[401]},
         parameters=({"name": "customer", "in": "query", "schema": {"type": "string"}},),
     ),
-    Operation("GET", "/v1/models", "The models that can be asked for", responses={200: "A list", 401: ERRORS[401]}),
+    Operation(
+        "GET",
+        "/v1/models",
+        "The models that can be asked for",
+        responses={200: "A list", 400: "An unknown lifecycle", 401: ERRORS[401]},
+        parameters=({"name": "lifecycle", "in": "query", "schema": {"enum": list(LIFECYCLES)}},),
+    ),
     Operation(
         "GET",
         "/v1/models/{model}",

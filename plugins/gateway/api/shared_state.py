@@ -1,7 +1,7 @@
 """The parts that survive a reload of the configuration."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from host.api import TrioTransport
@@ -16,6 +16,7 @@ from plugins.gateway.filters.chain import Filters
 from plugins.gateway.keys.admission import Admission
 from plugins.gateway.keys.limits import LocalLimits
 from plugins.gateway.providers.credentials import Lease
+from plugins.gateway.providers.lessons import Lessons
 from plugins.gateway.request_log.log import RequestLog
 from plugins.gateway.simulated.server import SimulatedProvider
 from plugins.gateway.telemetry.counters import Telemetry
@@ -42,3 +43,4 @@ class SharedState:
     filters: Filters | None = None
     lease_of: Callable[[str, str, str], Lease] | None = None
     """Takes a plugin, a provider and a region, and returns the same lease for them in every generation."""
+    lessons: Lessons = field(default_factory=Lessons)

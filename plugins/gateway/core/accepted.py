@@ -36,7 +36,7 @@ def accepted_by(provider: str, model: str) -> Accepted | None:
     description = described(provider)
     own = first_match(description.rules, model)
     family = None
-    if not description.has_own_engine and not (own and own.replaces_family):
+    if not description.has_own_engine:
         name = _MAKER.sub("", model.lower(), count=1)
         family = first_match((rule for each in families() for rule in each.rules), name)
     layers = [family and family.accepted, description.accepted, own and own.accepted]

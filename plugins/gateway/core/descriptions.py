@@ -26,8 +26,6 @@ class Rule:
     models: str
     accepted: "Accepted"
     source: str
-    replaces_family: bool = False
-    """In a provider's rule: the rules of the model's family do not apply."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -55,6 +53,36 @@ class Wording:
     meaning: "Meaning"
     words: str
     source: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HintWording:
+    """A pattern in an error that refuses a hint. It sees the message in lower case, without quotes.
+
+    `{hint}` stands for the name of any hint. A wording without it has `hints`.
+    """
+
+    words: str
+    source: str
+    hints: tuple[str, ...] = ()
+    beside: tuple[str, ...] = ()
+    """Other hints on which the refusal depends, although it does not name them."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ListForm:
+    """The members of a model in a provider's list of models."""
+
+    source: str
+    lifecycle: str = ""
+    deprecated_at: str = ""
+    ends_at: str = ""
+    window: str = ""
+    output_max: str = ""
+    """With this, the gateway reads the list before it first asks a model whose limit it does not know."""
+    efforts: tuple[str, ...] = ()
+    modes: tuple[str, ...] = ()
+    """The paths of two tables with `supported` for each effort, and for each type of thinking."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -212,6 +240,9 @@ class Description:
     request_id_header: bytes = b"x-request-id"
     """The header with its own id of a request, which its support asks for."""
     wordings: tuple[Wording, ...] = ()
+    hint_wordings: tuple[HintWording, ...] = ()
+    """How its message names a refused hint. An error whose `param` is the hint needs none."""
+    model_list: ListForm | None = None
     transient_statuses: tuple[int, ...] = ()
     """Its own statuses below 500 after which the same request may succeed."""
     capacity_statuses: tuple[int, ...] = ()

@@ -73,7 +73,7 @@ class Destination:
         if isinstance(made.get("output_format"), dict):
             made["response_format"] = made.pop("output_format")
         # At these models, an effort alone does not turn thinking on.
-        has_own_effort = self.claude is not None and bool(self.claude.efforts)
+        has_own_effort = self.claude is not None and self.claude.takes_effort
         if has_own_effort and wire_format_of(self.dialect) in ("anthropic", "converse"):
             del names["output_config", "effort"]
         for path, name in names.items():

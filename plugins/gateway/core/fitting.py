@@ -1,7 +1,7 @@
 """Adapts a request to the rules of its model.
 
-A parameter is renamed where the provider uses another name. A hint that the model refuses is left out, a number above
-its limit is lowered, and an effort becomes the nearest one. `Outgoing.left_out` names all three. A parameter that would
+A parameter is renamed where the provider uses another name. One that would have no effect is left out, and an output
+limit above the model's is lowered. `Outgoing.left_out` names both. A parameter that the provider lacks and that would
 change the answer is refused by name, so that the next target is tried. Other parameters pass unchanged.
 """
 
@@ -19,7 +19,6 @@ from plugins.gateway.core.dialects.openai import PassedOn
 from plugins.gateway.core.model_rules import Accepted, spellings_of
 from plugins.gateway.core.normal_form import normal_form
 from plugins.gateway.core.reading import WITH_USAGE, Outgoing, reading_client_input
-from plugins.gateway.core.translation.efforts import EFFORTS, nearest_effort
 from plugins.gateway.core.translation.unwritten import in_words_of_client
 from plugins.gateway.core.usage import nested
 
@@ -27,8 +26,6 @@ _OUTPUT_LIMIT: Final = re.compile(rb'"max_(?:completion_|output_)?tokens"\s*:\s*
 LONG_BYTES: Final = 2048
 """The prompt of a longer request is set aside, so that it is neither searched nor parsed again."""
 _PROMPT: Final = ("messages", "input", "system", "instructions", "tools")
-_SAMPLING_TABLES: Final = ("inferenceConfig", "additionalModelRequestFields", "generationConfig")
-"""Converse and Gemini have the sampling in tables of their own."""
 _CHAT_PATHS: Final = ("", "/chat/completions")
 _DEFAULTS: Final[Mapping[str, Any]] = {
     "modalities": ["text"],
@@ -86,10 +83,11 @@ def _fit_content(outgoing: Outgoing, accepted: Accepted) -> None:
         after = orjson.dumps(body)
     if after != before:
         outgoing.content = after
-        outgoing.left_out = tuple(dict.fromkeys((*outgoing.left_out, *_for_client(left_out, outgoing.names))))
+        outgoing.left_out = tuple(dict.fromkeys((*outgoing.left_out, *for_client(left_out, outgoing.names))))
 
 
-def _for_client(left_out: list[str], names: Mapping[str, str] | None) -> Iterable[str]:
+def for_client(left_out: list[str], names: Mapping[str, str] | None) -> Iterable[str]:
+    """The client's names for members of a provider's request. `names` is the `Outgoing.names`."""
     if names is None:
         return left_out
     common = [_OF_RESPONSES.get(name, name) for name in left_out]
@@ -112,12 +110,10 @@ def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str
         value = body.pop(name, None)
         if value and value != _DEFAULTS.get(name):
             raise lacking(name, "unsupported_parameter", name)
-    _fit_effort(body, accepted, left_out)
-    limits = {**accepted.limited, **dict.fromkeys(OUTPUT_LIMITS if accepted.output_max else (), accepted.output_max)}
-    for name, most in limits.items():
-        if most is not None and isinstance(body.get(name), int | float) and body[name] > most:
-            body[name] = most
-            left_out.append(name)
+    if accepted.without_thinking and body.get("reasoning_effort") == "none" and "messages" in body:
+        _stop_thinking(body, accepted.without_thinking, left_out)
+    if accepted.output_max:
+        _lower_limit(body, accepted.output_max, left_out)
     for ours, theirs in accepted.renamed.items():
         if (value := body.pop(ours, None)) is None:
             continue
@@ -126,13 +122,7 @@ def _fit_parameters(body: dict[str, Any], accepted: Accepted, left_out: list[str
         elif body[theirs] != value:
             left_out.append(ours)
     dropped = [*accepted.dropped, *(name for name, bad in accepted.dropped_values.items() if body.get(name) in bad)]
-    effort = body.get("reasoning_effort") or nested(body, "reasoning", "effort")
-    if effort not in (None, "none"):
-        dropped += accepted.dropped_thinking
-    holders = (body, *(body.get(name) or {} for name in _SAMPLING_TABLES))
-    if accepted.one_of is not None and any(holder.get(accepted.one_of[0]) is not None for holder in holders):
-        dropped += accepted.one_of[1:]
-    for holder in holders:
+    for holder in (body, body.get("generationConfig") or {}):
         for name in dropped:
             for spelling in spellings_of(name):
                 if _is_worth_naming(name, holder.pop(spelling, None)):
@@ -145,25 +135,23 @@ def _is_worth_naming(name: str, value: Any) -> bool:
     return value is not None and value is not False and name not in _OF_GATEWAY
 
 
-def _fit_effort(body: dict[str, Any], accepted: Accepted, left_out: list[str]) -> None:
-    """Replace the effort by the nearest one that the model has."""
-    efforts, is_chat = accepted.efforts, "input" not in body
-    holder, member = (body, "reasoning_effort") if is_chat else (body.get("reasoning") or {}, "effort")
-    effort = holder.get(member)
-    if efforts is None or effort is None or effort in efforts:
-        return
-    if efforts and effort not in (*EFFORTS, "default"):
-        # The provider may know an effort that the gateway does not.
-        return
-    if effort == "none" and is_chat and "reasoning_format" not in body:
-        for name, value in accepted.without_thinking.items():
+def _stop_thinking(body: dict[str, Any], members: Mapping[str, Any], left_out: list[str]) -> None:
+    """The client's own way to show or to hide thoughts stays."""
+    del body["reasoning_effort"]
+    for name, value in members.items():
+        if name != "include_reasoning" or "reasoning_format" not in body:
             body.setdefault(name, value)
-    # A switch that turns thinking off needs no effort beside it. `include_reasoning` only hides the thoughts.
-    is_off = effort == "none" and bool(accepted.without_thinking.keys() - {"include_reasoning"})
-    if efforts and not is_off:
-        holder[member] = nearest_effort(effort, efforts)
-    else:
-        del holder[member]
-    is_switched_off = is_off and all(body.get(name) == value for name, value in accepted.without_thinking.items())
-    if effort != "none" or (accepted.thinks and not is_switched_off) or member in holder:
-        left_out.append("reasoning_effort" if is_chat else "reasoning")
+    if "reasoning_effort" in body or any(body.get(name) != value for name, value in members.items()):
+        left_out.append("reasoning_effort")
+
+
+def _lower_limit(body: dict[str, Any], most: int, left_out: list[str]) -> None:
+    for name in OUTPUT_LIMITS:
+        if isinstance(body.get(name), int | float) and body[name] > most:
+            body[name] = most
+            left_out.append(name)
+    budget = nested(body, "thinking", "budget_tokens")
+    if body.get("max_tokens") == most and isinstance(budget, int) and budget >= most:
+        # The limit includes the thoughts.
+        body["thinking"]["budget_tokens"] = most - 1
+        left_out.append("thinking")

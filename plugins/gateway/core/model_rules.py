@@ -1,4 +1,7 @@
-"""The rules that say what one model accepts. `accepted` finds a model's rules, and `fitting` applies them."""
+"""The rules that say what one model accepts. `accepted` finds a model's rules, and `fitting` applies them.
+
+They have only what no refusal can teach. A hint that a model refuses needs no rule: see `lessons`.
+"""
 
 import math
 import re
@@ -29,8 +32,6 @@ Trait = Literal[
     "uncounted_searches",
     # It searches the web or runs tools, although the request names none.
     "has_own_tools",
-    # While it reasons, it takes tools only in Responses.
-    "no_chat_tools",
     # It may ignore `stream`, and answer with JSON or text.
     "never_streams",
     # It refuses a system message that is not the first message.
@@ -39,9 +40,6 @@ Trait = Literal[
 """A fact about a model that its bill, its history or its route depends on."""
 
 # Groups of names that the descriptions share.
-PENALTIES: Final = ("presence_penalty", "frequency_penalty")
-SAMPLING: Final = ("temperature", "top_p", *PENALTIES)
-THREE_EFFORTS: Final = ("low", "medium", "high")
 OLD_MAX_TOKENS: Final = {"max_completion_tokens": "max_tokens"}
 NEWER_HINTS: Final = (
     *("stream_options", "store", "safety_identifier", "verbosity", "web_search_options"),
@@ -59,15 +57,10 @@ OF_ANSWERS: Final = (
 )
 """Members that clients send back with the conversation, from an answer of any provider."""
 
-_ADDING_UP: Final = ("dropped", "dropped_thinking", "dropped_of_messages", "refused", "hosted_tools")
+_ADDING_UP: Final = ("dropped", "dropped_of_messages", "refused", "hosted_tools")
 _MARKS_OF_STRUCTURE: Final = (b'"type"', b'"tool_calls"', b'"developer"', b'"name"', b'"stop"', b"null")
 """A conversation of plain texts has none of these."""
-_CAMEL_CASE: Final = {
-    "top_p": "topP",
-    "top_k": "topK",
-    "presence_penalty": "presencePenalty",
-    "frequency_penalty": "frequencyPenalty",
-}
+_CAMEL_CASE: Final = {"top_p": "topP", "top_k": "topK"}
 
 
 def spellings_of(name: str) -> tuple[str, ...]:
@@ -81,11 +74,7 @@ class Accepted:
 
     renamed: Mapping[str, str] = field(default_factory=dict)
     dropped: tuple[str, ...] = ()
-    """Hints that the model refuses."""
-    dropped_thinking: tuple[str, ...] = ()
-    """Hints that it refuses while `reasoning_effort` has it think."""
-    one_of: tuple[str, str] | None = None
-    """It takes only the first of these two, if both are given."""
+    """Parameters that the model ignores, or that its provider's API lacks."""
     dropped_of_messages: tuple[str, ...] = ()
     """Members of messages, of their parts and of their tool calls."""
     thinks: bool = False
@@ -96,8 +85,6 @@ class Accepted:
     """How large those texts may be together."""
     apis: tuple[OpenAiApi, ...] = BOTH
     """OpenAI's APIs that it has. Requests for another API are translated into the first."""
-    limited: Mapping[str, float] = field(default_factory=dict)
-    """The highest values of numbers."""
     lacks: frozenset[Need] = frozenset()
     """Other targets are asked first for requests that need these."""
     refused: tuple[str, ...] = ()
@@ -106,10 +93,8 @@ class Accepted:
     """Hints that it has, with the values that it refuses."""
     output_max: int | None = None
     """The most tokens that a request may ask for."""
-    efforts: tuple[str, ...] | None = None
-    """The values of `reasoning_effort` that it takes, from low to high. None means all."""
     without_thinking: Mapping[str, Any] = field(default_factory=dict)
-    """The members that stand for the effort "none", if `efforts` lacks that."""
+    """The members of Chat Completions that replace the effort "none"."""
     when_translated: Mapping[str, Any] = field(default_factory=dict)
     """Members for the requests that the gateway writes itself."""
     reasoning_member: str = ""
@@ -142,15 +127,12 @@ class Accepted:
     def names(self) -> tuple[bytes, ...]:
         """The pieces of JSON to look for. A request with none of them needs no adjustment, except for `output_max`."""
         given = (
-            *self.limited,
             *self.renamed,
             *self.dropped,
-            *self.dropped_thinking,
-            *(self.one_of or ()),
             *self.dropped_of_messages,
             *self.refused,
             *self.dropped_values,
-            *(("reasoning_effort", "reasoning") if self.efforts is not None else ()),
+            *(("reasoning_effort",) if self.without_thinking else ()),
             *(("reasoning_content", "reasoning") if self.reasoning_member else ()),
             *(self.chat_variant.marks if self.chat_variant else ()),
         )

@@ -57,6 +57,8 @@ class Seed:
     """The gateway's estimate."""
     members: set[str] = field(default_factory=set)
     """The reader of Chat Completions adds the names of the members that the provider's messages have."""
+    earlier_parts: list[bytes] = field(default_factory=list)
+    """The bodies before the last, if the provider has sent a whole answer in several parts."""
 
 
 @dataclass(slots=True)

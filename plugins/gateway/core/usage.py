@@ -75,6 +75,18 @@ class Usage(NamedTuple):
     def total_tokens(self) -> int:
         return self.input_tokens + self.output_tokens
 
+    def summed(self) -> "Usage":
+        """The usage with the tokens of its `parts` in its own counts."""
+        parts = (self, *self.parts)
+        return self._replace(
+            input_tokens=sum(part.input_tokens for part in parts),
+            output_tokens=sum(part.output_tokens for part in parts),
+            cached_tokens=sum(part.cached_tokens for part in parts),
+            written_tokens=sum(part.written_tokens for part in parts),
+            reasoning_tokens=sum(part.reasoning_tokens for part in parts),
+            parts=(),
+        )
+
     def as_chat(self) -> dict[str, Any]:
         """As Chat Completions report it."""
         document: dict[str, Any] = {

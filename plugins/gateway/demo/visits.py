@@ -68,7 +68,8 @@ class Visit:
     def api_for_proofs(self) -> Api:
         """This gateway without the visitor's shares, and with a retry budget of its own."""
         current, shared = self._sandbox.current, replace(self._sandbox.shared, check_body=None)
-        pipeline = Pipeline(current.settings, Upstreams(shared.transport, current.settings.clocks), shared.telemetry)
+        upstreams = Upstreams(shared.transport, current.settings.clocks, current.targets, shared.lessons)
+        pipeline = Pipeline(current.settings, upstreams, shared.telemetry)
         api = Api(current.settings, current.targets, pipeline, shared)
         api.delivery.nursery = self.api.delivery.nursery
         return api

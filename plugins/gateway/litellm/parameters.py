@@ -7,12 +7,12 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from plugins.gateway.config.providers import NOT_OVERRIDDEN
-from plugins.gateway.core.accepted import BOTH, accepted_by, traits_of
+from plugins.gateway.core.accepted import BOTH, accepted_by
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.destination import Destination
 from plugins.gateway.core.dialects.table import codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.families import gemini
+from plugins.gateway.core.families import gemini, gpt
 from plugins.gateway.core.overrides import COMMON, Overrides, common_name, overridden_request
 from plugins.gateway.core.providers import described, wire_format_of
 from plugins.gateway.core.reading import Codec, Outgoing, make_request
@@ -145,8 +145,7 @@ class Parameters:
 
     def _takes_as_budget(self, effort: str) -> bool:
         if self._dialect == "gemini":
-            thinking = gemini.thinking_of(self._model.name)
-            return thinking is not None and not thinking.levels and effort in ("low", "medium", "high")
+            return self._model.name.startswith(gemini.WITH_BUDGET) and effort in ("low", "medium", "high")
         return self._wire_format in ("anthropic", "converse") and has_budget(self._model.name) and effort in _BUDGETS
 
     def _arrives_through_every_api(self, table: Table, name: str, value: Any) -> bool:
@@ -158,7 +157,7 @@ class Parameters:
         is_translated = name in _IN_RESPONSES or (name == "thinking" and not self._destination.may_take(name))
         if described(self._seller).messages_codec is None and (is_translated or "responses" not in self._apis):
             return True
-        if "no_chat_tools" in traits_of(self._model.name, self._seller):
+        if self._seller and gpt.NO_CHAT_TOOLS.match(self._model.name):
             return False
         self.needs_chat = True
         table.note(name, 'its provider gets responses = "chat", so that it arrives from every API')

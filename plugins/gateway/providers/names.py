@@ -5,6 +5,7 @@ from typing import Final
 
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.listed_models import Listed
 from plugins.gateway.core.providers import descriptions
 from plugins.gateway.providers.provider import Provider
 
@@ -16,7 +17,7 @@ class Names:
     """`found` has the models that providers have listed, by provider. Whoever fetches the lists fills it."""
 
     def __init__(self, providers: Mapping[str, Provider]) -> None:
-        self.found: dict[str, tuple[str, ...]] = {}
+        self.found: dict[str, Mapping[str, Listed]] = {}
         self._providers = providers
 
     def full_name(self, name: str) -> str:

@@ -8,7 +8,7 @@ import os
 import re
 import time
 from collections import OrderedDict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
@@ -29,7 +29,9 @@ from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.descriptions import Address
 from plugins.gateway.core.dialects.table import Dialect, codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
+from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.histogram import RollingHistogram
+from plugins.gateway.core.listed_models import PLAIN, Listed
 from plugins.gateway.core.needs import Need, needs_of
 from plugins.gateway.core.overrides import Overrides
 from plugins.gateway.core.providers import described, wire_format_of
@@ -80,6 +82,9 @@ class Target:
     turn: int = 0
     """Counts the attempts, so that the provider's accounts take turns."""
     lacks_responses_until_s: float = 0.0
+    listed: Listed = PLAIN
+    list_due_s: float = field(default=math.inf, init=False)
+    """From this time on, an attempt first reads the provider's list, because no rule knows the model's limit."""
     tariff: Tariff = field(default_factory=Tariff)
     published: tuple[str, str] = field(init=False)
     """The known provider and the model whose prices and rules apply."""
@@ -107,6 +112,10 @@ class Target:
         self.wire_format = wire_format_of(self.dialect)
         if self.tariff == Tariff():
             self.tariff = Tariff(self.price)
+        form, claude = self.provider.described.model_list, claude_of(model)
+        has_limit = (self.accepted and self.accepted.output_max) or (claude and claude.tokens_max)
+        if form is not None and form.output_max and not has_limit and not self.provider.is_simulated:
+            self.list_due_s = -math.inf
 
     @property
     def is_healthy(self) -> bool:
@@ -128,9 +137,20 @@ class Target:
         lacks = self.accepted.lacks if own and self.accepted else None
         if own and self.provider.dialect == "openai" and not (body and lacks and lacks & needs_of(body)):
             return own
-        if body and body.get("tools") and "no_chat_tools" in self.traits and body.get("reasoning_effort") != "none":
-            return codec_of(dialect, endpoint, ("responses",))
         return codec_of(dialect, endpoint, BOTH if self.accepted is None else self.accepted.apis)
+
+    def may_have_responses(self, now_s: float) -> bool:
+        """Whether nothing speaks against asking it through OpenAI's Responses."""
+        has_api = self.provider.responses != "chat" and (self.accepted is None or "responses" in self.accepted.apis)
+        return has_api and now_s >= self.lacks_responses_until_s
+
+    def take_listed(self, listed: Listed) -> None:
+        """Use what the provider's list says. Its output limit is newer than a rule's."""
+        self.listed = listed
+        self.window = self.window or listed.window
+        if listed.output_max is not None:
+            self.accepted = replace(self.accepted or Accepted(), output_max=listed.output_max)
+            self.list_due_s = math.inf
 
     def wait_ms(self, now_ms: int, caller: Caller | None = None, *, is_last: bool = False) -> int:
         """How long the breaker or the provider's Retry-After keeps a caller out. The arguments are the breaker's."""
@@ -446,8 +466,21 @@ class Targets:
             target = Target(provider, model, health, tariff.rates(0, (), time.time()), accepted, tariff=tariff)
         # A reload may have changed its overrides, and a new price list its window.
         target.route, target.window = None, self.price_list.window(*target.published)
+        target.take_listed(self.listed(name))
         self._targets[name] = target
         return target
+
+    def listed(self, name: str) -> Listed:
+        """What its provider's list says about `provider/model`."""
+        provider, _, model = name.partition("/")
+        return self.names.found.get(provider, {}).get(model, PLAIN)
+
+    def take_list(self, provider: str, models: Mapping[str, Listed]) -> None:
+        """Keep a provider's list of models."""
+        self.names.found[provider] = models
+        for target in self._targets.values():
+            if target.provider.name == provider:
+                target.take_listed(self.listed(target.name))
 
     def breaker_state(self, name: str) -> str:
         """The state of a group's target. This look does not count as a use."""
@@ -457,7 +490,7 @@ class Targets:
         """The targets that were asked for, or that a group names, in no particular order."""
         return list(self._targets.values())
 
-    def offers(self, found: Mapping[str, Sequence[str]]) -> list[Offer]:
+    def offers(self, found: Mapping[str, Collection[str]]) -> list[Offer]:
         """The names that can be asked for, as far as they are known before anybody has asked. `found` are the models of
         providers that the configuration does not name."""
         groups = [(name, route) for name, route in self._routes.items() if name in self.groups]

@@ -16,7 +16,7 @@ from typing import Any, Final
 import httpx
 import trio
 
-from host.api import Clocks, Timer, TrioTransport, clock_of
+from host.api import Clocks, Reply, Timer, TrioTransport, clock_of
 from plugins.gateway.config.settings import ClockSettings
 from plugins.gateway.core.cache_markers import add_cache_markers
 from plugins.gateway.core.deployments import request_for
@@ -31,14 +31,19 @@ from plugins.gateway.core.sse import EventTooLarge
 from plugins.gateway.core.traces import provider_request_id_in
 from plugins.gateway.core.translation.codec import READERS, TranslatingCodec
 from plugins.gateway.core.usage import CHARACTERS
-from plugins.gateway.providers.targets import Target
+from plugins.gateway.providers.lessons import Lessons
+from plugins.gateway.providers.targets import Target, Targets
 from plugins.gateway.upstream.billing import charge_for, cost_so_far, note_unused
 from plugins.gateway.upstream.calls import RELAYED as RELAYED
 from plugins.gateway.upstream.calls import Attempt, AttemptFailed, Call, Meta, Outcome, Sink
 from plugins.gateway.upstream.client_headers import with_client_headers
+from plugins.gateway.upstream.continuation import Continuation
+from plugins.gateway.upstream.cost_bounds import output_max
 from plugins.gateway.upstream.embedding_batches import batches_for, embed_in_batches
 from plugins.gateway.upstream.issuing import issuing_of
+from plugins.gateway.upstream.learning import Learning
 from plugins.gateway.upstream.overriding import overridden_body, overridden_names, overrides_of
+from plugins.gateway.upstream.provider_models import ProviderModels
 from plugins.gateway.upstream.refusals import read_failure
 from plugins.gateway.upstream.response import UpstreamResponse, failure_of, read_body
 from plugins.gateway.upstream.response_ways import ask_for_response, first_way
@@ -58,9 +63,11 @@ class Upstreams:
     silences. `upstream.overdue` decides when another target is asked meanwhile.
     """
 
-    def __init__(self, transport: TrioTransport, clocks: ClockSettings) -> None:
+    def __init__(self, transport: TrioTransport, clocks: ClockSettings, targets: Targets, lessons: Lessons) -> None:
+        self.lists = ProviderModels(transport, targets)
         self._transport = transport
         self._clocks = clocks
+        self._lessons = lessons
 
     async def attempt(self, call: Call, target: Target, attempt: Attempt | None = None) -> UpstreamResponse:
         """Ask the target. Raises `AttemptFailed` when there is no answer, or none that can be used.
@@ -68,6 +75,8 @@ class Upstreams:
         A cancellation closes the connection at once.
         """
         attempt = attempt or Attempt(target, trio.current_time(), trio.current_time())
+        if attempt.began_s >= target.list_due_s and call.endpoint in READERS:
+            await self.lists.read_for(target)
         if call.endpoint == "embeddings" and (batches := batches_for(call, target)):
             return await embed_in_batches(call, batches, attempt, self.attempt)
         body = overridden_body(call, target) if call.route.overrides else call.body
@@ -98,7 +107,7 @@ class Upstreams:
             return ask(None)
         return ask_with_own_state(call, target, attempt.account, ask, partial(_outgoing, call, target, codec, body))
 
-    async def _send(
+    def _send(
         self,
         attempt: Attempt,
         call: Call,
@@ -106,18 +115,41 @@ class Upstreams:
         codec: Codec,
         body: dict[str, Any],
         withheld: Withheld | None,
+    ) -> Awaitable[UpstreamResponse]:
+        write = partial(_outgoing_or_failure, call, target, body, withheld)
+        send = partial(self._exchange, attempt, call, target, body)
+        return Learning(self._lessons, call, target, write, send).ask(codec)
+
+    def _post(self, attempt: Attempt, target: Target, outgoing: Outgoing, timer: Timer) -> Awaitable[Reply]:
+        try:
+            template = target.template(outgoing.path, attempt.account)
+        except ApiError as error:
+            raise _unwritable(error) from None
+        headers = outgoing.headers
+        if target.provider.signer is not None or target.provider.lease is not None:
+            headers = (*headers, *target.signature(outgoing.path, outgoing.content))
+        return self._transport.call(template, outgoing.content, timer, headers)
+
+    async def _post_again(self, attempt: Attempt, target: Target, timer: Timer, outgoing: Outgoing) -> Reply:
+        """Ask for the next part of an answer. Raises `AttemptFailed`."""
+        attempt.heard_s = trio.current_time()
+        if (failure := await target.provider.renew_credentials()) is not None:
+            raise AttemptFailed(failure)
+        reply = await self._post(attempt, target, outgoing, timer)
+        if 200 <= reply.status < 300:
+            return reply
+        try:
+            raise AttemptFailed(await read_failure(target.provider, reply), reply.status)
+        finally:
+            reply.close()
+
+    async def _exchange(
+        self, attempt: Attempt, call: Call, target: Target, body: dict[str, Any], codec: Codec, outgoing: Outgoing
     ) -> UpstreamResponse:
         is_stream = call.stream and codec.streams
         lease = target.provider.lease
         if lease is not None and (failure := await lease.renew()) is not None:
             raise AttemptFailed(failure)
-        try:
-            outgoing = _outgoing(call, target, codec, body, withheld)
-            template = target.template(outgoing.path, attempt.account)
-        except ApiError as error:
-            # A target with another API may accept what cannot be written for this one.
-            cause = "client_error" if error.code is None else "unsupported"
-            raise AttemptFailed(Failure(error, "fallback", False, cause)) from None
         if outgoing.left_out or call.shortened:
             call.shortened[target.name] = outgoing.left_out, len(outgoing.content)
         encoding = call.body.get("encoding_format") or "float"
@@ -134,10 +166,7 @@ class Upstreams:
         opened: UpstreamResponse | None = None
         began_ns = time.perf_counter_ns()
         try:
-            headers = outgoing.headers
-            if target.provider.signer is not None or lease is not None:
-                headers = (*headers, *target.signature(outgoing.path, outgoing.content))
-            reply = await self._transport.call(template, outgoing.content, timer, headers)
+            reply = await self._post(attempt, target, outgoing, timer)
             if (trace := attempt.trace) is not None:
                 trace.status = reply.status
                 id_header = target.provider.described.request_id_header
@@ -148,6 +177,9 @@ class Upstreams:
             if not 200 <= reply.status < 300:
                 raise AttemptFailed(await read_failure(target.provider, reply), reply.status)
             opened.issuing = issuing_of(call, attempt, seed, outgoing.path)
+            if target.wire_format == "gemini" and codec.streams:
+                post = partial(self._post_again, attempt, target, timer)
+                opened.continuation = Continuation(outgoing, post, output_max(call, target, body))
             if call.endpoint in RELAYED and (relayed := stream_of(reply.header(b"content-type") or b"")) is not None:
                 opened.reader, opened.content_type = relayed, relayed.content_type
                 call.expects_events = isinstance(relayed, RelayedEvents)
@@ -157,7 +189,10 @@ class Upstreams:
                 await opened.open_stream(ANSWER_BYTES_MAX, math.inf, call.deadline_s, attempt)
                 timer.clocks = _clocks_of(self._clocks.connect, after_s)
                 return opened
-            whole = read_whole(codec, (await read_body(reply, ANSWER_BYTES_MAX)).removeprefix(BOM_UTF8), seed)
+            content = (await read_body(reply, ANSWER_BYTES_MAX)).removeprefix(BOM_UTF8)
+            if opened.continuation is not None:
+                content = await opened.read_last_part(content, seed.earlier_parts, ANSWER_BYTES_MAX)
+            whole = read_whole(codec, content, seed)
             if call.endpoint in RELAYED:
                 whole = replace(whole, content_type=reply.header(b"content-type") or b"application/octet-stream")
             elif not whole.is_final:
@@ -237,6 +272,21 @@ def _clocks_of(connect_s: float, silence_s: float | None) -> Clocks:
 def _written(call: Call, target: Target, is_stream: bool, codec: Codec, body: dict[str, Any]) -> Outgoing:
     raw = call.raw if body is call.body else b""
     return request_for(codec, body, raw, target.model, target.published[1], stream=is_stream)
+
+
+def _outgoing_or_failure(
+    call: Call, target: Target, body: dict[str, Any], withheld: Withheld | None, codec: Codec
+) -> Outgoing:
+    try:
+        return _outgoing(call, target, codec, body, withheld)
+    except ApiError as error:
+        raise _unwritable(error) from None
+
+
+def _unwritable(error: ApiError) -> AttemptFailed:
+    """A target with another API may accept what cannot be written for this one."""
+    cause = "client_error" if error.code is None else "unsupported"
+    return AttemptFailed(Failure(error, "fallback", False, cause))
 
 
 def _outgoing(call: Call, target: Target, codec: Codec, body: dict[str, Any], withheld: Withheld | None) -> Outgoing:

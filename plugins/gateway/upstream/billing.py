@@ -124,6 +124,9 @@ def settle(telemetry: Telemetry, call: Call) -> None:
 def charge_for(opened: UpstreamResponse, call: Call) -> tuple[Usage, int]:
     """The tokens of an answer and their cost in nano-dollars."""
     usage = usage_of(opened, call)
+    if opened.continuation is not None and (earlier := opened.continuation.earlier):
+        # The price of a token depends on the length of its own request.
+        usage = usage._replace(parts=(*usage.parts, *earlier))
     return usage, cost_of(call, opened.target, usage)
 
 
@@ -182,6 +185,8 @@ def note_unused(
     """Record an attempt that `error` ended, or whose answer is thrown away, if its provider may charge for it."""
     if call.endpoint in COUNTED or (opened is not None and not 200 <= opened.reply.status < 300):
         return
+    if opened is not None and opened.continuation is not None:
+        call.unused += [Unused(target, usage) for usage in opened.continuation.earlier]
     if opened is not None and opened.whole is not None:
         call.unused.append(Unused(target, usage_of(opened, call)))
         return
@@ -223,13 +228,7 @@ def bill(telemetry: Telemetry, call: Call, target: Target, usage: Usage, cost_na
         for model in {part.model for part in parts if part.model and not priced_model(call, target, part.model)}:
             telemetry.lacks_price(f"{target.provider.name}/{model}")
             is_exact = False
-        usage = usage._replace(
-            input_tokens=sum(part.input_tokens for part in parts),
-            output_tokens=sum(part.output_tokens for part in parts),
-            cached_tokens=sum(part.cached_tokens for part in parts),
-            written_tokens=sum(part.written_tokens for part in parts),
-            parts=(),
-        )
+        usage = usage.summed()
     call.usage = usage
     if not is_exact:
         usage = usage._replace(is_estimated=True)

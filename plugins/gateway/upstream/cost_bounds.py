@@ -19,6 +19,7 @@ from plugins.gateway.core.estimate import (
     output_limit,
     weigh_request,
 )
+from plugins.gateway.core.families import gemini
 from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.media_tokens import AUDIO_TOKENS_PER_S
 from plugins.gateway.core.normal_form import normal_form
@@ -40,6 +41,7 @@ from plugins.gateway.core.usage import (
 from plugins.gateway.providers.targets import Route, Target
 from plugins.gateway.providers.tariffs import MEDIA_IN, PRICE_STEP_S
 from plugins.gateway.upstream.calls import Call
+from plugins.gateway.upstream.continuation import PARTS_MAX
 from plugins.gateway.upstream.overriding import overrides_of
 
 TEMPLATE_TOKENS: Final = 100
@@ -92,7 +94,7 @@ def cost_max(call: Call, *, is_rough: bool = False) -> int:
         return _bound_of_route(call, prompt)
     # Most requests differ only in these, so the route remembers their bounds.
     tokens = prompt.tokens | (TOKENS_STEP - 1)
-    shape = call.endpoint, tokens, prompt.cache, output_limit(call.endpoint, body), call.at // PRICE_STEP_S
+    shape = call.endpoint, call.stream, tokens, prompt.cache, output_limit(call.endpoint, body), call.at // PRICE_STEP_S
     bound = route.cost_bounds.get(shape)
     if bound is None:
         if len(route.cost_bounds) >= BOUNDS_KEPT_MAX:
@@ -232,6 +234,11 @@ def _bound_of_route(call: Call, prompt: _Prompt) -> int:
 def _bound(call: Call, target: Target, prompt: _Prompt) -> int:
     body = _priced_body(call, target)
     cost = _bound_of_pass(call, target, body, prompt)
+    if target.wire_format == "gemini" and not target.published[1].startswith(gemini.IN_ONE_PART):
+        # Each further part of a long answer reads the prompt and the answer so far.
+        step = gemini.STREAMED_PART_TOKENS if call.stream else gemini.PART_TOKENS
+        for made in range(step, output_max(call, target, body), step)[: PARTS_MAX - 1]:
+            cost += _bound_of_pass(call, target, body, prompt._replace(tokens=prompt.tokens + made), is_only_read=True)
     if "context_management" in body and may_compact(body):
         # The limit on the answer does not hold for the summary.
         cost += _bound_of_pass(call, target, body | {"max_tokens": None, "max_output_tokens": None}, prompt)
@@ -254,7 +261,9 @@ def _units(call: Call, margin: int = 1) -> tuple[tuple[str, int], ...]:
     return ((MILLISECONDS, call.prompt_tokens * 1000 * margin // AUDIO_TOKENS_PER_S),) if is_recording else ()
 
 
-def _bound_of_pass(call: Call, target: Target, body: dict[str, Any], prompt: _Prompt) -> int:
+def _bound_of_pass(
+    call: Call, target: Target, body: dict[str, Any], prompt: _Prompt, *, is_only_read: bool = False
+) -> int:
     """The most that one model can charge for reading the prompt and answering once."""
     media = (*prompt.media, *call.stored_media)
     tokens = _input_max(call, target, body, prompt.tokens + _tokens_of_overrides(call, target), media)
@@ -273,7 +282,7 @@ def _bound_of_pass(call: Call, target: Target, body: dict[str, Any], prompt: _Pr
     # Rounded up, so that few lengths are looked up. Published surcharges begin above a whole step.
     length = -(-tokens // LENGTH_STEP) * LENGTH_STEP
     price = target.tariff.ceiling(length, _tier(body), call.at, kinds)
-    cost = price.nano_usd(Usage(tokens, output_max(call, target, body)))
+    cost = price.nano_usd(Usage(tokens, 0 if is_only_read else output_max(call, target, body)))
     return cost + round(cost * _surcharge(target, body.get("inference_geo")))
 
 

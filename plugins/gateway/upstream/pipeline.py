@@ -51,6 +51,7 @@ class Pipeline:
         self.retry_budget = Budget(retries.budget_ratio, float(retries.budget_reserve))
         self.hedge_budget = Budget(settings.hedge.budget_ratio, 10.0)
         self.standbys = Standbys()
+        self.upstreams = upstreams
         self._telemetry = telemetry
         self._means = Means(
             settings,

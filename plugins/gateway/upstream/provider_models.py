@@ -1,15 +1,17 @@
-"""Fetches the model lists of providers that have none in the configuration."""
+"""Fetches the providers' lists of models: for their names, and for what they say about each model."""
 
 import math
-from collections.abc import Mapping
 from typing import Any, Final
 
 import httpx
 import trio
 
 from host.api import Clocks, RequestTemplate, Timer, TrioTransport
+from plugins.gateway.core.listed_models import Listed, listed_in
+from plugins.gateway.core.providers import described
 from plugins.gateway.core.reading import Malformed, parse_object
 from plugins.gateway.providers.provider import Provider
+from plugins.gateway.providers.targets import Target, Targets
 from plugins.gateway.upstream.response import read_body
 
 KEPT_S: Final = 600.0
@@ -24,30 +26,31 @@ LIST_PATHS: Final = {"openai": "/models", "anthropic": "/models?limit=1000", "ge
 
 
 class ProviderModels:
-    """The lists of providers that have none in the configuration. Who does not answer keeps the last one."""
+    """Gives the lists to `targets`. A provider that does not answer keeps its last one."""
 
-    def __init__(
-        self,
-        transport: TrioTransport,
-        providers: Mapping[str, Provider],
-        found: dict[str, tuple[str, ...]] | None = None,
-    ) -> None:
-        self.found = {} if found is None else found
+    def __init__(self, transport: TrioTransport, targets: Targets) -> None:
         self._transport = transport
-        real = [each for each in providers.values() if not each.is_simulated]
-        self._asked = [each for each in real if each.dialect in LIST_PATHS and not each.models]
+        self._targets = targets
+        self._asked = [each for each in targets.providers.values() if _is_worth_asking(each)]
         self._tried_at: dict[str, float] = {}
         self._listed_at: dict[str, float] = {}
         self._refreshing = trio.Lock()
 
-    async def refresh(self, age_s_max: float = KEPT_S) -> None:
+    async def read_for(self, target: Target) -> None:
+        """Read the list of a target whose `list_due_s` has come."""
+        await self.refresh(RETRY_S, only=target.provider.name)
+        target.list_due_s = trio.current_time() + KEPT_S
+        target.take_listed(self._targets.listed(target.name))
+
+    async def refresh(self, age_s_max: float = KEPT_S, only: str = "") -> None:
         """Ask those whose lists are old, all at once. A second caller waits for the first one's lists."""
         async with self._refreshing:
             now_s = trio.current_time()
             due = [
                 provider
                 for provider in self._asked
-                if now_s - self._tried_at.get(provider.name, -math.inf) >= RETRY_S
+                if only in ("", provider.name)
+                and now_s - self._tried_at.get(provider.name, -math.inf) >= RETRY_S
                 and now_s - self._listed_at.get(provider.name, -math.inf) >= age_s_max
             ]
             async with trio.open_nursery() as nursery:
@@ -58,7 +61,8 @@ class ProviderModels:
     async def _ask(self, provider: Provider) -> None:
         if await provider.renew_credentials() is not None:
             return
-        names: list[str] = []
+        models: dict[str, Listed] = {}
+        form = provider.described.model_list or described(provider.dialect).model_list
         url = httpx.URL(provider.address() + LIST_PATHS[provider.dialect])
         deadline_s = trio.current_time() + TIMEOUT_S
         try:
@@ -71,20 +75,26 @@ class ProviderModels:
                     document = _parsed(await read_body(reply, LIST_BYTES_MAX))
                 finally:
                     reply.close()
-                names += _names_of(document)
+                models |= {name: listed_in(item, form) for name, item in _items_of(document).items()}
                 if not (query := _next_page(document)):
                     break
                 url = url.copy_merge_params(query)
         except Malformed, httpx.HTTPError:
             # Its models can be asked for all the same.
             return
-        self.found[provider.name] = tuple(dict.fromkeys(names))
+        self._targets.take_list(provider.name, models)
         self._listed_at[provider.name] = trio.current_time()
+
+
+def _is_worth_asking(provider: Provider) -> bool:
+    """A provider with configured `models` is asked only if its list has more than names."""
+    has_list = provider.dialect in LIST_PATHS and not provider.is_simulated
+    return has_list and (not provider.models or provider.described.model_list is not None)
 
 
 def names_in(content: bytes) -> tuple[str, ...]:
     """The models on one page of a provider's list. Raises `Malformed`."""
-    return _names_of(_parsed(content))
+    return tuple(_items_of(_parsed(content)))
 
 
 def _parsed(content: bytes) -> dict[str, Any]:
@@ -99,9 +109,9 @@ def _next_page(document: dict[str, Any]) -> dict[str, str]:
     return {"after_id": str(document["last_id"])} if document.get("has_more") and document.get("last_id") else {}
 
 
-def _names_of(document: dict[str, Any]) -> tuple[str, ...]:
-    """The ids of a list, in OpenAI's and Anthropic's form or in Gemini's."""
+def _items_of(document: dict[str, Any]) -> dict[str, dict[str, Any]]:
+    """The models of a list by their ids, in OpenAI's and Anthropic's form or in Gemini's."""
     items = document.get("data") or document.get("models")
     items = items if isinstance(items, list) else []
-    names = [item.get("id") or item.get("name") for item in items if isinstance(item, dict)]
-    return tuple(name.removeprefix("models/") for name in names if isinstance(name, str))
+    named = [(item.get("id") or item.get("name"), item) for item in items if isinstance(item, dict)]
+    return {name.removeprefix("models/"): item for name, item in named if isinstance(name, str)}

@@ -14,14 +14,17 @@ from plugins.gateway.core.allowances import HEADER_PREFIXES
 from plugins.gateway.core.chunk_shape import ShapeReader
 from plugins.gateway.core.dialects.relayed import NoDecoder
 from plugins.gateway.core.errors import Failure, failure_of_answer, failure_of_clock, failure_of_connection
-from plugins.gateway.core.reading import Malformed, Reader, UpstreamError, Whole, read_end, read_event
+from plugins.gateway.core.reading import Malformed, Reader, UpstreamError, Whole, object_in, read_end, read_event
 from plugins.gateway.core.sse import Event, EventDecoder, EventTooLarge
 from plugins.gateway.core.surrogates import with_whole_characters
 from plugins.gateway.core.translation.codec import TranslatedReader
+from plugins.gateway.core.translation.gemini_answers import token_in
+from plugins.gateway.core.usage import Usage, usage_of_gemini
 from plugins.gateway.media_types import is_event_stream
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target
-from plugins.gateway.upstream.calls import Attempt, FramesNow, StreamInterrupted
+from plugins.gateway.upstream.calls import Attempt, AttemptFailed, FramesNow, StreamInterrupted
+from plugins.gateway.upstream.continuation import Continuation
 from plugins.gateway.upstream.issuing import Issuing
 
 if TYPE_CHECKING:
@@ -54,6 +57,7 @@ class UpstreamResponse:
     frames: list[bytes] = field(default_factory=list)
     content_type: bytes = b"text/event-stream"
     issuing: Issuing | None = None
+    continuation: Continuation | None = None
     _decoder: EventDecoder | EventStreamDecoder | NoDecoder | None = None
     _parts: AsyncIterator[bytes] | None = None
     _read_known: Callable[[bytes, int], tuple[list[bytes], int]] | None = None
@@ -101,6 +105,8 @@ class UpstreamResponse:
             return []
         except (Malformed, UpstreamError, EventTooLarge, httpx.HTTPError) as error:
             self._failure = failure_of(self.target.provider, error)
+        except AttemptFailed as failed:
+            self._failure = failed.failure
         return self._held or await self.more()
 
     async def open_stream(
@@ -137,6 +143,23 @@ class UpstreamResponse:
             raise Malformed("its stream ended before it said anything")
         self.first_token_us = (time.perf_counter_ns() - self.began_ns) / 1e3
 
+    async def read_last_part(self, content: bytes, earlier_parts: list[bytes], bytes_max: int) -> bytes:
+        """The last part of a whole answer that begins with `content`. The others are added to `earlier_parts`."""
+        continuation = self.continuation
+        assert continuation is not None
+        while b'"CONTINUATION"' in content:
+            document = object_in(content)
+            token = token_in(document)
+            usage = usage_of_gemini(document.get("usageMetadata")) or Usage(is_estimated=True)
+            if not token or not continuation.may_follow(usage):
+                break
+            continuation.earlier.append(usage)
+            earlier_parts.append(content)
+            self.reply.close()
+            self.reply = await continuation.ask(token)
+            content = await read_body(self.reply, bytes_max)
+        return content
+
     async def drain(self) -> None:
         """Briefly read any data after the end of the response, so that the connection can be reused."""
         if self._parts is None:
@@ -172,8 +195,25 @@ class UpstreamResponse:
             data = await self._parts.__anext__()
         except StopAsyncIteration:
             self._read(events := self._decoder.end())
-            return self._take() if events else None
+            if events:
+                return self._take()
+            return [] if self.continuation is not None and await self._continue(self.continuation) else None
         return self._decode(data)
+
+    async def _continue(self, continuation: Continuation) -> bool:
+        """Open the next part of a stream whose reply has ended. Returns whether there is one."""
+        reader = self.reader
+        if not isinstance(reader, TranslatedReader) or not (token := reader.continuation_token):
+            return False
+        usage = reader.usage or Usage(is_estimated=True)
+        if not continuation.may_follow(usage):
+            return False
+        await self.aclose()
+        self.reply = await continuation.ask(token)
+        self._parts = self.reply.decoded()
+        continuation.earlier.append(usage)
+        reader.resume()
+        return True
 
     def _decode(self, data: bytes) -> list[bytes]:
         """The frames of these bytes. The decoder gets only the events between the runs of a known shape."""

@@ -52,10 +52,10 @@ async def ask_for_response(call: Call, target: Target, ask: Ask, account: str = 
     except AttemptFailed as failed:
         if not isinstance(codec, ResponsesCodec | CompactCodec):
             raise
-        lacks_route = _lacks_route(failed)
-        if not lacks_route and not _has_forgotten(failed, state, body):
+        is_absent = lacks_route(failed)
+        if not is_absent and not _has_forgotten(failed, state, body):
             raise
-    if not lacks_route:
+    if not is_absent:
         return await ask(call, target, codec, state.whole(call.body))
     opened = await ask(call, target, *way(has_responses=False))
     if isinstance(codec, ResponsesCodec):
@@ -128,7 +128,8 @@ def _body(body: dict[str, Any], state: ResponseState, provider: Provider, accoun
     return {name: value for name, value in whole.items() if name != "store"} if whole.get("store") else whole
 
 
-def _lacks_route(failed: AttemptFailed) -> bool:
+def lacks_route(failed: AttemptFailed) -> bool:
+    """Whether the error says that the server has no such path."""
     error = failed.failure.error
     if error.param is not None or _NAMES_AN_OBJECT.search(error.message):
         return False

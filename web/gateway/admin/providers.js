@@ -1,11 +1,11 @@
-// The page /gateway/providers: tests a provider, and shows the lines of config.toml that add one.
+// The page /gateway/providers: tests a provider, forgets a lesson, and shows the lines of config.toml that add one.
 
 import "/assets/components/copy-text.js";
 import "/assets/components/verdict-mark.js";
 import { html, one } from "/assets/dom.js";
-import { requestJson } from "/assets/fetch.js";
+import { Problem, requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
-import { attempt, listOf } from "./admin.js";
+import { attempt, listOf, show } from "./admin.js";
 
 const API = "/api/gateway/providers";
 /** Longer than the gateway waits for a provider. */
@@ -68,6 +68,18 @@ async function showLines(form) {
   written.focus();
 }
 
+/** @param {HTMLElement} button */
+async function forget({ dataset }) {
+  const url = `${API}/${encodeURIComponent(String(dataset.provider))}/lessons/${dataset.forget}`;
+  try {
+    await requestJson(url, { method: "DELETE" });
+  } catch (error) {
+    // The lesson has expired since the page was loaded.
+    if (!(error instanceof Problem && error.status === 404)) throw error;
+  }
+  await show(location.href);
+}
+
 /** Shows the fields that the chosen provider needs. */
 function fitForm() {
   const form = document.querySelector("form[data-lines]");
@@ -101,6 +113,10 @@ document.addEventListener("submit", (event) => {
   if (!(form instanceof HTMLFormElement) || !form.matches("[data-test], [data-lines]")) return;
   event.preventDefault();
   void attempt(() => (form.dataset.test === undefined ? showLines(form) : test(form)), form);
+});
+document.addEventListener("click", ({ target }) => {
+  const button = target instanceof Element ? target.closest("[data-forget]") : null;
+  if (button instanceof HTMLElement) void attempt(() => forget(button));
 });
 document.addEventListener("input", (event) => {
   if (event.target instanceof Element && event.target.closest("[data-lines]") !== null) fitForm();

@@ -5,7 +5,7 @@ from typing import Any, Final
 from plugins.gateway.core.dialects.foreign_history import blocks_of
 from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.tables import with_member, without_member
-from plugins.gateway.core.translation.claude_rules import SAMPLING, asked_in, continues_without_thoughts, settled
+from plugins.gateway.core.translation.claude_rules import asked_in, continues_without_thoughts, settled
 from plugins.gateway.core.translation.conversation import Result, Thought, Turn
 from plugins.gateway.core.usage import nested
 
@@ -31,8 +31,7 @@ def settled_messages(
     if made == asked:
         return body
     left_out += [".".join(_EFFORT) if name == "effort" else name for name in made.left_out]
-    body = {name: value for name, value in body.items() if name not in SAMPLING}
-    body |= {"max_tokens": made.max_tokens, **made.sampling}
+    body = body | {"max_tokens": made.max_tokens}
     body = with_member(body, _EFFORT, made.effort) if made.effort else without_member(body, _EFFORT)
     if made.thinking == asked.thinking:
         return body

@@ -5,12 +5,12 @@ and its migration guides.
 """
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import Final
 
 from plugins.gateway.core.descriptions import Family, Rule, TraitRule
-from plugins.gateway.core.model_rules import THREE_EFFORTS, Accepted
+from plugins.gateway.core.model_rules import Accepted
 
 MAX_TOKENS: Final = 16_384
 """The limit for a client that sends none. Messages demand a limit, and Converse may stop at 4,096 without one."""
@@ -22,12 +22,12 @@ WITHOUT_SCHEMAS: Final = re.compile(r"claude-(3|(opus|sonnet)-4(-0|[-@]2025|$))"
 """These models have structured outputs at no provider. The source is the page "Structured outputs"."""
 WITHOUT_PREFILL: Final = re.compile(r"claude-[a-z]+-(4-[6-9]|[5-9]|1\d)(?!\d)")
 """These models refuse a conversation that ends with their own message."""
-WITHOUT_SYSTEM_TURNS: Final = re.compile(r"claude-(3|[a-z]+-4(?![-.][89]))")
-"""These models take no system messages inside a conversation."""
+WITHOUT_SYSTEM_TURNS: Final = re.compile(r"claude-(3|[a-z]+-4(?![-.][89])|sonnet-5(?![-.]\d\d?\b))")
+"""These models refuse a system message inside a conversation, or ignore it."""
 BINDS_THOUGHTS: Final = re.compile(r"claude-[a-z]+-(5-[1-9]|[6-9]|1\d)(?!\d)")
 """These models refuse their own thoughts once the instructions or the tools have changed."""
-THINKS_UNASKED: Final = re.compile(r"claude-(fable|mythos|[a-z]+-([5-9]|1\d\b))")
-"""These models think if a request has no `thinking`."""
+STOP_MODES: Final = ("disabled", "between_tools")
+"""The types of `thinking` that switch it off."""
 _MODELS_KEPT_MAX: Final = 1024
 
 
@@ -39,8 +39,10 @@ class Claude:
     tokens_max: int | None = None
     takes_budget: bool = True
     is_adaptive: bool = True
-    can_stop_thinking: bool = True
-    efforts: tuple[str, ...] = (*THREE_EFFORTS, "xhigh", "max")
+    takes_effort: bool = True
+    thinks_unasked: bool = True
+    """Whether it thinks if a request has no `thinking`."""
+    stop_modes: tuple[str, ...] = STOP_MODES
     thinks_when_forced: bool = True
     """Whether every provider takes its adaptive thinking beside a forced tool. Bedrock refuses that before 4.8."""
 
@@ -53,38 +55,29 @@ class _Version:
     claude: Claude
 
 
-def _without_thinking(tokens_max: int | None) -> Claude:
-    return Claude(
-        tokens_default=MAX_TOKENS_OF_CLAUDE_3, tokens_max=tokens_max, takes_budget=False, is_adaptive=False, efforts=()
-    )
-
-
-def _with_budget(tokens_max: int, efforts: tuple[str, ...] = ()) -> Claude:
-    return Claude(tokens_max=tokens_max, is_adaptive=False, efforts=efforts)
-
-
+_ON_REQUEST: Final = Claude(tokens_max=128_000, thinks_unasked=False, stop_modes=("disabled",))
+_WITH_BUDGET: Final = replace(_ON_REQUEST, is_adaptive=False, takes_effort=False)
+_WITHOUT_THINKING: Final = replace(_WITH_BUDGET, tokens_default=MAX_TOKENS_OF_CLAUDE_3, takes_budget=False)
+_FIFTH: Final = Claude(tokens_max=128_000, takes_budget=False, stop_modes=("disabled",))
 _NO_MINOR: Final = r"(?!-\d\d?\b)"
 """A date may follow a version."""
 _VERSIONS: Final = (
-    _Version(names=r"instant|v?[12]\b", claude=_without_thinking(tokens_max=None)),
-    _Version(names=r"3-[hos]", claude=_without_thinking(tokens_max=MAX_TOKENS_OF_CLAUDE_3)),
-    _Version(names=r"3-5", claude=_without_thinking(tokens_max=8192)),
+    _Version(names=r"instant|v?[12]\b", claude=replace(_WITHOUT_THINKING, tokens_max=None)),
+    _Version(names=r"3-[hos]", claude=replace(_WITHOUT_THINKING, tokens_max=MAX_TOKENS_OF_CLAUDE_3)),
+    _Version(names=r"3-5", claude=replace(_WITHOUT_THINKING, tokens_max=8192)),
     # Above 64,000 tokens it needs a beta header.
-    _Version(names=r"3-7", claude=_with_budget(tokens_max=128_000)),
-    _Version(names=rf"4-opus|opus-4(-[01])?\b{_NO_MINOR}", claude=_with_budget(tokens_max=32_000)),
-    _Version(names=r"opus-4-5\b", claude=_with_budget(tokens_max=64_000, efforts=THREE_EFFORTS)),
-    _Version(names=rf"4-sonnet|[a-z]+-4(-[015])?\b{_NO_MINOR}", claude=_with_budget(tokens_max=64_000)),
+    _Version(names=r"3-7", claude=_WITH_BUDGET),
+    _Version(names=rf"4-opus|opus-4(-[01])?\b{_NO_MINOR}", claude=replace(_WITH_BUDGET, tokens_max=32_000)),
+    _Version(names=r"opus-4-5\b", claude=replace(_WITH_BUDGET, tokens_max=64_000, takes_effort=True)),
+    _Version(names=rf"4-sonnet|[a-z]+-4(-[015])?\b{_NO_MINOR}", claude=replace(_WITH_BUDGET, tokens_max=64_000)),
+    _Version(names=r"[a-z]+-4-6\b", claude=replace(_ON_REQUEST, thinks_when_forced=False)),
+    _Version(names=r"[a-z]+-4-7\b", claude=replace(_ON_REQUEST, takes_budget=False, thinks_when_forced=False)),
+    _Version(names=r"[a-z]+-4-8\b", claude=replace(_ON_REQUEST, takes_budget=False)),
+    _Version(names=rf"((opus|sonnet)-5|haiku-5-5)\b{_NO_MINOR}", claude=_FIFTH),
+    _Version(names=r"sonnet-5-5\b", claude=replace(_FIFTH, stop_modes=("between_tools",))),
     _Version(
-        names=r"[a-z]+-4-6\b",
-        claude=Claude(tokens_max=128_000, efforts=(*THREE_EFFORTS, "max"), thinks_when_forced=False),
+        names=rf"((fable|mythos)-5(-[12])?|opus-5-[56]|sonnet-5-6)\b{_NO_MINOR}", claude=replace(_FIFTH, stop_modes=())
     ),
-    _Version(names=r"[a-z]+-4-7\b", claude=Claude(tokens_max=128_000, takes_budget=False, thinks_when_forced=False)),
-    _Version(
-        names=r"(fable|mythos)-5\b|(opus|sonnet)-5-5\b",
-        claude=Claude(tokens_max=128_000, takes_budget=False, can_stop_thinking=False),
-    ),
-    _Version(names=r"mythos-preview", claude=Claude(can_stop_thinking=False)),
-    _Version(names=r"[a-z]+-(4-8|5)\b", claude=Claude(tokens_max=128_000, takes_budget=False)),
     _Version(names="", claude=Claude()),
 )
 """The first match counts."""
@@ -92,14 +85,9 @@ _VERSIONS: Final = (
 FAMILY: Final = Family(
     rules=(
         Rule(
-            models=r"claude-(fable|mythos|(opus|sonnet|haiku)-(4[-.][7-9]|[5-9]|\d\d)(?!\d))",
-            accepted=Accepted(dropped=("temperature", "top_p", "top_k"), thinks=True),
-            source='Anthropic, "Migration guide"',
-        ),
-        Rule(
-            models=r"claude-(opus|sonnet|haiku)-4[-.][156](?!\d)",
-            accepted=Accepted(one_of=("temperature", "top_p"), thinks=True),
-            source='Anthropic, "Migration guide"',
+            models=r"claude-(?!instant|v?[123]\b|(haiku|sonnet|opus)-3)",
+            accepted=Accepted(thinks=True),
+            source='Anthropic, "Thinking"',
         ),
     ),
     traits=(TraitRule(models="claude", trait="claude", source='Anthropic, "Thinking" and "Prompt caching"'),),

@@ -1,16 +1,13 @@
 """Google's Gemini and Gemma models."""
 
 import re
-from dataclasses import dataclass
-from functools import lru_cache
 from typing import Final
 
 from plugins.gateway.core.descriptions import Family, OutputLimit, Rule, TraitRule
-from plugins.gateway.core.model_rules import SAMPLING, THREE_EFFORTS, Accepted
+from plugins.gateway.core.model_rules import Accepted
 
-STRICT: Final = r"gemini-(3\.([6-9]|\d\d)|3\.5-flash-lite|[4-9]|\d\d|flash(-lite)?-latest)"
-"""The models with the rules of Google's page "What's new in Gemini 3.6 Flash", and the aliases that lead to them."""
-WITHOUT_PREFILL: Final = re.compile(STRICT)
+IGNORING_SAMPLING: Final = Accepted(dropped=("temperature", "top_p", "top_k"), thinks=True)
+WITHOUT_PREFILL: Final = re.compile(r"gemini-(?![12]\b|3-|3\.1-|3\.5-flash(?!-lite)|pro-latest)")
 """These models refuse a conversation that ends with their own message."""
 SECOND_GENERATION: Final = "gemini-2"
 """These models refuse a JSON format beside tools ("Structured outputs"), and bill searches per prompt ("Pricing")."""
@@ -20,31 +17,17 @@ WITHOUT_SIGNATURES: Final = ("gemini-1", "gemini-2", "gemma")
 """These models demand no signature for a call ("Thought signatures")."""
 MATCHES_BY_NAME: Final = (*WITHOUT_SIGNATURES, "gemini-3-", "gemini-3.1-")
 """Later models mostly answer nothing if a result lacks the id of its call ("What's new in Gemini 3.5 Flash")."""
+WITH_BUDGET: Final = "gemini-2.5"
+"""These models take a thinking budget. All others get a level ("Thinking")."""
 THINKING_BUDGET_MAX: Final = 24_576
 """The most that every Gemini 2.5 takes. Claude Code asks for 31,999."""
-_MODELS_KEPT_MAX: Final = 1024
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Thinking:
-    """How the models think whose names begin with the pattern `models`."""
-
-    models: str
-    levels: tuple[str, ...] = ()
-    """From low to high. A model without levels takes a budget."""
-    can_stop: bool = False
-
-
-_THINKING: Final = (
-    Thinking(models=r"gemini-2\.5.*pro"),
-    Thinking(models=r"gemini-2\.5", can_stop=True),
-    Thinking(models=r"gemini-3\.1-flash(-lite)?-image", levels=("minimal", "high")),
-    Thinking(models=r"gemini-3-pro|gemini-([3-9]|\d\d).*-image", levels=("low", "high")),
-    Thinking(models=r"gemini-3(\.[156])?-flash", levels=("minimal", *THREE_EFFORTS)),
-    # Pro, and Flash from 3.7 on, refuse `minimal`.
-    Thinking(models=r"gemini-([3-9]|\d\d)", levels=THREE_EFFORTS),
-)
-"""The source is Google's page "Thinking". The first match counts."""
+LEVELS: Final = ("minimal", "low", "medium", "high", "xhigh")
+"""The API's `ThinkingLevel`. No level switches thinking off."""
+IN_ONE_PART: Final = ("gemini-1", "gemini-2", "gemini-3", "gemma")
+"""These models never continue an answer in a further request ("Long decode")."""
+PART_TOKENS: Final = 32_768
+STREAMED_PART_TOKENS: Final = 65_536
+"""The most tokens that the other models make in one request."""
 LITELLM_MODES: Final = {
     "image_generation": r"-image\b|nano-banana|^imagen-",
     "video_generation": r"^veo-",
@@ -57,22 +40,22 @@ LITELLM_MODES: Final = {
 
 FAMILY: Final = Family(
     rules=(
-        # These ignore the sampling, and refuse the penalties.
         Rule(
-            models=STRICT,
-            accepted=Accepted(dropped=(*SAMPLING, "top_k"), thinks=True),
+            models=r"gemini-(3\.[6-8]\b|3\.5-flash-lite|4-|helium|flash(-lite)?-latest)",
+            accepted=IGNORING_SAMPLING,
             source='Google, "What\'s new in Gemini 3.6 Flash"',
         ),
-        Rule(models=r"gemini-(2\.5|3)", accepted=Accepted(thinks=True), source="google.genai.types.ThinkingConfig"),
+        Rule(
+            models=r"gemini-(?!1\b|2\.0|embedding)|gemma-?[4-9]",
+            accepted=Accepted(thinks=True),
+            source="google.genai.types.ThinkingConfig",
+        ),
     ),
-    traits=(
-        TraitRule(models=r"gemini-([3-9]|\d\d)", trait="demands_signatures", source='Google, "Thought signatures"'),
-    ),
-    output_limits=(OutputLimit(models="gemini-[23]", tokens=65_536, source="Google's page of each model"),),
+    traits=(TraitRule(models=r"gemini-(?![12]\b)", trait="demands_signatures", source='Google, "Thought signatures"'),),
+    output_limits=(OutputLimit(models=r"gemini-[23]\b", tokens=65_536, source="Google's page of each model"),),
 )
 
 
-@lru_cache(_MODELS_KEPT_MAX)
-def thinking_of(model: str) -> Thinking | None:
-    """None if the model is not known to take a thinking configuration."""
-    return next((each for each in _THINKING if re.match(each.models, model)), None)
+def least_budget(model: str) -> int:
+    """The lowest thinking budget of a model in `WITH_BUDGET`. Pro cannot stop thinking."""
+    return 128 if "pro" in model else 0

@@ -3,13 +3,13 @@
 from typing import Final
 
 from plugins.gateway.core.descriptions import Family, Rule
-from plugins.gateway.core.model_rules import THREE_EFFORTS, Accepted
+from plugins.gateway.core.model_rules import Accepted
 
 FAMILY: Final = Family(
     rules=(
         Rule(
             models="gpt-oss",
-            accepted=Accepted(efforts=THREE_EFFORTS, thinks=True),
+            accepted=Accepted(thinks=True),
             source="`reasoning_effort` in groq.types.chat.CompletionCreateParams",
         ),
     ),

@@ -33,8 +33,7 @@ DESCRIPTION: Final = Description(
     url_of=_url_of,
     realtime_path=f"{V1_PATH}/realtime",
     # A deployment's name says too little about its limit on the output.
-    rules=(*openai.ONLY_IN_RESPONSES, *openai.OTHER_MODELS),
-    traits=openai.TRAITS,
+    rules=(openai.ONLY_IN_RESPONSES, *openai.OTHER_MODELS),
     further_members=(),
     # It also serves other makers' models.
     serves_unknown_models=True,

@@ -3,9 +3,10 @@
 import re
 from typing import Any, Final
 
-from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, Wording
+from plugins.gateway.core.descriptions import Description, HintWording, InLiteLlm, Rule, Wording
 from plugins.gateway.core.families import nova
 from plugins.gateway.core.model_rules import Accepted
+from plugins.gateway.core.translation.efforts import THREE
 
 WITHOUT_STRICT: Final = re.compile(
     r"claude-(3|(opus|sonnet)-4-(1-)?2025|opus-4-[78])|amazon\.nova-[a-z2]|meta\.llama|deepseek\.r1|palmyra-x[45]"
@@ -24,11 +25,16 @@ def is_claude(model: str) -> bool:
     return "anthropic.claude" in model or model.startswith(("claude-", "anthropic/claude-"))
 
 
-def effort_fields(model: str, effort: str) -> dict[str, Any]:
-    """The model's own fields for an effort, or none. Claude has rules of its own."""
+def effort_fields(model: str, effort: str) -> tuple[dict[str, Any], str]:
+    """The model's own fields for an effort, and the effort that they stand for. Claude has rules of its own."""
+    common = THREE.get(effort, "medium")
     if nova.THINKING.search(model):
-        return {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": effort}}
-    return {"reasoning_effort": effort} if "openai.gpt-oss" in model else {}
+        # It thinks only on request.
+        fields = {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": common}}
+        return ({}, effort) if effort == "none" else (fields, common)
+    if "openai.gpt-oss" in model:
+        return {"reasoning_effort": common}, common
+    return {"reasoning_effort": effort} if effort else {}, effort
 
 
 DESCRIPTION: Final = Description(
@@ -82,6 +88,13 @@ DESCRIPTION: Final = Description(
             words=r"model identifier is invalid|on-demand throughput isn",
             source="Its ValidationException",
         ),
+    ),
+    hint_wordings=(
+        HintWording(
+            words=r"extraneous key \[{hint}\]",
+            source="Its recorded ValidationException",
+        ),
+        HintWording(words=r"{hint} failed to satisfy constraint", source="Its ValidationException for a number"),
     ),
     otel_name="aws.bedrock",
     price_list_name="aws",

@@ -3,11 +3,20 @@
 from typing import Any, Final
 
 from plugins.gateway.core.chat_fitting import calls_in
-from plugins.gateway.core.descriptions import Address, ChatVariant, Description, InLiteLlm, Rule, UsageForm, Wording
+from plugins.gateway.core.descriptions import (
+    Address,
+    ChatVariant,
+    Description,
+    HintWording,
+    InLiteLlm,
+    Rule,
+    UsageForm,
+    Wording,
+)
 from plugins.gateway.core.dialects.foreign_history import blocks_of
 from plugins.gateway.core.dialects.forwarded_messages import ForwardedMessagesCodec
 from plugins.gateway.core.dialects.plain_messages import plain_messages
-from plugins.gateway.core.model_rules import OLD_MAX_TOKENS, THREE_EFFORTS, Accepted
+from plugins.gateway.core.model_rules import OLD_MAX_TOKENS, Accepted
 from plugins.gateway.core.reading import Outgoing
 
 
@@ -65,7 +74,6 @@ DESCRIPTION: Final = Description(
     url_of=_url_of,
     accepted=Accepted(
         renamed=OLD_MAX_TOKENS,
-        efforts=(*THREE_EFFORTS, "xhigh", "max"),
         without_thinking={"thinking": {"type": "disabled"}},
         reasoning_member="reasoning_content",
         thinks=True,
@@ -88,6 +96,7 @@ DESCRIPTION: Final = Description(
         Wording(meaning="quota", words=r"insufficient[ _](balance|funds)", source="Its 402"),
         Wording(meaning="not_found", words=r"model not exist", source="Its 400"),
     ),
+    hint_wordings=(HintWording(words=r"{hint}: unknown variant", source="Its 400, in the form of Serde"),),
     usage=UsageForm(cached=("prompt_cache_hit_tokens",), free=("prompt_cache_miss_tokens",), source="Recorded answers"),
     false_signature=r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$",
     litellm=InLiteLlm(sends_thinking_budget=False),

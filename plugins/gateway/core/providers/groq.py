@@ -3,8 +3,17 @@
 from typing import Any, Final
 
 from plugins.gateway.core.chat_fitting import functions_in, lacking, refuse_parts
-from plugins.gateway.core.descriptions import ChatVariant, Description, Rule, TraitRule, UsageForm, Wording
-from plugins.gateway.core.model_rules import NEWER_FEATURES, NEWER_HINTS, OF_ANSWERS, REASONING, THREE_EFFORTS, Accepted
+from plugins.gateway.core.descriptions import (
+    ChatVariant,
+    Description,
+    HintWording,
+    ListForm,
+    Rule,
+    TraitRule,
+    UsageForm,
+    Wording,
+)
+from plugins.gateway.core.model_rules import NEWER_FEATURES, NEWER_HINTS, OF_ANSWERS, REASONING, Accepted
 from plugins.gateway.core.needs import Need
 
 TOOLS_MAX: Final = 128
@@ -31,16 +40,14 @@ def _without_thinking(output_max: int, lacks: frozenset[Need] = frozenset()) -> 
     return Accepted(
         dropped=("reasoning_format", "include_reasoning"),
         dropped_of_messages=REASONING,
-        efforts=(),
         output_max=output_max,
         lacks=lacks,
     )
 
 
-def _qwen(output_max: int, efforts: tuple[str, ...] = (), lacks: frozenset[Need] = frozenset()) -> Accepted:
+def _qwen(output_max: int, lacks: frozenset[Need] = frozenset()) -> Accepted:
     return Accepted(
         reasoning_member="reasoning",
-        efforts=("none", "default", *efforts),
         # Without this, the thoughts arrive inside the text, between <think> tags.
         when_translated={"reasoning_format": "parsed"},
         thinks=True,
@@ -54,8 +61,7 @@ _RULES: Final = (
         models=r"openai/gpt-oss",
         accepted=Accepted(
             reasoning_member="reasoning",
-            efforts=THREE_EFFORTS,
-            without_thinking={"include_reasoning": False},
+            without_thinking={"reasoning_effort": "low", "include_reasoning": False},
             thinks=True,
             output_max=65_536,
             lacks=frozenset(("images",)),
@@ -63,8 +69,7 @@ _RULES: Final = (
         source=_MODELS_AND_TYPE,
     ),
     Rule(models=r"qwen/qwen3-32b", accepted=_qwen(output_max=40_960, lacks=_ONLY_TEXT), source=_MODELS_AND_TYPE),
-    Rule(models=r"qwen/qwen3\.6", accepted=_qwen(output_max=16_384), source=_MODELS_AND_TYPE),
-    Rule(models=r"qwen/qwen3\.8", accepted=_qwen(output_max=16_384, efforts=THREE_EFFORTS), source=_MODELS_AND_TYPE),
+    Rule(models=r"qwen/qwen3\.[68]", accepted=_qwen(output_max=16_384), source=_MODELS_AND_TYPE),
     Rule(models=r"llama-3\.3-70b", accepted=_without_thinking(output_max=32_768, lacks=_ONLY_TEXT), source=_MODELS),
     Rule(models=r"llama-3\.1-8b", accepted=_without_thinking(output_max=131_072, lacks=_ONLY_TEXT), source=_MODELS),
     Rule(models=r"meta-llama/llama-4", accepted=_without_thinking(output_max=8192), source=_MODELS),
@@ -86,11 +91,7 @@ _RULES: Final = (
     ),
     Rule(models=r"gemma2", accepted=_without_thinking(output_max=8192, lacks=_ONLY_TEXT), source=_MODELS),
     Rule(models=r"allam", accepted=_without_thinking(output_max=4096, lacks=_ONLY_TEXT), source=_MODELS),
-    Rule(
-        models="",
-        accepted=Accepted(reasoning_member="reasoning", efforts=("none", "default", *THREE_EFFORTS)),
-        source=_CHAT_TYPE,
-    ),
+    Rule(models="", accepted=Accepted(reasoning_member="reasoning"), source=_CHAT_TYPE),
 )
 
 DESCRIPTION: Final = Description(
@@ -129,6 +130,11 @@ DESCRIPTION: Final = Description(
         Wording(meaning="not_found", words=r"decommissioned", source="Its 400 model_decommissioned"),
         Wording(meaning="unsupported", words=r"property '[^']*' is unsupported", source="Its 400"),
     ),
+    hint_wordings=(
+        HintWording(words=r"{hint} (must be one of|is not supported|is unsupported)", source="Its 400: pluely#242"),
+        HintWording(words=r"{hint} : (value|number)", source="Its 400 for a value that its schema lacks"),
+    ),
+    model_list=ListForm(window="context_window", output_max="max_completion_tokens", source='Groq, "Models"'),
     # The flex tier is full, and the request was cancelled.
     transient_statuses=(498, 499),
     capacity_statuses=(498,),

@@ -1,4 +1,4 @@
-"""Mistral. It refuses every member that it does not know (422), and a temperature above 1.5."""
+"""Mistral. It refuses every member that it does not know (422)."""
 
 import re
 from hashlib import sha256
@@ -8,8 +8,8 @@ from plugins.gateway.core.chat_fitting import calls_in, functions_in, lacking
 from plugins.gateway.core.descriptions import (
     ChatVariant,
     Description,
+    HintWording,
     InLiteLlm,
-    Rule,
     UsageForm,
     Wording,
 )
@@ -31,7 +31,6 @@ _ID: Final = re.compile(rf"[a-zA-Z0-9]{{{ID_LENGTH}}}")
 _AFTER_RESULTS: Final = {"role": "assistant", "content": "OK"}
 """It refuses a user's message directly after a tool's. Agents send that order all the time."""
 _CHAT_TYPE: Final = "mistralai.client.models.ChatCompletionRequest"
-_REASONING_GUIDE: Final = "docs.mistral.ai/capabilities/reasoning"
 
 
 def _fit_chat(body: dict[str, Any], left_out: list[str]) -> None:
@@ -95,19 +94,6 @@ DESCRIPTION: Final = Description(
         dropped_of_messages=(*OF_ANSWERS, *REASONING, "function_call"),
         thinks=True,
         apis=("chat",),
-        limited={"temperature": 1.5},
-    ),
-    rules=(
-        Rule(
-            models=r"mistral-(small|medium)(?!-2[345])",
-            accepted=Accepted(efforts=("none", "high")),
-            source=_REASONING_GUIDE,
-        ),
-        Rule(
-            models=r"(open-|labs-)?(mistral|ministral|magistral|codestral|devstral|pixtral)",
-            accepted=Accepted(efforts=()),
-            source=_REASONING_GUIDE,
-        ),
     ),
     has_own_engine=True,
     chat_variant=ChatVariant(
@@ -125,6 +111,11 @@ DESCRIPTION: Final = Description(
             words=r"has \d+ tokens, exceeding max \d+ tokens",
             source="Its reported 400 for a long text to embed",
         ),
+    ),
+    hint_wordings=(
+        HintWording(words=r"{hint}([ =]\w+)? is not (supported|enabled)", source="Its 400 with the code 3051"),
+        HintWording(words=r"top_p must be 1 when", hints=("top_p",), beside=("temperature",), source="Its 400"),
+        HintWording(words=r"loc: ?[\[(]body, ?{hint}[\])]", source="Its 422, in the form of Pydantic"),
     ),
     usage=UsageForm(
         cached=("num_cached_tokens",),

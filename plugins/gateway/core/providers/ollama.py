@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Description, InLiteLlm, Wording
+from plugins.gateway.core.descriptions import Description, HintWording, InLiteLlm, Wording
 from plugins.gateway.core.model_rules import OLD_MAX_TOKENS, Accepted
 
 DESCRIPTION: Final = Description(
@@ -28,6 +28,13 @@ DESCRIPTION: Final = Description(
         ),
         Wording(
             meaning="context_length", words=r"longer than the context length", source="Its 400: ollama/ollama#18399"
+        ),
+    ),
+    hint_wordings=(
+        HintWording(
+            words=r"does not support thinking|invalid (think|reasoning) value",
+            hints=("reasoning_effort",),
+            source="Its 400",
         ),
     ),
     litellm=InLiteLlm(

@@ -2,61 +2,35 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, TraitRule, Wording
+from plugins.gateway.core.descriptions import Description, HintWording, InLiteLlm, ListForm, Rule, Wording
 from plugins.gateway.core.families import gpt
-from plugins.gateway.core.model_rules import OF_OTHERS, REASONING, SAMPLING, THREE_EFFORTS, Accepted
+from plugins.gateway.core.model_rules import OF_OTHERS, REASONING, Accepted
 
 _OF_MESSAGES: Final = (*REASONING, *OF_OTHERS, "index")
 _CHAT_TYPE: Final = "openai.types.chat.CompletionCreateParams"
 _LIMITS: Final = "OpenAI's list of models"
 
 
-def _only_in_responses(efforts: tuple[str, ...] | None) -> Accepted:
-    return Accepted(
-        renamed=gpt.MAX_TOKENS_RENAMED,
-        dropped=SAMPLING,
-        dropped_of_messages=_OF_MESSAGES,
-        efforts=efforts,
-        thinks=True,
-        apis=("responses",),
-    )
-
-
 def _before_reasoning(output_max: int | None) -> Accepted:
-    return Accepted(
-        dropped=("reasoning", "verbosity"), dropped_of_messages=_OF_MESSAGES, efforts=(), output_max=output_max
-    )
+    # `reasoning` has more members than the effort.
+    return Accepted(dropped=("reasoning",), dropped_of_messages=_OF_MESSAGES, output_max=output_max)
 
 
-ONLY_IN_RESPONSES: Final = (
-    Rule(
-        models=r"o\d.*-(pro|deep-research)|gpt-5(\.[12])?-(pro|codex)",
-        accepted=_only_in_responses(efforts=(*THREE_EFFORTS, "xhigh")),
-        source="openai.types.ResponsesModel",
-        replaces_family=True,
+ONLY_IN_RESPONSES: Final = Rule(
+    models=r"o\d.*-(pro|deep-research)|gpt-[\d.]+-(pro|codex)|codex-|computer-use",
+    accepted=Accepted(
+        renamed=gpt.MAX_TOKENS_RENAMED, dropped_of_messages=_OF_MESSAGES, thinks=True, apis=("responses",)
     ),
-    Rule(
-        models=r"gpt-[\d.]+-(pro|codex)|codex-|computer-use",
-        accepted=_only_in_responses(efforts=None),
-        source="openai.types.ResponsesModel",
-        replaces_family=True,
-    ),
+    source="openai.types.ResponsesModel",
 )
 OTHER_MODELS: Final = (
     Rule(
-        models=rf"{gpt.REASONERS}|gpt-(?![34])\d",
-        accepted=Accepted(dropped_of_messages=_OF_MESSAGES),
+        models=r"o\d|gpt-(?![34]|oss)",
+        accepted=Accepted(renamed=gpt.MAX_TOKENS_RENAMED, dropped_of_messages=_OF_MESSAGES),
         source=_CHAT_TYPE,
     ),
     Rule(models=r"(chat)?gpt-[34]", accepted=_before_reasoning(output_max=None), source=_CHAT_TYPE),
     Rule(models=r"text-embedding-", accepted=Accepted(batch_max=2048), source='OpenAI, "Create embeddings"'),
-)
-TRAITS: Final = (
-    TraitRule(
-        models=r"gpt-(5\.[6-9]|[6-9]|1\d)",
-        trait="no_chat_tools",
-        source='Its 400 "Function tools with reasoning_effort are not supported"',
-    ),
 )
 
 DESCRIPTION: Final = Description(
@@ -70,7 +44,7 @@ DESCRIPTION: Final = Description(
     position=10,
     source="The types of the package openai",
     rules=(
-        *ONLY_IN_RESPONSES,
+        ONLY_IN_RESPONSES,
         # They can continue their reasoning only in Responses.
         Rule(
             models=gpt.REASONERS,
@@ -84,7 +58,6 @@ DESCRIPTION: Final = Description(
         Rule(models=r"gpt-4\.1", accepted=_before_reasoning(output_max=32_768), source=_LIMITS),
         *OTHER_MODELS,
     ),
-    traits=TRAITS,
     further_members=(),
     # People give the name `openai` to their own servers.
     serves_unknown_models=True,
@@ -130,6 +103,22 @@ DESCRIPTION: Final = Description(
         ),
         Wording(meaning="invalid", words=r"'messages': empty array", source="Its 400"),
     ),
+    hint_wordings=(
+        HintWording(
+            words=r"(unrecognized request arguments? supplied|(unsupported|unknown) (parameter|value)s?): {hint}",
+            source="Its 400. Without `param`, only the message has the name",
+        ),
+        HintWording(words=r"tools with {hint} are not supported", source="Its 400 at Chat Completions"),
+        HintWording(words=r"invalid (value for |type for )?{hint}", source="Its recorded 400"),
+        HintWording(
+            words=r"{hint}( \S+){0,3}? (is|are) (not (supported|enabled|allowed|permitted)|unsupported|deprecated)",
+            source="Its 400, and the like at other servers",
+        ),
+        HintWording(
+            words=r"(does not|doesnt) support( \S+){0,2}? \[?{hint}", source="Its 400, and the like at other servers"
+        ),
+    ),
+    model_list=ListForm(ends_at="shutdown_date", source="openai.types.Model"),
     litellm=InLiteLlm(
         names=("text-completion-openai", "custom_openai", "openai_like", "litellm_proxy"),
         without_address=("litellm_proxy", "openai_like"),

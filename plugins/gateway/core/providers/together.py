@@ -10,7 +10,6 @@ from plugins.gateway.core.model_rules import (
     NEWER_HINTS,
     OF_ANSWERS,
     OLD_MAX_TOKENS,
-    THREE_EFFORTS,
     Accepted,
 )
 
@@ -57,15 +56,18 @@ DESCRIPTION: Final = Description(
         ),
         refused=(*NEWER_FEATURES, "functions", "dimensions"),
         dropped_of_messages=OF_ANSWERS,
-        efforts=THREE_EFFORTS,
         apis=("chat",),
         lacks=frozenset(("files",)),
     ),
     rules=(
-        Rule(models=r"openai/gpt-oss", accepted=Accepted(thinks=True), source=_REASONING_GUIDE),
+        Rule(
+            models=r"openai/gpt-oss",
+            accepted=Accepted(thinks=True, without_thinking={"reasoning_effort": "low"}),
+            source=_REASONING_GUIDE,
+        ),
         Rule(
             models=r"deepseek-ai/DeepSeek-V4|zai-org/GLM-5\.2",
-            accepted=Accepted(efforts=(*THREE_EFFORTS, "max"), without_thinking=_THINKING_OFF, thinks=True),
+            accepted=Accepted(without_thinking=_THINKING_OFF, thinks=True),
             source=_REASONING_GUIDE,
         ),
         Rule(models="", accepted=Accepted(without_thinking=_THINKING_OFF), source=_REASONING_GUIDE),

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, Wording
+from plugins.gateway.core.descriptions import Description, HintWording, InLiteLlm, Rule, Wording
 from plugins.gateway.core.families.gemini import LITELLM_MODES
 from plugins.gateway.core.model_rules import Accepted
 
@@ -42,6 +42,7 @@ DESCRIPTION: Final = Description(
             source="Its reported 400",
         ),
     ),
+    hint_wordings=(HintWording(words=r"it has an? {hint} value of", source="Its 400 for a number out of range"),),
     otel_name="gcp.vertex_ai",
     price_list_name="google",
     litellm=InLiteLlm(names=("vertex_ai", "vertex_ai_beta"), keeps_prefix=True, ignores_key=True, modes=LITELLM_MODES),

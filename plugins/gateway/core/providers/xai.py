@@ -2,8 +2,7 @@
 
 from typing import Any, Final
 
-from plugins.gateway.core.descriptions import Description, InLiteLlm, Rule, TraitRule, UsageForm, Wording
-from plugins.gateway.core.model_rules import Accepted
+from plugins.gateway.core.descriptions import Description, HintWording, InLiteLlm, TraitRule, UsageForm, Wording
 from plugins.gateway.core.usage import is_amount
 
 TICKS_PER_NANO_USD: Final = 10
@@ -22,7 +21,6 @@ DESCRIPTION: Final = Description(
     prefixes=("grok-",),
     position=110,
     source="xAI's API reference",
-    rules=(Rule(models=r"grok-(2|3(?!-mini))", accepted=Accepted(efforts=()), source='xAI, "Reasoning"'),),
     traits=(
         TraitRule(
             models="",
@@ -37,6 +35,10 @@ DESCRIPTION: Final = Description(
         Wording(meaning="refused", words=r"violates usage guidelines", source="Its 403 for an answer"),
         Wording(meaning="context_length", words=r"maximum prompt length", source="Its 400"),
         Wording(meaning="unsupported", words=r"argument not supported", source="Its 400"),
+    ),
+    hint_wordings=(
+        HintWording(words=r"does not support parameter {hint}", source="Its 400: grok2api#814"),
+        HintWording(words=r"argument not supported( on this model)?: {hint}", source="Its 400"),
     ),
     usage=UsageForm(costs={"cost_in_usd_ticks": _cost_of}, source="Its answers"),
     otel_name="x_ai",

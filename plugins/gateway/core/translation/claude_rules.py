@@ -1,4 +1,4 @@
-"""Settles Claude's token limit, thinking, effort and sampling, which depend on each other.
+"""Settles Claude's token limit, thinking and effort, which depend on each other.
 
 Every request to Claude passes `settled`, translated or not, at every provider. A writer only puts the result in place.
 """
@@ -7,16 +7,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from plugins.gateway.core.families.claude import MAX_TOKENS, Claude, claude_of
+from plugins.gateway.core.families.claude import STOP_MODES, Claude, claude_of
 from plugins.gateway.core.translation.conversation import Conversation, Reasoning, Result, Thought, Turn
-from plugins.gateway.core.translation.efforts import BUDGETS, EFFORTS, adaptive, budget_of, effort_of, is_thinking
+from plugins.gateway.core.translation.efforts import BUDGETS, adaptive, budget_of, effort_of, is_thinking
 from plugins.gateway.core.usage import nested
 
 MODEL_FIELDS: Final = "additionalModelRequestFields"
 """Bedrock's Converse has a model's own parameters in this member. InvokeModel has them at the top."""
-SAMPLING: Final = ("temperature", "top_p", "top_k")
-_SETTLED: Final = ("max_tokens", "thinking", *SAMPLING)
-_THINKING_TOP_P_MIN: Final = 0.95
+_SETTLED: Final = ("max_tokens", "thinking", "temperature", "top_p", "top_k")
 _ON: Final = ("enabled", "adaptive")
 
 
@@ -27,7 +25,6 @@ class ClaudeParameters:
     max_tokens: int | None = None
     thinking: dict[str, Any] | None = None
     effort: str | None = None
-    sampling: dict[str, Any] = field(default_factory=dict)
     left_out: list[str] = field(default_factory=list)
 
     @property
@@ -61,9 +58,6 @@ def settled(
     elif made.mode == "adaptive" and not allows_adaptive:
         made.thinking = None
         made.left_out.append("thinking")
-    if made.mode in _ON:
-        made.sampling = {name: value for name, value in asked.sampling.items() if _suits_thinking(name, value)}
-        made.left_out += [name for name in asked.sampling if name not in made.sampling]
     return made
 
 
@@ -71,11 +65,10 @@ def _choose_mode(made: ClaudeParameters, claude: Claude) -> None:
     """Turn a budget into an effort or the reverse, if the model takes only the other."""
     if made.mode == "enabled" and made.budget == 0:
         made.thinking = {"type": "disabled"}
-    if made.mode is None and made.effort and not claude.efforts and claude.takes_budget:
+    if made.mode is None and made.effort and not claude.takes_effort and claude.takes_budget:
         made.thinking = {"type": "adaptive"}
-    if made.mode == "disabled" and not claude.can_stop_thinking:
-        made.thinking = None
-        made.left_out.append("thinking")
+    if made.mode in STOP_MODES and made.mode not in claude.stop_modes:
+        _stop_thinking(made, claude)
     if made.thinking is None or made.mode not in _ON:
         return
     if made.mode == "enabled" and made.budget and claude.takes_budget:
@@ -101,17 +94,24 @@ def _choose_mode(made: ClaudeParameters, claude: Claude) -> None:
         made.left_out.append("thinking")
 
 
-def _fit_effort(made: ClaudeParameters, claude: Claude) -> None:
-    if made.effort is None or made.effort in claude.efforts:
-        return
-    if not claude.efforts:
-        made.effort = None
-    elif made.effort in EFFORTS:
-        made.effort = "low" if made.effort in ("none", "minimal") else "high"
+def _stop_thinking(made: ClaudeParameters, claude: Claude) -> None:
+    """Switch thinking off in this model's way. One that cannot stop thinks as little as it can."""
+    made.left_out.append("thinking")
+    if claude.stop_modes:
+        made.thinking = {"type": claude.stop_modes[0]}
     else:
-        # The provider may know an effort that the gateway does not.
-        return
-    made.left_out.append("effort")
+        made.thinking = None
+        made.effort = made.effort or "low"
+
+
+def _fit_effort(made: ClaudeParameters, claude: Claude) -> None:
+    if made.effort is not None and not claude.takes_effort:
+        made.effort = None
+        made.left_out.append("effort")
+    elif made.effort in ("none", "minimal"):
+        # Messages lack these two.
+        made.effort = "low"
+        made.left_out.append("effort")
 
 
 def _fit_limit(made: ClaudeParameters, claude: Claude) -> None:
@@ -122,12 +122,6 @@ def _fit_limit(made: ClaudeParameters, claude: Claude) -> None:
     elif claude.tokens_max is not None and made.max_tokens > claude.tokens_max:
         made.max_tokens = claude.tokens_max
         made.left_out.append("max_tokens")
-
-
-def _suits_thinking(name: str, value: Any) -> bool:
-    if name == "top_p":
-        return bool(value >= _THINKING_TOP_P_MIN)
-    return name == "temperature" and value == 1
 
 
 def with_model_fields(members: Mapping[str, Any]) -> dict[str, Any]:
@@ -143,8 +137,7 @@ def with_model_fields(members: Mapping[str, Any]) -> dict[str, Any]:
 
 def asked_in(members: Mapping[str, Any], reasoning: Reasoning | None = None) -> ClaudeParameters:
     """What a client asks for. Its `thinking` member decides over `reasoning`."""
-    sampling = {name: members[name] for name in SAMPLING if members.get(name) is not None}
-    asked = ClaudeParameters(members.get("max_tokens"), sampling=sampling)
+    asked = ClaudeParameters(members.get("max_tokens"))
     if is_thinking(members.get("thinking")):
         asked.thinking = members["thinking"]
     if reasoning is None or reasoning.effort == "none":
@@ -153,35 +146,28 @@ def asked_in(members: Mapping[str, Any], reasoning: Reasoning | None = None) -> 
         asked.thinking = {"type": "enabled", "budget_tokens": reasoning.budget}
     else:
         asked.thinking = asked.thinking or adaptive(reasoning)
-        asked.effort = reasoning.effort if reasoning.effort in EFFORTS else None
+        asked.effort = reasoning.effort or None
     return asked
 
 
 def settle_conversation(conversation: Conversation, model: str, turns: list[Turn]) -> ClaudeParameters:
-    """Settle a translated request whose model gets these turns. The limit and the sampling go into its settings."""
-    settings = conversation.settings
-    claude = claude_of(model)
-    if claude is None:
-        # Other makers speak Messages too.
-        conversation.leave_out_reasoning()
-        made = asked_in(settings)
-        made.max_tokens = made.max_tokens or MAX_TOKENS
-    else:
-        choice = conversation.tool_choice
-        is_forced = bool(conversation.tools) and choice is not None and choice.mode == "required"
-        allows_budget = not is_forced and not continues_without_thoughts(turns)
-        allows_adaptive = not is_forced or claude.thinks_when_forced
-        asked = asked_in(settings, conversation.reasoning)
-        made = settled(asked, claude, allows_budget=allows_budget, allows_adaptive=allows_adaptive)
-        if conversation.reasoning and conversation.reasoning.effort not in ("", *EFFORTS):
-            made.left_out.append("effort")
+    """Settle a translated request whose model gets these turns. The limit goes into its settings."""
+    settings, reasoning = conversation.settings, conversation.reasoning
+    # Other makers speak Messages too.
+    claude = claude_of(model) or Claude()
+    choice = conversation.tool_choice
+    is_forced = bool(conversation.tools) and choice is not None and choice.mode == "required"
+    allows_budget = not is_forced and not continues_without_thoughts(turns)
+    allows_adaptive = not is_forced or claude.thinks_when_forced
+    asked = asked_in(settings, reasoning)
+    if reasoning is not None and reasoning.effort == "none" and claude.thinks_unasked and asked.thinking is None:
+        asked.thinking = {"type": next(iter(claude.stop_modes), "disabled")}
+    made = settled(asked, claude, allows_budget=allows_budget, allows_adaptive=allows_adaptive)
     names = {"effort": "reasoning_effort", "thinking": "reasoning_effort"}
     if is_thinking(settings.get("thinking")):
         del settings["thinking"], names["thinking"]
     conversation.left_out += [conversation.name_of(names.get(name, name)) for name in made.left_out]
     settings["max_tokens"] = made.max_tokens
-    for name in SAMPLING:
-        settings[name] = made.sampling.get(name)
     return made
 
 

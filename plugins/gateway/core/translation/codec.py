@@ -53,7 +53,7 @@ _ANSWERS: Final[Mapping[Api, Callable[[Seed], AnswerReader]]] = {
     "chat": ChatAnswers,
     "responses": lambda _: ResponsesAnswers(),
     "messages": lambda _: MessagesAnswers(),
-    "gemini": lambda seed: GeminiAnswers(seed.id),
+    "gemini": lambda seed: GeminiAnswers(seed.id, seed.earlier_parts),
     "converse": lambda _: ConverseAnswers(),
 }
 
@@ -76,7 +76,7 @@ class TranslatingCodec:
             if error.param == "messages" and self.endpoint == "responses":
                 error.param = "input"
             raise
-        lost = conversation.left_out + lost_hints(self.api, conversation, model)
+        lost = conversation.left_out + lost_hints(self.api, conversation)
         named = [*in_words_of_client(lost, conversation.names)] if lost else []
         left_out = tuple(dict.fromkeys(named + UNREAD[self.endpoint](body)))
         return Outgoing(path, normal_form(request), self._headers, left_out, conversation.names, conversation.aliases)
@@ -152,6 +152,16 @@ class TranslatedReader:
     @property
     def trailer(self) -> bytes:
         return self._writer.trailer
+
+    @property
+    def continuation_token(self) -> str:
+        """The token for the answer's next part, if the provider has stopped only because this part is full."""
+        return self._source.continuation_token if isinstance(self._source, GeminiAnswers) else ""
+
+    def resume(self) -> None:
+        """The next part begins."""
+        assert isinstance(self._source, GeminiAnswers)
+        self._source.resume()
 
     def quick(self, framed: bytes) -> list[bytes] | None:
         """See `ShapeReader.quick`."""

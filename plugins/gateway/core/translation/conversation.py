@@ -196,11 +196,6 @@ class Conversation:
             holder.cache = None
             self.left_out.append(self.name_of("cache_control"))
 
-    def leave_out_reasoning(self) -> None:
-        """Record that the client's reasoning setting, if any, is not sent to the model."""
-        if self.reasoning is not None:
-            self.left_out += [self.name_of("reasoning_effort"), *(self.names.keys() & {"thinking"})]
-
     def leave_out_search(self, api: "Api") -> None:
         """Note that the model cannot search the web there. Raises `ApiError` 400 when the client insists on it."""
         choice = self.tool_choice

@@ -32,7 +32,6 @@ from plugins.gateway.core.translation.conversation import (
     unsupported,
 )
 from plugins.gateway.core.translation.converse_media import MediaBlocks, with_s3_documents_last
-from plugins.gateway.core.translation.efforts import THREE
 from plugins.gateway.core.translation.settings import put_settings
 from plugins.gateway.core.translation.signatures import converse_block
 from plugins.gateway.core.translation.turns import split_system
@@ -159,11 +158,7 @@ def _reasoning_fields(conversation: Conversation, model: str) -> dict[str, Any]:
     reasoning = conversation.reasoning
     if reasoning is None:
         return {}
-    effort = THREE.get(reasoning.effort, "")
-    fields = effort_fields(model, effort) if effort else {}
-    if not fields:
-        conversation.leave_out_reasoning()
-        return {}
+    fields, effort = effort_fields(model, reasoning.effort)
     conversation.left_out += changed_reasoning(reasoning, effort)
     if "summary" in conversation.names and reasoning.is_shown:
         conversation.left_out.append("summary")

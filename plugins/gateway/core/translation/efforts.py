@@ -1,21 +1,16 @@
 """Converts between reasoning efforts and token budgets, for each model family."""
 
+from collections.abc import Collection
 from typing import Any, Final
 
-from plugins.gateway.core.families.claude import claude_of
+from plugins.gateway.core.families.claude import STOP_MODES, claude_of
 from plugins.gateway.core.translation.conversation import Reasoning
 
 EFFORTS: Final = ("none", "minimal", "low", "medium", "high", "xhigh", "max")
-THREE: Final = {"minimal": "low", "low": "low", "medium": "medium", "high": "high", "xhigh": "high", "max": "high"}
+THREE: Final = dict(zip(EFFORTS, ("low", "low", "low", "medium", "high", "high", "high"), strict=True))
 """For models that know three of them."""
 BUDGETS: Final = {"low": 1024, "medium": 4096, "high": 16384}
 """Thinking budgets in tokens, for models that take a budget. Their minimum is 1,024."""
-
-
-def thinks(model: str) -> bool:
-    """Whether the model is a Claude that supports thinking."""
-    claude = claude_of(model)
-    return claude is not None and (claude.takes_budget or claude.is_adaptive)
 
 
 def has_budget(model: str) -> bool:
@@ -41,10 +36,19 @@ def effort_of(budget: int) -> str:
     return next((effort for effort, tokens in BUDGETS.items() if budget <= tokens), "high")
 
 
-def nearest_effort(effort: str, efforts: tuple[str, ...]) -> str:
-    """The lowest of a model's efforts that is at least the given one, else the highest."""
-    rank = EFFORTS.index(effort if effort in EFFORTS else "medium")
-    return next((each for each in efforts if each in EFFORTS[rank:]), efforts[-1])
+def nearest_effort(effort: str, efforts: Collection[str]) -> str:
+    """The nearest of a model's efforts. Of two, the one toward "high" wins. An unknown word counts as "medium"."""
+
+    def distance(other: str) -> tuple[bool, int, int, int]:
+        stops_unasked = other == "none" != effort
+        rank = _rank_of(other)
+        return stops_unasked, abs(rank - _rank_of(effort)), abs(rank - _rank_of("high")), rank
+
+    return min(efforts, key=distance)
+
+
+def _rank_of(effort: str) -> int:
+    return EFFORTS.index(effort if effort in EFFORTS else "medium")
 
 
 def is_thinking(value: Any) -> bool:
@@ -58,7 +62,7 @@ def reasoning_of(thinking: dict[str, Any], effort: Any) -> Reasoning | None:
     """What a `thinking` and an effort ask for together. None if the client has sent neither."""
     kind = thinking.get("type")
     budget = thinking.get("budget_tokens")
-    if kind == "disabled" or budget == 0:
+    if kind in STOP_MODES or budget == 0:
         return Reasoning("none")
     if kind is None and effort is None:
         return None

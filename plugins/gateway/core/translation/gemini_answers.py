@@ -1,5 +1,6 @@
 """Answers of Gemini's generateContent, read for other APIs."""
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
@@ -12,7 +13,7 @@ from plugins.gateway.core.reading import Malformed, has_content, parse_object, r
 from plugins.gateway.core.translation.answer import FINAL_STOPS, AnswerWriter, Citation, Stop
 from plugins.gateway.core.translation.conversation import Thought, own_thought
 from plugins.gateway.core.translation.own_parts import GEMINI_TOOL_MEMBERS
-from plugins.gateway.core.usage import Usage, usage_of_gemini
+from plugins.gateway.core.usage import Usage, nested, usage_of_gemini
 
 _FILTERED: Final = (
     *("SAFETY", "RECITATION", "BLOCKLIST", "PROHIBITED_CONTENT", "SPII", "LANGUAGE", "ESCALATION", "MODEL_ARMOR"),
@@ -30,12 +31,18 @@ _NOTES: Final = ("thoughtSignature", "partMetadata", "videoMetadata", "mediaReso
 
 
 class GeminiAnswers:
-    """Reads one answer. Its stream has no end mark: the last chunk has a finishReason. `seed_id` makes ids of calls."""
+    """Reads one answer. Its stream has no end mark: the last chunk has a finishReason. `seed_id` makes ids of calls.
 
-    def __init__(self, seed_id: str) -> None:
+    A long answer comes in parts, and `usage` is that of the last. The client is told the sum.
+    """
+
+    def __init__(self, seed_id: str, earlier_parts: Sequence[bytes] = ()) -> None:
         self.is_done = self.is_final = False
         self.usage: Usage | None = None
         self._seed_id = seed_id
+        self._earlier_parts = earlier_parts
+        self._earlier_usages: list[Usage] = []
+        self._token = ""
         self._has_begun = False
         self._calls = self._searches = 0
         self._texts: list[str] = []
@@ -44,7 +51,21 @@ class GeminiAnswers:
         self._stop: Stop | None = None
         self._broken_by: Exception | None = None
 
+    @property
+    def continuation_token(self) -> str:
+        return self._token if self._stop == "pause" and not self._broken_by else ""
+
+    def resume(self) -> None:
+        """The next part begins. Until it reports its usage, it has at least read all that came before."""
+        self._stop, self._token = None, ""
+        if self.usage is not None:
+            self._earlier_usages.append(self.usage)
+            self.usage = Usage(self.usage.total_tokens, is_estimated=True)
+
     def whole(self, document: dict[str, Any], writer: AnswerWriter) -> None:
+        for part in self._earlier_parts:
+            self._read(parse_object(part), writer)
+            self.resume()
         self._read(document, writer)
         if not self._has_begun:
             raise Malformed("there are no candidates in it")
@@ -64,7 +85,10 @@ class GeminiAnswers:
         self.is_done, self.is_final = True, self._stop in FINAL_STOPS
         if self._stop == "end":
             self._sign_text(writer, is_optional=not self._calls)
-        writer.finish("tool_calls" if self._stop == "end" and self._calls else self._stop, None, self.usage)
+        usage = self.usage
+        if usage is not None and self._earlier_usages:
+            usage = usage._replace(parts=tuple(self._earlier_usages)).summed()
+        writer.finish("tool_calls" if self._stop == "end" and self._calls else self._stop, None, usage)
 
     def _read(self, document: dict[str, Any], writer: AnswerWriter) -> None:
         self.usage = usage_of_gemini(document.get("usageMetadata")) or self.usage
@@ -72,6 +96,7 @@ class GeminiAnswers:
         candidate = _candidate(document)
         if candidate is None:
             return
+        self._token = candidate.get("continuationToken") or self._token
         if queries := (candidate.get("groundingMetadata") or {}).get("webSearchQueries"):
             # Gemini 2 charges for the prompt, and later models for each distinct query that is not empty.
             queries = set(filter(None, queries))
@@ -131,6 +156,14 @@ class GeminiAnswers:
         for signature in self._text_signatures:
             writer.signed(own_thought("google", {"thoughtSignature": signature}, is_optional=is_optional))
         self._text_signatures.clear()
+
+
+def token_in(document: dict[str, Any]) -> str:
+    """The token for the next part, if this body is a part of a whole answer."""
+    candidates = document.get("candidates")
+    candidate = candidates[0] if isinstance(candidates, list) and candidates else None
+    token = nested(candidate, "continuationToken")
+    return token if isinstance(token, str) and nested(candidate, "finishReason") == "CONTINUATION" else ""
 
 
 def _candidate(document: dict[str, Any]) -> dict[str, Any] | None:

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from plugins.gateway.core.families.gemini import THINKING_BUDGET_MAX, thinking_of
+from plugins.gateway.core.families.gemini import LEVELS, THINKING_BUDGET_MAX, WITH_BUDGET, least_budget
 from plugins.gateway.core.translation.conversation import (
     Conversation,
     Reasoning,
@@ -10,7 +10,7 @@ from plugins.gateway.core.translation.conversation import (
     ToolChoice,
     schema_of,
 )
-from plugins.gateway.core.translation.efforts import BUDGETS, EFFORTS, THREE, effort_of, nearest_effort
+from plugins.gateway.core.translation.efforts import BUDGETS, THREE, effort_of, nearest_effort
 from plugins.gateway.core.translation.gemini_contents import NO_SIGNATURE as NO_SIGNATURE
 from plugins.gateway.core.translation.gemini_contents import contents_of, has_signatures
 from plugins.gateway.core.translation.settings import put_settings
@@ -34,10 +34,7 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
         if form.schema is not None:
             config["responseJsonSchema"] = form.schema
     if conversation.reasoning is not None:
-        if thinking := _thinking(conversation.reasoning, model, conversation.left_out):
-            config["thinkingConfig"] = thinking
-        else:
-            conversation.leave_out_reasoning()
+        config["thinkingConfig"] = _thinking(conversation.reasoning, model, conversation.left_out)
     if config:
         request["generationConfig"] = config
     is_mixed = len({tool.kind == "web_search" for tool in conversation.tools}) > 1
@@ -60,17 +57,16 @@ def write_gemini(conversation: Conversation, model: str) -> dict[str, Any]:
 
 
 def _thinking(reasoning: Reasoning, model: str, left_out: list[str]) -> dict[str, Any]:
-    """The thinking configuration, for models that support one."""
-    thinking = thinking_of(model)
-    if thinking is None:
-        return {}
     made: dict[str, Any]
-    if thinking.levels:
-        level = nearest_effort(reasoning.effort if reasoning.effort in EFFORTS else "high", thinking.levels)
-        left_out += changed_reasoning(reasoning, level)
-        made = {"thinkingLevel": level}
+    if not model.startswith(WITH_BUDGET):
+        # A request for a summary alone has no effort.
+        level = nearest_effort(reasoning.effort, LEVELS) if reasoning.effort else None
+        left_out += changed_reasoning(reasoning, level or "")
+        made = {"thinkingLevel": level} if level else {}
     elif reasoning.effort == "none":
-        return {"thinkingBudget": 0} if thinking.can_stop else {}
+        budget = least_budget(model)
+        left_out += ["reasoning_effort"] if budget else []
+        return {"thinkingBudget": budget}
     else:
         made = {"thinkingBudget": _budget(reasoning, left_out)}
     return made | ({"includeThoughts": True} if reasoning.is_shown else {})

@@ -6,7 +6,6 @@ Writers and a model's rules use the names of Chat Completions. `in_words_of_clie
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from plugins.gateway.core.families.claude import THINKS_UNASKED
 from plugins.gateway.core.translation.conversation import (
     Api,
     Call,
@@ -75,7 +74,7 @@ def lost_cache_markers(conversation: Conversation) -> list[str]:
     return lost
 
 
-def lost_hints(api: Api, conversation: Conversation, model: str) -> list[str]:
+def lost_hints(api: Api, conversation: Conversation) -> list[str]:
     """The names of the nested hints for which this API has no place."""
     lost: list[str] = []
     for turn in conversation.turns:
@@ -89,8 +88,6 @@ def lost_hints(api: Api, conversation: Conversation, model: str) -> list[str]:
             lost.append("thinking.budget_tokens")
         if api == "chat" and conversation.reasoning.is_shown and "summary" in conversation.names:
             lost.append("summary")
-        if api not in _OF_OPENAI and conversation.reasoning.effort == "none" and THINKS_UNASKED.search(model):
-            lost.append("reasoning_effort")
     for tool in conversation.tools:
         # The model reads the grammar in a description, but nothing enforces it.
         if tool.kind == "custom" and api != "responses" and "definition" in tool.options:
