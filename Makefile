@@ -121,7 +121,7 @@ test-kubernetes-cluster: setup
 	@$(BIN)/python -m tests.plugins.raft.clients.installed --kubernetes-cluster
 	@$(BIN)/python -m pytest $(KUBERNETES_TESTS)/test_cluster.py $(KUBERNETES_TESTS)/test_manual.py
 
-## test-clients-gateway: install Codex, Claude Code, Cline, Continue, crewAI, aider, llm, the AI SDK and a real model under .cache/clients, run them with the gateway, and judge the import with LiteLLM
+## test-clients-gateway: install Codex, Claude Code, Cline, Continue, crewAI, aider, llm, the AI SDK and a real model under .cache/clients, run them with the gateway, judge the import with LiteLLM, and the rules for models with Pydantic AI
 test-clients-gateway: setup
 	@$(BIN)/python -m tests.plugins.gateway.clients.installed
 	@$(BIN)/python -m tests.plugins.gateway.clients.real_litellm

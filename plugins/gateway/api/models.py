@@ -10,8 +10,8 @@ from pydantic_core import to_json
 from plugins.gateway.api.exchange import Exchange
 from plugins.gateway.api.sending import list_document
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.listed_models import LIFECYCLES, PLAIN, Listed
 from plugins.gateway.keys.admission import Admission, Key
+from plugins.gateway.providers.listed_models import LIFECYCLES, PLAIN, Listed
 from plugins.gateway.providers.targets import Offer, Route, Targets
 
 _ANTHROPIC: Final = b"anthropic-version"

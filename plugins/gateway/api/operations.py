@@ -7,7 +7,7 @@ from pydantic import BaseModel, ConfigDict
 
 from host.api import Operation
 from plugins.gateway.core.dialects.relayed import PATHS
-from plugins.gateway.core.listed_models import LIFECYCLES
+from plugins.gateway.providers.listed_models import LIFECYCLES
 
 
 class ErrorAnswer(BaseModel):

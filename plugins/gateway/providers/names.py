@@ -5,8 +5,8 @@ from typing import Final
 
 from plugins.gateway.core.catalog import KNOWN
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.listed_models import Listed
 from plugins.gateway.core.providers import descriptions
+from plugins.gateway.providers.listed_models import Listed
 from plugins.gateway.providers.provider import Provider
 
 _OWN_NAMESPACE: Final = frozenset(model for known in KNOWN.values() for model in known.namespaced_models)

@@ -31,7 +31,6 @@ from plugins.gateway.core.dialects.table import Dialect, codec_of, dialect_of
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.core.families.claude import claude_of
 from plugins.gateway.core.histogram import RollingHistogram
-from plugins.gateway.core.listed_models import PLAIN, Listed
 from plugins.gateway.core.needs import Need, needs_of
 from plugins.gateway.core.overrides import Overrides
 from plugins.gateway.core.providers import described, wire_format_of
@@ -40,6 +39,7 @@ from plugins.gateway.core.rests import Rest
 from plugins.gateway.core.routing import Candidate, PeakEwma, Strategy, order
 from plugins.gateway.core.usage import Price
 from plugins.gateway.providers.identity import Issuer, issuers_at
+from plugins.gateway.providers.listed_models import PLAIN, Listed
 from plugins.gateway.providers.names import Names, canonical, not_found, published_as
 from plugins.gateway.providers.price_list import INSTALLED, AwaitedPrices, PriceList
 from plugins.gateway.providers.provider import Provider, provider_of
@@ -112,10 +112,16 @@ class Target:
         self.wire_format = wire_format_of(self.dialect)
         if self.tariff == Tariff():
             self.tariff = Tariff(self.price)
-        form, claude = self.provider.described.model_list, claude_of(model)
-        has_limit = (self.accepted and self.accepted.output_max) or (claude and claude.tokens_max)
-        if form is not None and form.output_max and not has_limit and not self.provider.is_simulated:
+        if self._needs_list():
             self.list_due_s = -math.inf
+
+    def _needs_list(self) -> bool:
+        """Whether only its provider's list knows its output limit. Another maker's server may share the API."""
+        description, claude = self.provider.described, claude_of(self.published[1])
+        if description.model_list is None or not description.model_list.output_max or self.provider.is_simulated:
+            return False
+        has_limit = (self.accepted and self.accepted.output_max) or (claude and claude.tokens_max)
+        return not has_limit and self.model.startswith(description.prefixes or "")
 
     @property
     def is_healthy(self) -> bool:

@@ -7,9 +7,9 @@ import httpx
 import trio
 
 from host.api import Clocks, RequestTemplate, Timer, TrioTransport
-from plugins.gateway.core.listed_models import Listed, listed_in
 from plugins.gateway.core.providers import described
 from plugins.gateway.core.reading import Malformed, parse_object
+from plugins.gateway.providers.listed_models import Listed, listed_in
 from plugins.gateway.providers.provider import Provider
 from plugins.gateway.providers.targets import Target, Targets
 from plugins.gateway.upstream.response import read_body

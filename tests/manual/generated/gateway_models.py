@@ -13,24 +13,23 @@ from tests.manual.generated.tools.markdown import table
 from tests.manual.regenerate import Page
 
 MODELS: Final = {
-    "openai": ("gpt-4o", "gpt-4.1", "o3", "gpt-5", "gpt-5.1", "gpt-5.4-mini", "gpt-6-astra"),
-    "anthropic": ("claude-haiku-4-5", "claude-sonnet-4-6", "claude-opus-4-7", "claude-sonnet-5-5"),
-    "gemini": ("gemini-2.5-flash", "gemini-3.1-pro-preview", "gemini-3.5-flash", "gemini-3.6-flash"),
+    "openai": ("gpt-4o", "gpt-4.1", "gpt-5.4-mini", "gpt-6-astra"),
+    "anthropic": ("claude-haiku-4-5", "claude-sonnet-4-6", "claude-haiku-5-5", "claude-sonnet-5-5", "claude-opus-5-6"),
+    "gemini": ("gemini-2.5-flash", "gemini-3.1-pro-preview", "gemini-3.8-flash", "gemini-4-neon"),
     "groq": ("openai/gpt-oss-120b", "qwen/qwen3-32b", "qwen/qwen3.8-27b", "llama-3.3-70b-versatile"),
-    "mistral": ("mistral-medium-latest", "codestral-latest"),
+    "mistral": ("mistral-medium-latest",),
     "together": ("openai/gpt-oss-120b",),
     "deepseek": ("deepseek-chat",),
-    "xai": ("grok-3-mini", "grok-4.3"),
 }
 """Examples by provider. The rules themselves are patterns, which would tell a reader little."""
-BUDGET: Final = "becomes a thinking budget"
+BUDGET: Final = "An effort becomes a thinking budget."
 INTRODUCTION: Final = """\
-This page shows, for common models, how the gateway [adapts a request to its model](translation.md#what-models-refuse).
-For any other model, the header `x-quartet-left-out` of an answer names what the gateway has changed. The gateway knows
+This page shows, for common models, the gateway's fixed rules. The hints that a model refuses have no rule, because
+[the gateway learns them](translation.md#what-models-refuse). The gateway knows
 a model by its name, or by the setting [`deployments`](providers.md#deployments-with-names-of-their-own).
 The rules for Claude, for example, also apply at Bedrock and Vertex AI.
 
-An effort that a model lacks becomes a nearby one, and a higher output limit is lowered. A dash means that the gateway
+A higher output limit is lowered. A dash means that the gateway
 has no further rule. In a group, the gateway tries a target last if its model lacks something that the request needs."""
 
 
@@ -44,7 +43,7 @@ def _section(provider: str) -> str:
     parts = [f"## {provider}"]
     if sentences := _parameter_rules(common):
         parts.append(f"These rules apply to all models of this provider. {' '.join(sentences)}")
-    head = ("model", "parameters", "reasoning efforts", "most output tokens", "lacks")
+    head = ("model", "parameters", "thinking", "most output tokens", "lacks")
     rows = [_row(provider, model, common) for model in MODELS[provider]]
     parts.append(table(head, rows))
     return "\n\n".join(parts)
@@ -56,7 +55,7 @@ def _row(provider: str, model: str, common: Accepted) -> list[str]:
     cells = (
         f"`{model}`",
         _own_parameter_rules(accepted, common),
-        _efforts(model, accepted),
+        _thinking(model),
         _output_max(model, accepted),
         _names(sorted(accepted.lacks)),
     )
@@ -74,28 +73,23 @@ def _parameter_rules(accepted: Accepted) -> list[str]:
     sentences = []
     if accepted.dropped:
         sentences.append(f"Left out: {_names(accepted.dropped)}.")
-    if accepted.dropped_thinking:
-        sentences.append(f"Left out while it thinks: {_names(accepted.dropped_thinking)}.")
-    if accepted.one_of:
-        kept, dropped = accepted.one_of
-        sentences.append(f"`{dropped}` is left out beside `{kept}`.")
     if accepted.refused:
         sentences.append(f"Refused: {_names(accepted.refused)}.")
-    sentences += [f"`{name}` is at most {highest}." for name, highest in accepted.limited.items()]
     sentences += [f"`{name}` becomes `{other}`." for name, other in accepted.renamed.items()]
     if accepted.without_thinking:
-        sentences.append(f"The effort `none` adds `{json.dumps(accepted.without_thinking)}`.")
+        sentences.append(f"The effort `none` becomes `{json.dumps(accepted.without_thinking)}`.")
     return sentences
 
 
-def _efforts(model: str, accepted: Accepted) -> str:
-    if version := claude.claude_of(model):
-        return _names(version.efforts) or (BUDGET if version.takes_budget else "left out")
-    if thinking := gemini.thinking_of(model):
-        return _names(thinking.levels) or BUDGET
-    if accepted.efforts is None:
-        return ""
-    return _names(accepted.efforts) or "left out"
+def _thinking(model: str) -> str:
+    version = claude.claude_of(model)
+    if version is None:
+        return BUDGET if model.startswith(gemini.WITH_BUDGET) else ""
+    if not version.stop_modes:
+        return "It always thinks."
+    if version.thinks_unasked:
+        return f"It thinks unless `thinking` is `{version.stop_modes[0]}`."
+    return "It thinks on request." if version.is_adaptive else f"It thinks on request. {BUDGET}"
 
 
 def _output_max(model: str, accepted: Accepted) -> str:

@@ -29,9 +29,9 @@ def effort_fields(model: str, effort: str) -> tuple[dict[str, Any], str]:
     """The model's own fields for an effort, and the effort that they stand for. Claude has rules of its own."""
     common = THREE.get(effort, "medium")
     if nova.THINKING.search(model):
-        # It thinks only on request.
-        fields = {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": common}}
-        return ({}, effort) if effort == "none" else (fields, common)
+        if effort == "none":
+            return {"reasoningConfig": {"type": "disabled"}}, effort
+        return {"reasoningConfig": {"type": "enabled", "maxReasoningEffort": common}}, common
     if "openai.gpt-oss" in model:
         return {"reasoning_effort": common}, common
     return {"reasoning_effort": effort} if effort else {}, effort

@@ -18,7 +18,12 @@ from tests.not_run import COULD_NOT_RUN
 
 FOLDER: Final = Path(__file__).parents[4] / ".cache" / "clients"
 NODE: Final = FOLDER / "node"
-PYTHON: Final = {"llm": "llm==0.36", "aider": "aider-chat==0.86.2", "crewai": "crewai==1.15.44"}
+PYTHON: Final = {
+    "llm": "llm==0.36",
+    "aider": "aider-chat==0.86.2",
+    "crewai": "crewai==1.15.44",
+    "pydantic-ai": "pydantic-ai-slim==2.86.0",
+}
 OLDER_PYTHONS: Final = {"aider": "3.12", "crewai": "3.13"}
 """The newest Python of each program that does not support ours."""
 NPM: Final = {

@@ -287,7 +287,11 @@ REQUESTS: dict[str, tuple[str, dict[str, Any], dict[str, Any]]] = {
         chat(reasoning_effort="low"),
         TOLD | {"additionalModelRequestFields": {"reasoning_effort": "low"}},
     ),
-    "effort of others, or none": (LLAMA, chat(reasoning_effort="high"), TOLD),
+    "effort of an unknown model": (
+        LLAMA,
+        chat(reasoning_effort="high"),
+        TOLD | {"additionalModelRequestFields": {"reasoning_effort": "high"}},
+    ),
     "its own members": (
         CLAUDE,
         chat(

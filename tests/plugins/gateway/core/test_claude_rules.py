@@ -1,4 +1,4 @@
-"""Claude gets the same limit, thinking and sampling at every provider and from every client API, and accepts them."""
+"""Claude gets the same limit and thinking at every provider and from every client API, and accepts them."""
 
 import json
 from itertools import product
@@ -43,6 +43,7 @@ class Model(NamedTuple):
 SONNET = Model("claude-sonnet-4-5", "20250929", 64_000, "enabled disabled")
 OPUS = Model("claude-opus-4-6", "", 128_000, "enabled adaptive disabled", "low medium high max")
 NEWEST = Model("claude-opus-5-5", "", 128_000, "adaptive", "low medium high xhigh max")
+FIFTH = NEWEST._replace(name="claude-sonnet-5-5")
 MODELS = [
     Model("claude-3-haiku", "20240307", 4096, "disabled"),
     Model("claude-sonnet-4", "20250514", 64_000, "enabled disabled"),
@@ -116,12 +117,10 @@ def test_claude_gets_the_same_acceptable_parameters_everywhere(model: Model) -> 
         mode = got.get("thinking", {}).get("type")
         assert got["max_tokens"] <= min(model.tokens_max, limit or model.tokens_max)
         assert mode in (None, *model.modes.split())
-        assert got.get("effort") in (None, *model.efforts.split())
+        assert got.get("effort") in (None, *(NEWEST.efforts.split() if model.efforts else ()))
         if mode == "enabled":
             assert 1024 <= got["thinking"]["budget_tokens"] < got["max_tokens"]
             assert not state
-        if mode in ("enabled", "adaptive"):
-            assert not got.keys() & {"temperature", "top_k"}
 
 
 def test_a_client_of_messages_keeps_adaptive_thinking_beside_a_forced_tool_at_anthropic() -> None:
@@ -135,10 +134,14 @@ def test_a_client_of_messages_keeps_adaptive_thinking_beside_a_forced_tool_at_an
     [
         (SONNET, {"temperature": 0.3}, {"max_tokens": 16_384, "temperature": 0.3}, ()),
         (SONNET, {"thinking": BUDGET, "top_p": 0.97}, {"max_tokens": 21_384, "thinking": BUDGET, "top_p": 0.97}, ()),
-        (SONNET, {"thinking": BUDGET, "top_p": 0.5}, {"thinking": BUDGET, "top_p": None}, ("top_p",)),
         (SONNET, {"thinking": BUDGET, "limit": 9, "top_k": 5}, {"thinking": None, "top_k": 5}, ("thinking",)),
         (SONNET, {"effort": "medium"}, {"thinking": BUDGET | {"budget_tokens": 4096}}, ()),
-        (OPUS, {"effort": "xhigh", "state": "loop"}, {"thinking": {"type": "adaptive"}, "effort": "high"}, ("effort",)),
+        (
+            OPUS,
+            {"effort": "minimal", "state": "loop"},
+            {"thinking": {"type": "adaptive"}, "effort": "low"},
+            ("effort",),
+        ),
         (
             NEWEST._replace(name="claude-opus-5"),
             {"effort": "high", "state": "forced"},
@@ -147,7 +150,10 @@ def test_a_client_of_messages_keeps_adaptive_thinking_beside_a_forced_tool_at_an
         ),
         (OPUS, {"thinking": BUDGET}, {"thinking": BUDGET}, ()),
         (NEWEST, {"thinking": BUDGET}, {"thinking": {"type": "adaptive"}, "effort": "high"}, ("thinking",)),
-        (NEWEST, {"thinking": {"type": "disabled"}}, {"thinking": None}, ("thinking",)),
+        (NEWEST, {"thinking": {"type": "disabled"}}, {"thinking": None, "effort": "low"}, ("thinking",)),
+        (FIFTH, {"thinking": {"type": "disabled"}}, {"thinking": {"type": "between_tools"}}, ("thinking",)),
+        (OPUS, {"thinking": {"type": "between_tools"}}, {"thinking": {"type": "disabled"}}, ("thinking",)),
+        (FIFTH._replace(name="claude-sonnet-5-7"), {"thinking": BUDGET}, {"thinking": BUDGET}, ()),
     ],
 )
 def test_claude_keeps_what_it_accepts_and_the_rest_is_named(model, asked, expected, left_out) -> None:
@@ -159,9 +165,27 @@ def test_claude_keeps_what_it_accepts_and_the_rest_is_named(model, asked, expect
         assert sent(target, api, request(api, **asked)).left_out == named
 
 
+@pytest.mark.parametrize(
+    ("name", "expected", "is_named"),
+    [
+        ("claude-opus-4-8", {}, False),
+        ("claude-haiku-5-5", {"thinking": {"type": "disabled"}}, False),
+        ("claude-sonnet-5", {"thinking": {"type": "disabled"}}, False),
+        ("claude-sonnet-5-5", {"thinking": {"type": "between_tools"}}, False),
+        ("claude-sonnet-5-6", {"effort": "low"}, True),
+        ("claude-sonnet-9", {"thinking": {"type": "disabled"}}, False),
+    ],
+)
+def test_the_effort_none_stops_a_claude_that_thinks_by_default(name, expected, is_named) -> None:
+    for target, api in product(NEWEST._replace(name=name).places(), ("chat", "responses")):
+        body = request(api, limit=20, effort="none")
+        assert seen(target, api, body) == {"max_tokens": 20, **expected}
+        assert bool(sent(target, api, body).left_out) == is_named
+
+
 def test_a_budget_in_the_model_fields_of_converse_follows_the_same_rules() -> None:
     body = {"messages": [HI], FIELDS: {"thinking": BUDGET, "top_k": 5}}
-    assert seen(SONNET.places()[-1], "chat", body) == {"max_tokens": 21_384, "thinking": BUDGET}
+    assert seen(SONNET.places()[-1], "chat", body) == {"max_tokens": 21_384, "thinking": BUDGET, "top_k": 5}
 
 
 def test_only_the_first_call_of_a_loop_needs_thoughts() -> None:

@@ -105,7 +105,15 @@ def test_shared_code_has_no_rule_for_a_model():
 
 def test_each_rule_names_its_source():
     for name, each in descriptions().items():
-        records = [*each.rules, *each.traits, *each.wordings, each.chat_variant, each.usage]
+        records = [
+            *each.rules,
+            *each.traits,
+            *each.wordings,
+            *each.hint_wordings,
+            each.model_list,
+            each.chat_variant,
+            each.usage,
+        ]
         assert all(record.source for record in records if record is not None), name
         assert each.source or each.accepted is None, name
     for family in families():
@@ -124,7 +132,7 @@ def test_no_prefix_belongs_to_two_providers():
         ("bedrock", "us.anthropic.claude-sonnet-6", "us.anthropic.claude-sonnet-10"),
         ("openai", "gpt-6", "gpt-7.1"),
         ("azure", "gpt-6", "gpt-10"),
-        ("gemini", "gemini-3.6-flash", "gemini-10-pro"),
+        ("gemini", "gemini-5-flash", "gemini-10-pro"),
         ("xai", "grok-5", "grok-10"),
     ],
 )
@@ -163,8 +171,3 @@ def test_the_guides_examples_add_a_provider_and_a_family_with_one_file_each(tmp_
         """https://api.acme.example/v1 {"messages":[],"max_tokens":8192} ['max_tokens', 'user']""",
         "quota True",
     ], run.stderr
-
-
-@pytest.mark.parametrize(("model", "has_trait"), [("gpt-5.2", False), ("gpt-5.6-luna", True), ("gpt-7", True)])
-def test_the_newer_gpts_take_tools_only_in_responses(model, has_trait):
-    assert ("no_chat_tools" in traits_of(model, "openai")) == has_trait

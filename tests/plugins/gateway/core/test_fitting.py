@@ -28,40 +28,31 @@ def ask(target: str, client: str = "chat", **body: Any) -> tuple[dict[str, Any],
 @pytest.mark.parametrize(
     ("target", "effort", "told", "left_out"),
     [
-        (OSS, "max", {"reasoning_effort": "high"}, ("reasoning_effort",)),
         (OSS, "none", {"reasoning_effort": "low", "include_reasoning": False}, ("reasoning_effort",)),
         (OSS, "of_tomorrow", {"reasoning_effort": "of_tomorrow"}, ()),
-        (QWEN, "high", {"reasoning_effort": "default"}, ("reasoning_effort",)),
         (QWEN, "none", {"reasoning_effort": "none"}, ()),
-        ("groq/qwen/qwen3.8-27b", "minimal", {"reasoning_effort": "low"}, ("reasoning_effort",)),
-        (LLAMA, "high", {}, ("reasoning_effort",)),
-        (LLAMA, "none", {}, ()),
-        ("mistral/mistral-small-latest", "low", {"reasoning_effort": "high"}, ("reasoning_effort",)),
-        ("mistral/codestral-latest", "low", {}, ("reasoning_effort",)),
+        ("mistral/mistral-large-latest", "low", {"reasoning_effort": "low"}, ()),
         ("deepseek/deepseek-v4-pro", "none", {"thinking": {"type": "disabled"}}, ()),
         ("together/zai-org/GLM-5", "none", {"reasoning": {"enabled": False}}, ()),
         ("together/openai/gpt-oss-20b", "none", {"reasoning_effort": "low"}, ("reasoning_effort",)),
-        ("xai/grok-4-0709", "high", {}, ("reasoning_effort",)),
-        ("xai/grok-3-mini", "medium", {"reasoning_effort": "high"}, ("reasoning_effort",)),
-        ("xai/grok-4.7", "none", {"reasoning_effort": "low"}, ("reasoning_effort",)),
-        ("xai/grok-4.6", "max", {"reasoning_effort": "xhigh"}, ("reasoning_effort",)),
-        ("azure/gpt-5-mini", "none", {"reasoning_effort": "minimal"}, ("reasoning_effort",)),
-        ("azure/gpt-35-turbo", "high", {}, ("reasoning_effort",)),
+        ("xai/grok-build-latest", "low", {"reasoning_effort": "low"}, ()),
         ("openai/gpt-6-sol", "max", {"reasoning_effort": "max"}, ()),
     ],
 )
-def test_an_effort_becomes_the_nearest_that_the_model_has(target: str, effort: str, told: Any, left_out: Any) -> None:
+def test_an_effort_passes_unless_a_model_stops_in_its_own_way(
+    target: str, effort: str, told: Any, left_out: Any
+) -> None:
     body, named = ask(target, reasoning_effort=effort)
     assert ({name: body[name] for name in body.keys() - {"model", "messages"}}, named) == (told, left_out)
 
 
 def test_what_was_left_out_or_lowered_has_the_clients_name() -> None:
     body, left_out = ask(LLAMA, "messages", max_tokens=64_000, thinking={"type": "adaptive"})
-    assert (body["max_tokens"], left_out) == (32_768, ("thinking", "max_tokens"))
+    assert (body["max_tokens"], left_out) == (32_768, ("max_tokens",))
     body, left_out = ask(LLAMA, "responses", input="hi", max_output_tokens=64_000, prompt_cache_key="a")
     assert (body["max_tokens"], left_out) == (32_768, ("max_output_tokens", "prompt_cache_key"))
     assert ask("openai/gpt-4o", max_tokens=32_000)[0]["max_tokens"] == 16_384
-    assert ask("openai/o3", temperature=0)[1] == ("temperature",)
+    assert "max_completion_tokens" in ask("openai/gpt-nova", max_tokens=9)[0]
 
 
 def test_groq_gets_no_name_of_a_message() -> None:
@@ -144,7 +135,7 @@ def test_claude_on_bedrock_gets_no_hint_whose_beta_is_missing() -> None:
 
 
 def test_claude_on_bedrock_gets_the_effort_of_a_message_only_with_a_beta() -> None:
-    claude, effort = "bedrock/eu.anthropic.claude-sonnet-5", {"output_config": {"effort": "low"}}
+    claude, effort = "bedrock/eu.anthropic.claude-opus-5", {"output_config": {"effort": "low"}}
     note = {"role": "system", "content": "Be brief."}
     messages = [{"role": "system", "content": [], **effort}, HI, note | effort]
     request, left_out = ask(claude, "messages", messages=messages)
@@ -152,9 +143,14 @@ def test_claude_on_bedrock_gets_the_effort_of_a_message_only_with_a_beta() -> No
     assert ask(claude, "messages", messages=messages, anthropic_beta=["a"])[0]["messages"] == messages
 
 
+@pytest.mark.parametrize(("model", "role"), [("claude-sonnet-5", "user"), ("claude-sonnet-5-6", "system")])
+def test_a_claude_that_ignores_a_later_system_message_gets_it_from_the_user(model: str, role: str) -> None:
+    request, _ = ask(f"anthropic/{model}", "messages", messages=[HI, {"role": "system", "content": "Be brief."}])
+    assert request["messages"][-1]["role"] == role
+
+
 def test_claude_thinks_with_a_budget_only_where_it_can() -> None:
     claude, tools = "bedrock/anthropic.claude-sonnet-4-5", [{"type": "function", "function": {"name": "look"}}]
-    assert ask(claude, reasoning_effort="low", temperature=0)[1] == ("temperature",)
     assert ask(claude, reasoning_effort="low", tools=tools, tool_choice="required")[1] == ("reasoning_effort",)
     blocks = [{"type": "thinking", "thinking": "hm", "signature": ""}, {"type": "tool_use", "id": "a", "name": "look"}]
     thinking = {"type": "enabled", "budget_tokens": 2000}

@@ -79,10 +79,9 @@ def test_claude_is_asked_for_the_summary_of_its_thoughts() -> None:
     assert direct["thinking"] == bedrock["thinking"] == {"type": "adaptive", "display": "summarized"}
 
 
-def test_gemini_gets_the_medium_level_if_it_has_one() -> None:
-    for model, level in (("gemini-3.1-pro-preview", "medium"), ("gemini-3-pro-preview", "high")):
-        request = sent("chat", "gemini", HI | {"reasoning_effort": "medium"}, model)
-        assert request["generationConfig"]["thinkingConfig"] == {"thinkingLevel": level}
+def test_gemini_gets_no_level_for_a_summary_alone() -> None:
+    request = sent("responses", "gemini", {"input": "hi", "reasoning": {"summary": "auto"}}, "gemini-3.8-flash")
+    assert request["generationConfig"]["thinkingConfig"] == {"includeThoughts": True}
 
 
 def test_bedrock_gets_strict_only_for_models_that_take_it() -> None:
@@ -109,7 +108,7 @@ def test_lost_hints_of_chat_completions_are_named() -> None:
     body = {"messages": [{"role": "user", "content": [image]}], "response_format": form, "reasoning_effort": "none"}
     lost = {"image.detail", "response_format.name", "response_format.description", "response_format.schema"}
     assert set(left_out("chat", "messages", body, "claude-opus-4-5")) == lost
-    assert set(left_out("chat", "messages", body, "claude-opus-5")) == lost | {"reasoning_effort"}
+    assert set(left_out("chat", "messages", body, "claude-opus-5-5")) == lost | {"reasoning_effort"}
     assert not left_out("chat", "responses", body)
 
 

@@ -133,11 +133,7 @@ def essence(conversation: Conversation) -> dict[str, Any]:
 def test_a_conversation_says_the_same_in_every_api(endpoint: str, api: Api) -> None:
     body = BODIES[endpoint]
     written = sent(endpoint, api, body)
-    expected = essence(READERS[endpoint](body))
-    if api == "messages":
-        # Claude takes no temperature while it thinks.
-        expected["settings"]["temperature"] = None
-    assert essence(READERS[api](written)) == expected
+    assert essence(READERS[api](written)) == essence(READERS[endpoint](body))
 
 
 @pytest.mark.parametrize("endpoint", BODIES)

@@ -92,6 +92,10 @@ class StandIns:
             return
         service = SERVICES[asked.name.partition("-")[0]]
         path = unquote(asked.path)
+        if service.model == "gpt-6-astra" and path.endswith("chat/completions") and asked.body.get("tools"):
+            message = "Function tools with reasoning_effort are not supported. Use /v1/responses."
+            await asked.whole(400, {"error": {"message": message, "param": "reasoning_effort"}})
+            return
         returned = set(TOKEN.findall(json.dumps(asked.body)))
         faults = ["it has another account's value" for token in returned if self.issuers.get(token) != account]
         faults += _faults(service, path, asked.body)

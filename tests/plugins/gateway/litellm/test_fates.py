@@ -42,7 +42,7 @@ CACHE = "litellm_settings: {cache: true, cache_params: {%s}}"
         ("litellm_params.extra_body", {"parameters": "model: openrouter/*, extra_body: {provider: {zdr: true}}"}),
         ("litellm_params.guardrailConfig", {"parameters": f"model: '{BEDROCK_CLAUDE}', guardrailConfig: {{a: b}}"}),
         ("litellm_params.aws_region_name", {"parameters": "model: bedrock/m, aws_region_name: os.environ/EU"}),
-        ("litellm_params.thinking", {"parameters": "thinking: {type: enabled}"}),
+        ("litellm_params.thinking", {"parameters": "thinking: enabled"}),
         ("extra_body.options", {"parameters": "model: ollama/m, extra_body: {options: {num_ctx: 9}}"}),
         ("provider.sagemaker", {"parameters": "model: sagemaker/m, aws_role_name: r"}),
         ("model_info.team_id", {"info": "team_id: t"}),

@@ -87,8 +87,8 @@ def test_a_conversation_ends_with_the_model_only_where_gemini_allows_it(model, r
     assert sent("chat", "gemini", body, f"gemini-{model}")["contents"][-1]["role"] == role
 
 
-@pytest.mark.parametrize(("model", "left_out"), [("3.6-flash", ("temperature", "presence_penalty")), ("3.5-flash", ())])
-def test_the_sampling_that_a_gemini_ignores_or_refuses_is_left_out_by_name(model, left_out):
+@pytest.mark.parametrize(("model", "left_out"), [("helium", ("temperature",)), ("3.1-flash-lite", ())])
+def test_the_sampling_that_a_gemini_ignores_is_left_out_by_name(model, left_out):
     body = {"messages": [ASK], "temperature": 0.2, "presence_penalty": 1, "seed": 4}
     outgoing = codec_of("gemini", "chat").request(body, b"", f"gemini-{model}", stream=False)
     fit(outgoing, accepted_by("gemini", f"gemini-{model}"))

@@ -188,7 +188,7 @@ def test_an_override_arrives_from_apis_that_lack_it(name: str, given: Any, part:
         (CLAUDE, {"tools": [{"type": "web_search_20250305", "name": "web_search"}], "tool_choice": {"type": "any"}}),
         (CLAUDE, {"inference_geo": "us", "metadata": {"user_id": "ann"}, "system": "Be brief."}),
         ("anthropic/claude-opus-4-7", {"output_config": {"effort": "low"}}),
-        ("anthropic/minimax-m2", {"thinking": BUDGET}),
+        ("anthropic/minimax-m2", {"thinking": BUDGET, "max_tokens": 9000}),
         ("vllm/qwen3", {"top_k": 5, "seed": 1, "stop": ["END"], "chat_template_kwargs": {"enable_thinking": False}}),
         ("openai/qwen3", {"top_k": 5}),
         ("deepseek/deepseek-chat", {"thinking": OFF}),

@@ -164,21 +164,9 @@ def test_an_ordinary_conversation_with_a_tool_has_no_header():
             assert written(model, api, members).left_out == (), (model, api)
 
 
-@pytest.mark.parametrize(
-    ("model", "levels"),
-    [
-        ("gemini-3.1-flash-lite", "minimal minimal low medium high high high"),
-        ("gemini-3-flash-preview", "minimal minimal low medium high high high"),
-        ("gemini-3.5-flash-lite", "minimal minimal low medium high high high"),
-        ("gemini-3.6-flash", "minimal minimal low medium high high high"),
-        ("gemini-3.7-flash", "low low low medium high high high"),
-        ("gemini-3.1-pro-preview", "low low low medium high high high"),
-        ("gemini-3-pro-preview", "low low low high high high high"),
-        ("gemini-3.1-flash-image", "minimal minimal high high high high high"),
-    ],
-)
-def test_gemini_gets_the_nearest_of_its_levels(model, levels):
-    for effort, level in zip(EFFORTS, levels.split(), strict=True):
+@pytest.mark.parametrize("model", ["gemini-3.1-flash-lite", "gemini-helium", "gemini-flash-latest", "gemma-4-31b-it"])
+def test_gemini_gets_the_nearest_level_of_its_api(model):
+    for effort, level in zip(EFFORTS, ("minimal", "minimal", "low", "medium", "high", "xhigh", "xhigh"), strict=True):
         outgoing = written(f"gemini/{model}", "chat", {"reasoning_effort": effort})
         assert json.loads(outgoing.content)["generationConfig"]["thinkingConfig"] == {"thinkingLevel": level}
         assert outgoing.left_out == (() if level == effort else ("reasoning_effort",))

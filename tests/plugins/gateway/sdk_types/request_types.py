@@ -78,8 +78,9 @@ _OPERATIONS = {"converse": "Converse", "converse-stream": "ConverseStream", "cou
 _EXCEPTIONS = (
     # Together's SDK uses the type of a call for a named choice. Its guide to function calling shows OpenAI's form.
     (r"together/.*", r"\.tool_choice\.(id|index|function\.arguments): missing"),
-    # Anthropic's SDK describes its newest models, which have no sampling. The older ones still take it.
-    (r".*claude-\w+-4-[56].*", r"\.(temperature|top_p|top_k): unknown"),
+    # A provider refuses these hints by name, and the gateway then learns to change them.
+    (r".*claude-.*", r"\.(temperature|top_p|top_k): unknown"),
+    (r".*", r"\.reasoning_effort: '\w+' is not allowed"),
     # OpenAI's SDK uses the type of an output item here. With `store: false` the encrypted content identifies the item.
     (r"(openai|azure)/.*", r"\.input\[\]\.id: missing"),
     # The providers have accepted these in recorded requests.
@@ -88,17 +89,17 @@ _EXCEPTIONS = (
 )
 """Where an SDK's type is narrower than its provider's API."""
 _GROQ = {
-    "openai/gpt-oss-120b": (("low", "medium", "high"), 65_536),
-    "qwen/qwen3-32b": (("none", "default"), 40_960),
-    "qwen/qwen3.8-27b": (("none", "default", "low", "medium", "high"), 16_384),
-    "llama-3.3-70b-versatile": ((), 32_768),
-    "llama3-8b-8192": ((), 8192),
-    "compound-beta": ((), 8192),
-    "deepseek-r1-distill-llama-70b": ((), 131_072),
-    "meta-llama/llama-4-maverick-17b-128e-instruct": ((), 8192),
-    "meta-llama/llama-4-scout-17b-16e-instruct": ((), 8192),
+    "openai/gpt-oss-120b": 65_536,
+    "qwen/qwen3-32b": 40_960,
+    "qwen/qwen3.8-27b": 16_384,
+    "llama-3.3-70b-versatile": 32_768,
+    "llama3-8b-8192": 8192,
+    "compound-beta": 8192,
+    "deepseek-r1-distill-llama-70b": 131_072,
+    "meta-llama/llama-4-maverick-17b-128e-instruct": 8192,
+    "meta-llama/llama-4-scout-17b-16e-instruct": 8192,
 }
-"""The efforts of each model, from the SDK's text on `reasoning_effort`, and its longest answer, from Groq's list."""
+"""The longest answer of each model, from Groq's list."""
 
 
 @cache
@@ -155,10 +156,7 @@ def _in_words(target: Target, operation: str, body: dict[str, Any]) -> Iterator[
         if target.model not in _GROQ:
             yield "the model is unknown"
             return
-        efforts, tokens_max = _GROQ[target.model]
-        if "reasoning_effort" in body and body["reasoning_effort"] not in efforts:
-            yield f"the model has no effort {body['reasoning_effort']}"
-        if max(body.get("max_tokens") or 0, body.get("max_completion_tokens") or 0) > tokens_max:
+        if max(body.get("max_tokens") or 0, body.get("max_completion_tokens") or 0) > _GROQ[target.model]:
             yield "the token limit is above the model's"
         if "include_reasoning" in body and "reasoning_format" in body:
             yield "include_reasoning and reasoning_format exclude each other"

@@ -16,17 +16,15 @@ TOOLS = [{"type": "function", "function": {"name": name, "strict": True}} for na
 @pytest.mark.parametrize(
     ("target", "left_out"),
     [
-        (CLAUDE, {"top_p"}),
-        (Target("bedrock", "us.anthropic.claude-opus-4-7"), {"temperature", "top_p", "top_k"}),
-        (Target("openrouter", "anthropic/claude-sonnet-4.5"), {"top_p"}),
-        (Target("azure", "claude-opus-4-7"), {"temperature", "top_p", "top_k"}),
-        (Target("openrouter", "openai/gpt-5"), {"temperature", "top_p"}),
-        (Target("openrouter", "anthropic/claude-sonnet-4"), set()),
-        (Target("ollama", "gpt-5"), set()),
+        (Target("gemini", "gemini-3.8-flash"), {"temperature", "top_p", "top_k"}),
+        (Target("openrouter", "google/gemini-3.8-flash"), {"temperature", "top_p", "top_k"}),
+        (Target("gemini", "gemini-9-flash"), set()),
+        (CLAUDE, set()),
+        (Target("ollama", "gemini-3.8-flash"), set()),
     ],
     ids=lambda value: " ".join(sorted(value)) if isinstance(value, set) else str(value),
 )
-def test_a_model_gets_only_the_sampling_that_it_takes(target: Target, left_out: set[str]) -> None:
+def test_a_rule_leaves_out_only_the_sampling_that_a_model_ignores(target: Target, left_out: set[str]) -> None:
     outgoing = sent(target, "chat", {"messages": HI, "temperature": 0.25, "top_p": 0.75, "top_k": 77})
     assert set(outgoing.left_out) == left_out
     for name, value in (("temperature", b"0.25"), ("top_p", b"0.75"), ("top_k", b"77")):

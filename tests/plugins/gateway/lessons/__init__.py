@@ -1,0 +1,1 @@
+"""The gateway learns from refusals, and from the providers' lists of models."""
