@@ -168,6 +168,17 @@ def test_a_provider_is_tested_and_says_why_it_fails(open_page: Open, host_url: s
         httpx.post(f"{host_url}/api/gateway/heal", json={}, timeout=30, headers=AS_ADMIN)
 
 
+def test_a_lesson_is_listed_and_forgotten(open_page: Open, host_url: str) -> None:
+    # The simulated provider refuses what OpenAI refuses for a model of this name.
+    body = {"model": "simulated/o3", "messages": HELLO, "temperature": "<b>warm", "reasoning_effort": "low"}
+    httpx.post(f"{host_url}/v1/chat/completions", json=body, headers=AS_ADMIN, timeout=30).raise_for_status()
+    page = open_page("/gateway/providers").page
+    row = page.get_by_role("row", name="simulated/o3")
+    expect(row).to_contain_text('temperature = "<b>warm"beside reasoning_effort "low"')
+    row.get_by_role("button", name="Forget lesson").click()
+    expect(page.get_by_text("No model has refused a hint")).to_be_visible()
+
+
 def test_the_lines_that_add_a_provider_follow_the_form(open_page: Open) -> None:
     page = open_page("/gateway/providers", allowed=("status of 422",)).page
     form, lines = page.get_by_role("form", name="Add a provider"), page.locator("[data-written] pre")

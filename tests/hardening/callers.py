@@ -259,6 +259,7 @@ ADMINISTRATOR: Final = """
 DELETE /api/frontrow/events/{event_id}/queue
 DELETE /api/frontrow/subscriptions/{subscription_id}
 DELETE /api/gateway/prices
+DELETE /api/gateway/providers/{name}/lessons/{id}
 DELETE /api/gateway/teams/{name}
 DELETE /api/liveboard/storage/{room}
 DELETE /api/raft/kv/{key:path}
@@ -270,6 +271,7 @@ GET /api/frontrow/reconciliation
 GET /api/frontrow/orders.csv
 GET /api/frontrow/subscriptions
 GET /api/gateway/prices
+GET /api/gateway/providers/{name}/lessons
 GET /api/gateway/requests
 GET /api/gateway/requests/{number}
 GET /api/gateway/usage

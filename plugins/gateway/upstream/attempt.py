@@ -105,7 +105,11 @@ class Upstreams:
             ask = partial(_ask_vertex, ask, call, target)
         if call.origins is None:
             return ask(None)
-        return ask_with_own_state(call, target, attempt.account, ask, partial(_outgoing, call, target, codec, body))
+
+        def write(withheld: Withheld) -> Outgoing:
+            return _outgoing(call, target, attempt.codec or codec, body, withheld)
+
+        return ask_with_own_state(call, target, attempt.account, ask, write)
 
     def _send(
         self,
@@ -147,6 +151,7 @@ class Upstreams:
         self, attempt: Attempt, call: Call, target: Target, body: dict[str, Any], codec: Codec, outgoing: Outgoing
     ) -> UpstreamResponse:
         is_stream = call.stream and codec.streams
+        attempt.codec = codec
         lease = target.provider.lease
         if lease is not None and (failure := await lease.renew()) is not None:
             raise AttemptFailed(failure)

@@ -12,7 +12,7 @@ from plugins.gateway.core.dialects.relayed import PATHS
 from plugins.gateway.core.errors import Failure
 from plugins.gateway.core.estimate import Media
 from plugins.gateway.core.labels import NO_LABELS, Labels
-from plugins.gateway.core.reading import Reader, Whole
+from plugins.gateway.core.reading import Codec, Reader, Whole
 from plugins.gateway.core.traces import Trace
 from plugins.gateway.core.usage import Usage
 from plugins.gateway.providers.targets import Route, Target, Targets
@@ -152,6 +152,8 @@ class Attempt:
     """It has finished batches that no later attempt must repeat."""
     trace: Trace | None = None
     """The request log's record of the request with `account`."""
+    codec: Codec | None = None
+    """The codec of its last request. A lesson can choose another than the target's."""
 
 
 @dataclass(slots=True)

@@ -29,8 +29,8 @@ This page shows, for common models, the gateway's fixed rules. The hints that a 
 a model by its name, or by the setting [`deployments`](providers.md#deployments-with-names-of-their-own).
 The rules for Claude, for example, also apply at Bedrock and Vertex AI.
 
-A higher output limit is lowered. A dash means that the gateway
-has no further rule. In a group, the gateway tries a target last if its model lacks something that the request needs."""
+A higher output limit is lowered. A dash means that the gateway has no further rule.
+In a group, the gateway tries a target last if its model lacks something that the request needs."""
 
 
 def pages() -> list[Page]:

@@ -12,7 +12,7 @@ from plugins.gateway.core.families.claude import STOP_MODES
 from plugins.gateway.core.fitting import for_client
 from plugins.gateway.core.lessons.hints import EFFORT, HINT_AT, THINKING, THOUGHTS, TOOLS, Hints, Value
 from plugins.gateway.core.normal_form import normal_form
-from plugins.gateway.core.reading import Outgoing
+from plugins.gateway.core.reading import Outgoing, reading_client_input
 from plugins.gateway.core.tables import Path, with_member, without_member
 from plugins.gateway.core.translation.conversation import Reasoning
 from plugins.gateway.core.translation.efforts import budget_of, effort_of
@@ -48,11 +48,13 @@ class Lesson:
 
 
 class Draft:
-    """A request that lessons change. `tried` has the values that they have replaced."""
+    """A request that lessons change. `tried` has the values that they have replaced. May raise `ApiError` 400."""
 
     def __init__(self, outgoing: Outgoing, api: str) -> None:
         self.api = api
-        self.request: dict[str, Any] = from_json(outgoing.content)
+        with reading_client_input():
+            # A translation nests a schema more deeply than the client did.
+            self.request: dict[str, Any] = from_json(outgoing.content)
         self.hints = Hints(self.request)
         self.tried: list[tuple[Path, Value]] = []
         self.prefers_responses = False

@@ -37,7 +37,7 @@ DESCRIPTION: Final = Description(
             source="Its 400: PublicAffairs/openai-gemini#63",
         ),
         HintWording(
-            words=r"thinking is not (enabled|supported) (for|by) this model",
+            words=r"thinking is not (enabled for|supported (for|by)|configurable)",
             hints=("thinking", "reasoning_effort", "include_thoughts"),
             source="Its 400, also at Vertex AI",
         ),

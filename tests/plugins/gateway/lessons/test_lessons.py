@@ -3,11 +3,20 @@
 import time
 
 import pytest
+from pydantic_core import to_json
 
 from plugins.gateway.providers import lessons
 from plugins.gateway.upstream.learning import REPEATS_MAX
 from tests.plugins.gateway.kit import AS_ADMIN
-from tests.plugins.gateway.lessons.kit import TOOLS, anthropic_error, gemini_error, open_site, openai_error
+from tests.plugins.gateway.lessons.kit import (
+    TOOLS,
+    answer,
+    anthropic_error,
+    gemini_error,
+    open_site,
+    openai_error,
+    send,
+)
 from tests.plugins.gateway.lessons.wordings import hints_of
 
 GPT = "openai/gpt-9"
@@ -167,6 +176,27 @@ async def test_a_number_becomes_the_bound_that_the_provider_names(site, error, s
     site.refuse = refusing(error, temperature=1.8)
     response = await site.ask("mistral/m", temperature=1.8)
     assert (last(response), response.left_out) == ({"temperature": sent}, {"temperature"})
+
+
+@pytest.mark.parametrize("stream", [False, True])
+async def test_a_refusal_may_come_inside_an_answer(site, stream):
+    async def refuse_late(asked):
+        error = to_json(NO_TEMPERATURE[1])
+        if "temperature" not in asked.body:
+            await answer(asked)
+        else:
+            await send(asked, b"data: %b\n\n" % error if stream else error)
+
+    site.answer = refuse_late
+    response = await site.ask(GPT, temperature=0.3, stream=stream)
+    assert (last(response), response.left_out) == ({}, {"temperature"})
+
+
+async def test_a_gemini_that_cannot_think_gets_no_part_of_the_configuration(site):
+    error = gemini_error("Thinking is not enabled for models/gemma-3-27b-it")
+    site.refuse = lambda asked: error if "thinkingConfig" in asked.body["generationConfig"] else None
+    response = await site.ask("gemini/gemma-3-27b-it", "messages", thinking={"type": "adaptive"})
+    assert (last(response), response.left_out, len(response.sent)) == ({}, {"thinking"}, 2)
 
 
 async def test_a_proxy_may_have_the_providers_words_in_its_details(site):
