@@ -117,7 +117,8 @@ class Target:
 
     def _needs_list(self) -> bool:
         """Whether only its provider's list knows its output limit. Another maker's server may share the API."""
-        description, claude = self.provider.described, claude_of(self.published[1])
+        description = self.provider.described
+        claude = claude_of(self.published[1])
         if description.model_list is None or not description.model_list.output_max or self.provider.is_simulated:
             return False
         has_limit = (self.accepted and self.accepted.output_max) or (claude and claude.tokens_max)

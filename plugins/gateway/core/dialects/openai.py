@@ -44,6 +44,8 @@ class PassedOn(Outgoing):
     """A request in the client's own dialect. `body` is its content, parsed. It shares its members with the call."""
 
     body: dict[str, Any]
+    first_content: bytes = b""
+    """While `content` is this very object, nothing has changed it, and `body` is up to date."""
 
 
 def passed_on(
@@ -51,7 +53,8 @@ def passed_on(
 ) -> PassedOn:
     """The request for this model."""
     body = body | {"model": model}
-    return PassedOn(path, normal_form(body), headers, left_out, body=body)
+    content = normal_form(body)
+    return PassedOn(path, content, headers, left_out, body=body, first_content=content)
 
 
 class ChatCodec:

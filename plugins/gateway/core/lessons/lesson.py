@@ -8,6 +8,7 @@ from typing import Any, Final
 from pydantic_core import from_json
 
 from plugins.gateway.core.dialects.claude_messages import with_thinking
+from plugins.gateway.core.dialects.openai import PassedOn
 from plugins.gateway.core.families.claude import STOP_MODES
 from plugins.gateway.core.fitting import for_client
 from plugins.gateway.core.lessons.hints import EFFORT, HINT_AT, THINKING, THOUGHTS, TOOLS, Hints, Value
@@ -47,14 +48,22 @@ class Lesson:
         return all(hints.facts.get(name) == text for name, text in self.beside)
 
 
+def _parsed(outgoing: Outgoing) -> dict[str, Any]:
+    """The result may share its members with the call, so nobody may change it in place."""
+    if isinstance(outgoing, PassedOn) and outgoing.content is outgoing.first_content:
+        return outgoing.body
+    # A translation nests a schema more deeply than the client did.
+    with reading_client_input():
+        request: dict[str, Any] = from_json(outgoing.content)
+    return request
+
+
 class Draft:
     """A request that lessons change. `tried` has the values that they have replaced. May raise `ApiError` 400."""
 
     def __init__(self, outgoing: Outgoing, api: str) -> None:
         self.api = api
-        with reading_client_input():
-            # A translation nests a schema more deeply than the client did.
-            self.request: dict[str, Any] = from_json(outgoing.content)
+        self.request = _parsed(outgoing)
         self.hints = Hints(self.request)
         self.tried: list[tuple[Path, Value]] = []
         self.prefers_responses = False
@@ -65,7 +74,7 @@ class Draft:
         """Apply each lesson at most once. Older ones come first, so a request changes as it did when it was refused."""
         unused = list(lessons)
         while lesson := next((each for each in unused if each.applies_to(self.hints, self.api)), None):
-            unused.remove(lesson)
+            unused = [each for each in unused if each is not lesson]
             self.take([lesson])
 
     def take(self, lessons: Iterable[Lesson]) -> None:
@@ -94,8 +103,9 @@ class Draft:
         if self._written.names is None:
             return ".".join(place)
         hint = HINT_AT.get(place, THINKING)
-        is_of_effort = hint in (THINKING, THOUGHTS) and THINKING not in self._written.names
-        return EFFORT if is_of_effort else THINKING if hint == THOUGHTS else hint
+        if hint not in (THINKING, THOUGHTS):
+            return hint
+        return THINKING if THINKING in self._written.names else EFFORT
 
     def _change(self, place: Path, value: Any) -> None:
         self.request = without_member(self.request, place) if value is None else with_member(self.request, place, value)

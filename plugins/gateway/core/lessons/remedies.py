@@ -81,7 +81,8 @@ def nearest_mode(mode: str, modes: Collection[str]) -> str | None:
 
 def _within_bounds(value: float, text: str) -> float:
     """The value itself if the text names no bound that it is beyond."""
-    lows, highs = _LEAST.findall(text), _MOST.findall(text)
+    lows = _LEAST.findall(text)
+    highs = _MOST.findall(text)
     for low, high in _RANGE.findall(text):
         lows.append(low)
         highs.append(high)

@@ -152,7 +152,8 @@ def asked_in(members: Mapping[str, Any], reasoning: Reasoning | None = None) -> 
 
 def settle_conversation(conversation: Conversation, model: str, turns: list[Turn]) -> ClaudeParameters:
     """Settle a translated request whose model gets these turns. The limit goes into its settings."""
-    settings, reasoning = conversation.settings, conversation.reasoning
+    settings = conversation.settings
+    reasoning = conversation.reasoning
     # Other makers speak Messages too.
     claude = claude_of(model) or Claude()
     choice = conversation.tool_choice

@@ -57,7 +57,8 @@ class GeminiAnswers:
 
     def resume(self) -> None:
         """The next part begins. Until it reports its usage, it has at least read all that came before."""
-        self._stop, self._token = None, ""
+        self._stop = None
+        self._token = ""
         if self.usage is not None:
             self._earlier_usages.append(self.usage)
             self.usage = Usage(self.usage.total_tokens, is_estimated=True)
