@@ -60,10 +60,21 @@ class Hints:
         self.values: dict[Path, Value] = {place: value for place, value in found.items() if _is_value(value)}
         self.texts = {place: json.dumps(value) for place, value in self.values.items()}
         """The values as JSON. Providers tell `1`, `1.0` and `true` apart, and Python's `==` does not."""
-        self.facts = {HINT_AT[place]: text for place, text in self.texts.items()}
-        """The texts by their hints, and under `TOOLS` whether the request offers tools or forces one."""
-        if request.get("tools") or nested(request, "toolConfig", "tools"):
-            self.facts[TOOLS] = "forced" if _forces_tool(request) else "offered"
+        self._request = request
+
+    def fact(self, name: str) -> str | None:
+        """What a lesson compares of a hint, of `TOOLS`, or of another member. None if the request lacks it."""
+        request = self._request
+        if name in PLACES:
+            return next((self.texts[place] for place in self.places_of(name)), None)
+        if name == TOOLS:
+            if not request.get("tools") and not nested(request, "toolConfig", "tools"):
+                return None
+            return "forced" if _forces_tool(request) else "offered"
+        value = request.get(name)
+        if value is None:
+            return None
+        return json.dumps(value) if _is_value(value) else "given"
 
     def places_of(self, hint: str) -> list[Path]:
         """Where the request has this hint."""

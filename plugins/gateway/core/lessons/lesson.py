@@ -26,7 +26,7 @@ CHAT: Final = "/chat/completions"
 class Lesson:
     """A model refuses `value` at `place`, and gets `replacement` instead. None stands for no such member.
 
-    `api` is the only API in which that holds, or "" for all. `beside` has the other `Hints.facts` that a request must
+    `api` is the only API in which that holds, or "" for all. `beside` has each `Hints.fact` that a request must
     share with the refused one. `value` is JSON, and `expires_at` is in Unix seconds.
     """
 
@@ -45,7 +45,7 @@ class Lesson:
     def applies_to(self, hints: Hints, api: str) -> bool:
         if hints.texts.get(self.place) != self.value or self.api not in ("", api):
             return False
-        return all(hints.facts.get(name) == text for name, text in self.beside)
+        return all(hints.fact(name) == text for name, text in self.beside)
 
 
 def _parsed(outgoing: Outgoing) -> dict[str, Any]:

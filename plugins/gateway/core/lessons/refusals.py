@@ -10,7 +10,7 @@ from pydantic_core import to_json
 
 from plugins.gateway.core.descriptions import HintWording
 from plugins.gateway.core.errors import ApiError
-from plugins.gateway.core.lessons.hints import EFFORT, PLACES, THINKING, TOOLS, Hints
+from plugins.gateway.core.lessons.hints import EFFORT, HINT_AT, PLACES, THINKING, TOOLS, Hints
 from plugins.gateway.core.providers import descriptions
 from plugins.gateway.core.tables import Path
 
@@ -27,12 +27,14 @@ _ANY_HINT: Final = f"(?P<hint>{'|'.join(words.pattern for words in _WORDS.values
 _QUOTES: Final = str.maketrans("", "", "`'\"\\")
 _OF_PROMPT: Final = re.compile(r"\b(messages|input|contents|tools)[.\[]\d|schema")
 """An error that begins with these is about the prompt, in which a hint's name is an ordinary word."""
+_NO_CONDITIONS: Final = frozenset(("model", "messages", "input", *(place[0] for place in HINT_AT)))
+_WORD: Final = re.compile(r"\w+")
 _FIRST_MEMBER: Final = re.compile(r"\w*")
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """`places` are the refused members. `beside` are the hints, or `TOOLS`, on which the refusal may depend.
+    """`places` are the refused members. `beside` are the other members on which the refusal may depend.
 
     `text` has the provider's words in lower case, without quotes.
     """
@@ -53,9 +55,10 @@ def refusal_in(error: ApiError, request: Mapping[str, Any], model: str) -> Refus
     mentioned = {hint for hint, words in _WORDS.items() if words.search(text)}
     if "tool" in text:
         mentioned.add(TOOLS)
+    mentioned |= (request.keys() - _NO_CONDITIONS).intersection(_WORD.findall(text))
     for named, beside in _named_in(error.param or "", text, request):
         places = [place for hint in named for place in _meant(hints.places_of(hint), error.param, text)]
-        if not places and named == (EFFORT,) and TOOLS in mentioned and TOOLS in hints.facts:
+        if not places and named == (EFFORT,) and TOOLS in mentioned and hints.fact(TOOLS):
             # The provider refuses the model's default effort.
             places = [(EFFORT,)]
         if places:

@@ -34,7 +34,7 @@ def lessons_from(refusal: Refusal, hints: Hints, api: str, tried: Collection[tup
             continue
         # Many models refuse sampling only while they think, and do not say so.
         names = refusal.beside | {EFFORT, THINKING} if hint in SAMPLING else refusal.beside
-        beside = tuple((name, hints.facts.get(name)) for name in sorted(names))
+        beside = tuple((name, hints.fact(name)) for name in sorted(names))
         is_in_both = hint in ("temperature", "top_p") and api in _OF_OPENAI
         lessons.append(Lesson("" if is_in_both else api, place, hints.texts.get(place), replacement, beside))
     return lessons

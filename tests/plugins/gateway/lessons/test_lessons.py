@@ -85,6 +85,16 @@ async def test_a_lesson_about_a_pair_leaves_each_one_alone(site, error, dropped)
     assert last(await site.ask(CLAUDE, top_p=0.9)) == {"top_p": 0.9}
 
 
+@pytest.mark.parametrize("member", [{"response_format": {"type": "json_object"}}, {"service_tier": "flex"}])
+async def test_a_lesson_holds_only_beside_a_member_that_the_error_names(site, member):
+    [name] = member
+    error = openai_error(f"reasoning_effort is not supported together with `{name}`.")
+    site.refuse = lambda asked: error if {name, "reasoning_effort"} <= asked.body.keys() else None
+    first, second = [await site.ask(GPT, reasoning_effort="low", **member) for _ in range(2)]
+    assert (last(first), len(second.sent), second.sent[0].body[name]) == ({}, 1, member[name])
+    assert last(await site.ask(GPT, reasoning_effort="low")) == {"effort": "low"}
+
+
 @pytest.mark.parametrize(
     ("members", "error"),
     [
