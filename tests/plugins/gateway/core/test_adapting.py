@@ -12,7 +12,15 @@ from plugins.gateway.core.needs import needs_of
 from plugins.gateway.core.reading import Seed, UpstreamError
 from plugins.gateway.core.translation.adapting import ANSWER_TOOL
 from tests.plugins.gateway.clients.standbys import answers
-from tests.plugins.gateway.clients.standbys.refusals import Json, format_in, refusals, schema_in, tools_in, values
+from tests.plugins.gateway.clients.standbys.refusals import (
+    Json,
+    format_in,
+    is_about_hint,
+    refusals,
+    schema_in,
+    tools_in,
+    values,
+)
 from tests.plugins.gateway.clients.standbys.stand_ins import ALL_STANDBYS, STANDBYS
 from tests.plugins.gateway.kit import events_of
 from tests.plugins.gateway.sdk_types.gateway import Target, sent
@@ -34,7 +42,7 @@ def taken(target: Target, endpoint: str, body: Json) -> Json:
     """The request, which the target's maker must accept."""
     outgoing = sent(target, endpoint, body)
     request = json.loads(outgoing.content)
-    assert not refusals(target, outgoing.path, request), (target, request)
+    assert all(map(is_about_hint, refusals(target, outgoing.path, request))), (target, request)
     return request
 
 

@@ -19,6 +19,11 @@ Json = dict[str, Any]
 OUTPUT_MAX = {"gemini": 65_536, "nova-pro": 10_000}
 
 
+def is_about_hint(refusal: str) -> bool:
+    """The gateway learns from such a refusal, and asks again."""
+    return re.search("reasoning_effort|temperature|top_?[pkPK]|_penalty", refusal) is not None
+
+
 def refusals(
     target: Target, path: str, body: Json, *, is_own_client: bool = False, has_betas: bool = False
 ) -> list[str]:
@@ -184,7 +189,7 @@ def _of_openai(model: str, body: Json) -> Iterator[str]:
             if not node.keys() & {"type", "anyOf"} and node.keys() != {"$ref"}:
                 yield "a strict schema needs a type, or a reference alone"
     if model.startswith("gpt-6") and "messages" in body and body.get("tools"):
-        yield "the model takes tools only in Responses"
+        yield "Function tools with reasoning_effort are not supported here. Use /v1/responses."
 
 
 def _of_gemini(model: str, body: Json) -> Iterator[str]:
@@ -215,6 +220,9 @@ def _of_groq(model: str, body: Json) -> Iterator[str]:
         yield "tools and JSON cannot be combined"
     if "gpt-oss" in model and values(body, "image_url"):
         yield "the model reads no pictures"
+    efforts = ("low", "medium", "high", *(("none", "default") if "qwen" in model else ()))
+    if body.get("reasoning_effort", "low") not in efforts:
+        yield f"`reasoning_effort` must be one of {', '.join(efforts)}"
 
 
 def _of_bedrock(model: str, body: Json) -> Iterator[str]:
@@ -232,3 +240,5 @@ def _of_bedrock(model: str, body: Json) -> Iterator[str]:
         yield "the roles must alternate"
     if "nova" in model and (format_in(body) or values(body, "strict")):
         yield "the model has no structured outputs"
+    if "nova-pro" in model and values(body, "reasoning_effort"):
+        yield "Malformed input request: extraneous key [reasoning_effort] is not permitted"

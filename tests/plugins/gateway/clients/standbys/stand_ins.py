@@ -16,7 +16,14 @@ from host.testing import host_process
 from plugins.gateway.simulated.gemini_reading import answers_nothing
 from tests.plugins.gateway.clients.standbys.answers import Said, Use, messages, written
 from tests.plugins.gateway.clients.standbys.programs import ANSWER, CLIENTS, SIDE_ANSWER, TASK, Client
-from tests.plugins.gateway.clients.standbys.refusals import Json, refusals, schema_in, thought_of, tools_in
+from tests.plugins.gateway.clients.standbys.refusals import (
+    Json,
+    is_about_hint,
+    refusals,
+    schema_in,
+    thought_of,
+    tools_in,
+)
 from tests.plugins.gateway.sdk_types.gateway import Target
 
 STANDBYS = {
@@ -64,6 +71,8 @@ class Task:
             return None
         is_own = target.provider == self.client.primary.provider and path == self.client.path
         faults = refusals(target, path, body, is_own_client=is_own)
+        for refusal in filter(is_about_hint, faults):
+            return refusal
         thought = thought_of(target, body) if re.search("claude|gpt-oss", target.model) else ""
         uses, tools = [], tools_in(body)
         if not is_side:
