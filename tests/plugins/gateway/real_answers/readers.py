@@ -71,7 +71,8 @@ def cache(stage: Stage, first: Exchange) -> Iterator[Finding]:
         has_form = stream == was_stream or first.api == "chat" or (first.api == "responses" and was_stream)
         if hit.reply.status_code == 504:
             if is_owed and has_form:
-                yield Finding("a whole answer is not kept")
+                is_unseen = first.reply.headers.get("x-quartet-cache-reason") == "unseen"
+                yield Finding("a whole answer is not kept", reason="the model searches the web" if is_unseen else "")
         elif not is_whole:
             yield Finding("an unfinished answer is kept", truth.ending)
         elif paths := _differences(first.answer, hit.answer, may_differ):

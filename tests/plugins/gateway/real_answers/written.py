@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from plugins.gateway.core.errors import ApiError
 from plugins.gateway.simulated.gemini_reading import answers_nothing
 from plugins.gateway.simulated.strict import Refused, check
+from tests.plugins.gateway.clients.standbys.refusals import is_about_hint
 from tests.plugins.gateway.real_answers.meaning import found_in
 from tests.plugins.gateway.real_answers.recordings import Recording
 from tests.plugins.gateway.real_answers.verdicts import Finding, Verdicts
@@ -42,6 +43,8 @@ def _written(recording: Recording, target: Target) -> Iterator[Finding]:
     if objections := _objections(target, outgoing.path, body):
         given = _objections(target, outgoing.path, recording.request | {"model": target.model})
         reason = "the client's own request breaks the same rule" if objections <= given else ""
+        if all(map(is_about_hint, objections)):
+            reason = "it names a hint, and the gateway then asks without that"
         yield Finding(f"{target.provider} would refuse it", objections, reason)
 
 
