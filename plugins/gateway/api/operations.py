@@ -82,7 +82,7 @@ V1: Final = (
         "GET",
         "/v1/models",
         "The models that can be asked for",
-        responses={200: "A list", 400: "An unknown lifecycle", 401: ERRORS[401]},
+        responses={200: "A list", 400: ERRORS[400], 401: ERRORS[401]},
         parameters=({"name": "lifecycle", "in": "query", "schema": {"enum": list(LIFECYCLES)}},),
     ),
     Operation(
