@@ -99,6 +99,7 @@ async def test_a_lesson_holds_only_beside_a_member_that_the_error_names(site, me
     ("members", "error"),
     [
         ({"store": True}, openai_error("Unsupported parameter: 'store'.", "store")),
+        ({"service_tier": "flex"}, openai_error("temperature is not supported at this tier", "service_tier")),
         ({"service_tier": "flex"}, openai_error("service_tier is not supported with temperature", "service_tier")),
         ({"tools": TOOLS["chat"]}, openai_error("`tools` is not supported with this model")),
         ({"tools": TOOLS["chat"]}, openai_error("Invalid schema: 'temperature' is not permitted.", "tools[0]")),
