@@ -24,9 +24,11 @@ CONTROLS = "main :is(button, input, select, summary, a):visible"
 WHOLE = re.compile(r"^n\d leads term \d+ and copies")
 RING_AT_THE_VERDICT = """(card) => {
   const mark = card.querySelector("verdict-mark");
-  // The lab draws its ring in the next frame.
-  const note = () => requestAnimationFrame(() => { card.dataset.ring = card.querySelector("raft-ring").ariaLabel; });
+  const note = () => { card.dataset.ring = card.querySelector("raft-ring").ariaLabel; };
   new MutationObserver(() => mark.getAttribute("verdict") === "holds" && note()).observe(mark, { attributes: true });
+}"""
+SLOW_FRAMES = """() => {
+  window.requestAnimationFrame = (draw) => setTimeout(() => draw(performance.now()), 200);
 }"""
 
 
@@ -181,6 +183,11 @@ class TestVisitorWhoMayOnlyWatch:
         page.get_by_role("button", name="Simulate faults").click()
         expect(page.locator("#phase")).to_have_text("A recording.")
         expect(page.locator("#replay-where")).not_to_contain_text("step 0 of")
+
+    def test_the_verdict_waits_for_the_ring_on_a_slow_device(self, open_page: Open) -> None:
+        page = visit(open_page)
+        page.evaluate(SLOW_FRAMES)
+        check_that_the_ring_agrees_with_the_verdict(page.locator(".lab"))
 
     def test_signing_in_brings_the_buttons(self, open_page: Open) -> None:
         page = visit(open_page, allowed=(*REFUSED, "403"))

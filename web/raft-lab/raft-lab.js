@@ -191,6 +191,7 @@ function show() {
   // The logs read a style, which is free before anything is written.
   logs.show(rewind.model ?? model);
   ring.show(rewind.model ?? model);
+  rewind.drawn();
   checks.show(model.document.checks);
   const isCurrent = lab === null || rewind.model !== null || stage.dataset.link === "live";
   write(one("#caption", HTMLElement), `${isCurrent ? "" : "Last seen: "}${situation(rewind.model ?? model)}`);

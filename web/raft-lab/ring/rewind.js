@@ -220,6 +220,10 @@ export class Rewind {
       ...PHASES.map((name, place) => html("li", { "data-reached": place <= reached, "aria-current": place === reached && "step" }, name)),
     );
     this.#onFrame(messages, isJump);
+  }
+
+  /** The page has drawn `model`. A slow device does so up to a second after `onFrame`. */
+  drawn() {
     if (this.model !== null && this.#pending !== null && isLed(this.model, this.#pending.term)) this.#release();
   }
 }
