@@ -17,7 +17,7 @@ from pathlib import Path
 from tests.durations import Cost, read_costs
 
 ROOT = Path(__file__).parents[1]
-SHARE = 1 / 11
+SHARE = 1 / 24
 """The budget, as a share of the recorded seconds. So the choice does not depend on the machine that recorded them."""
 FILE_SHARE_MAX = 1 / 4
 """Of the budget. One worker runs all tests of a file, and the others would wait for it."""
