@@ -20,6 +20,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -43,6 +44,10 @@ WITH copy AS MATERIALIZED (SELECT gen_random_uuid() AS id, nth FROM generate_ser
 )
 INSERT INTO frontrow.invoices (number, kind, year, nth, order_id, issued_at, total, content)
 SELECT year || '-' || copy.nth, kind, year, copy.nth, copy.id, issued_at, total, content FROM frontrow.invoices, copy
+"""
+_COPY_PLACES: Final = """
+INSERT INTO frontrow.sold_places SELECT made.* FROM frontrow.sold_places AS known, frontrow.orders,
+       jsonb_populate_record(known, jsonb_build_object('order_id', id)) AS made WHERE id <> known.order_id
 """
 
 
@@ -146,6 +151,8 @@ def _money(office: _Office) -> Requests:
     office.web.get(f"{API}/orders/{_id_in(office.sell(2))}/invoices")
     with psycopg.connect(office.postgres_url, autocommit=True) as connection:
         connection.execute(_COPY_ORDER, [10_000 * office.scale])
+        with suppress(psycopg.errors.UndefinedTable):  # The last release has no such records.
+            connection.execute(_COPY_PLACES)
         connection.execute("VACUUM ANALYZE")
     paths = {"start": "/", "order_search": "/orders?words=nobody", "money": "/money", "money_file": "/money.xlsx"}
     yield from ((name, partial(office.web.get, OFFICE + path)) for name, path in paths.items())

@@ -2,11 +2,17 @@
 \set seat :first_seat + :bought * :clients + :client_id
 \set bought :bought + 1
 
-INSERT INTO frontrow.orders (id, event_id, buyer, hold_nonce, seats, quantity, currency, price, method, buyer_name,
-                             buyer_email, language, holders, pay_by, try_at, steps)
-VALUES (gen_random_uuid(), :event, 'b' || :seat, md5(:seat), ARRAY[:seat::bigint], 0, 'EUR', 9500, 'card',
-        'Zoë Ångström', 'zoe@example.org', 'de', '{"山田 太郎"}', now() + '5 min', now() + '5 min', frontrow.step('held'))
-RETURNING id, buyer, 'pay_' || left(hold_nonce, 24) AS payment \gset
+WITH known AS (
+    INSERT INTO frontrow.orders (id, event_id, buyer, hold_nonce, seats, quantity, currency, price, method, buyer_name,
+                                 buyer_email, language, holders, pay_by, try_at, steps)
+    VALUES (gen_random_uuid(), :event, 'b' || :seat, md5(:seat), ARRAY[:seat::bigint], 0, 'EUR', 9500, 'card',
+            'Zoë Ångström', 'zoe@example.org', 'de', '{"山田 太郎"}', now() + '5 min', now() + '5 min', frontrow.step('held'))
+    RETURNING id, buyer, hold_nonce
+), sold AS (
+    INSERT INTO frontrow.sold_places (order_id, seat_id, nth, tier, tier_name, tax_rate, full_price)
+    SELECT id, :seat, 0, 'gold', 'Gold', 0, 9500 FROM known
+)
+SELECT id, buyer, 'pay_' || left(hold_nonce, 24) AS payment FROM known \gset
 
 INSERT INTO frontrow.simulated_payments (id, order_id, amount, currency, method, card, state, authorised, captured, refunded)
 VALUES (:payment, :id, 9500, 'EUR', 'card', 'ok', 'authorised', 9500, 0, 0);

@@ -84,7 +84,7 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=("0066_full_prices.sql",),
+        breaking_migrations=("0066_full_prices.sql", "0068_sold_places.sql"),
         workers="every",
         hookspecs=Hooks,
     )

@@ -194,7 +194,7 @@ UPDATE frontrow.orders
        changed_at = clock_timestamp()
  WHERE id = (SELECT id FROM frontrow.orders AS known JOIN frontrow.voucher_uses ON order_id = known.id
               WHERE voucher_id = %s AND {_may_take("lose_voucher")} ORDER BY pay_by LIMIT 1
-                FOR NO KEY UPDATE OF known SKIP LOCKED)
+                FOR NO KEY UPDATE OF known)
 RETURNING id::text, event_id
 """
 

@@ -234,15 +234,19 @@ def test_group_gets_in_by_its_name_in_parts_and_without_a_network(open_page: Ope
             assert clerk.post(f"{host_url}{order.partition('?')[0]}/check-in", data=ticket).status_code == 303
             route.continue_()
 
-        page.route("**/admissions", check_in_elsewhere_first, times=1)
         page.get_by_label("Guests").fill("4")
+        other = ticket | {"ticket": f"{seats[-1]}-0"}
+        assert clerk.post(f"{host_url}{order.partition('?')[0]}/check-in", data=other).status_code == 303
+        expect(page.locator(".door-group")).to_contain_text("1 of 30 are in.")
+        expect(page.get_by_label("Guests")).to_be_focused()
+        page.route("**/admissions", check_in_elsewhere_first, times=1)
         page.get_by_role("button", name="Let this many in").click()
         expect(page.locator("#verdict")).to_contain_text("Let in: 4")
-    expect(page.locator(".door-group")).to_contain_text("5 of 30 are in.")
+    expect(page.locator(".door-group")).to_contain_text("6 of 30 are in.")
 
     page.context.set_offline(True)
-    page.get_by_role("button", name="Let all 25 in").click()
-    expect(page.locator("#verdict")).to_contain_text("Let in: 25")
+    page.get_by_role("button", name="Let all 24 in").click()
+    expect(page.locator("#verdict")).to_contain_text("Let in: 24")
     page.context.set_offline(False)
     expect(page.locator("#state")).to_have_text("30 of 31 are in. Connected.")
     page.goto(f"/frontrow/office/performances/{event}/guests")

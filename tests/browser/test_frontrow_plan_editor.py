@@ -1,6 +1,7 @@
 """The plan editor saves what was typed, or marks the field and saves nothing."""
 
 import uuid
+from itertools import pairwise
 
 import httpx
 import pytest
@@ -66,3 +67,25 @@ def test_editor_saves_what_was_typed_or_nothing(open_page: Open, host_url: str) 
     plan = httpx.get(f"{host_url}/api/frontrow/venues/{page.url.rpartition('/')[2]}", headers=ADMIN_HEADERS).json()
     assert (plan["currency"], plan["tiers"][0]["price"], plan["areas"][0]["capacity"]) == ("KWD", 25500, 1200)
     assert [seat["number"] for seat in plan["sections"][0]["rows"][0]["seats"]] == ["1", "3", "4", "5"]
+
+
+def test_price_that_is_typed_straight_after_a_name_is_saved_and_rows_do_not_stack(open_page: Open, host_url: str) -> None:
+    page = open_page(f"{OFFICE}/sign-in").page
+    sign_in(page)
+    page.goto(f"{OFFICE}/plans/new")
+    page.get_by_label("Name of the seat plan").fill(uuid.uuid4().hex)
+    for _ in range(3):
+        press(page, "Add in the middle")
+    page.get_by_text("Categories and prices").click()
+    page.get_by_label("Category: Standard").select_text()
+    page.keyboard.type("Stalls\t32.50")
+    page.locator("[data-do=add-tier]").click()
+    page.keyboard.type("Circle")
+    page.get_by_label("Price: Category 2").click(click_count=3)
+    page.keyboard.type("19.90")
+    press(page, "Save")
+    expect(page.get_by_text("Saved.", exact=True)).to_be_visible()
+    plan = httpx.get(f"{host_url}/api/frontrow/venues/{page.url.rpartition('/')[2]}", headers=ADMIN_HEADERS).json()
+    assert [(tier["name"], tier["price"]) for tier in plan["tiers"]] == [("Stalls", 3250), ("Circle", 1990)]
+    depths = sorted(row["seats"][0]["y"] for row in plan["sections"][0]["rows"])
+    assert min(back - front for front, back in pairwise(depths)) > 0.5

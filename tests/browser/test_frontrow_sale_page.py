@@ -325,6 +325,19 @@ def test_keyboard_finds_and_chooses_a_seat_by_its_row(open_page: Open, host_url:
     expect(page.get_by_role("button", name=re.compile("^Hold 2 seats"))).to_be_enabled()
 
 
+def test_buyer_who_comes_back_chooses_from_the_list_at_once(open_page: Open, host_url: str) -> None:
+    page = visit(open_page, event_path(host_url, THEATRE))
+    hold(page, 1)
+    pay(page, "ok")
+    expect(page.locator("#receipt")).to_be_visible()
+    page.reload()
+    ready(page)
+    (seat,) = free_seats(page, 1)
+    page.get_by_text("The same seats as a list").click()
+    page.locator(f'[data-position="{seat}"]').click()
+    expect(page.get_by_role("button", name=re.compile("^Hold 1 seat"))).to_be_enabled()
+
+
 def test_map_zooms_by_buttons_wheel_and_keys_and_finds_home_again(open_page: Open, host_url: str) -> None:
     page = visit(open_page, event_path(host_url, ARENA), reduced_motion="reduce")
     seat_map = page.locator("seat-map")

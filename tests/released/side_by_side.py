@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import AsyncIterator, Iterator
 from contextlib import ExitStack, asynccontextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -37,13 +37,8 @@ from tests.soak.run import DEFECTS
 from tests.soak.site import CLIENT_LIMITS, CLIENT_TIMEOUT_S, PATIENCE_S, Site
 from tests.soak.visitors import Tally
 
-PLUGINS: Final = ("frontrow", "raft", "liveboard")
-WORK: Final = (
-    "orders confirmed",
-    "office sell: 303",
-    "commands of the lab",
-)
-"""What the load must get done anew after each step."""
+WORK: Final = {"frontrow": ("orders confirmed", "office sell: 303"), "raft": ("commands of the lab",), "liveboard": ()}
+"""What the load must get done anew after each step, by plugin."""
 STEP_S: Final = 6.0
 """The load also runs this long after each step, so that every periodic task of a host has met the schema."""
 _WRONG_INVOICES: Final = """
@@ -84,16 +79,8 @@ class _Balancer(Site):
             self.waiting[host.name] -= 1
 
     def _new_client(self) -> httpx.AsyncClient:
-        return _Client(base_url="http://127.0.0.1", headers=ADMIN, transport=_Judging(self), timeout=CLIENT_TIMEOUT_S)
-
-
-class _Client(httpx.AsyncClient):
-    """Makes events without a tax rate, because the last release takes none there."""
-
-    def build_request(self, method: str, url: Any, **options: Any) -> httpx.Request:
-        if url == "/api/frontrow/events" and options.get("json"):
-            options["json"] = {name: value for name, value in options["json"].items() if name != "tax_rate"}
-        return super().build_request(method, url, **options)
+        transport = _Judging(self)
+        return httpx.AsyncClient(base_url="http://127.0.0.1", headers=ADMIN, transport=transport, timeout=CLIENT_TIMEOUT_S)
 
 
 class _Judging(httpx.AsyncBaseTransport):
@@ -164,16 +151,17 @@ class _ImportingClerk(GroupClerk):
 class _Upgrade:
     """The operator. `programs` are the processes that run now, by host."""
 
-    def __init__(self, site: _Balancer, hosts: list[Installation], stack: ExitStack) -> None:
+    def __init__(self, site: _Balancer, hosts: list[Installation], stack: ExitStack, plugins: list[str]) -> None:
         self.programs: dict[str, Program] = {}
         self._site = site
         self._hosts = hosts
         self._stack = stack
+        self._plugins = plugins
 
     async def run(self, old: str, new: str) -> None:
         first, second = self._hosts
         await self.command(new, "check-config")
-        for plugin in PLUGINS:
+        for plugin in self._plugins:
             await self.command(new, "plugins", "check", plugin)
         self._site.let_in()
         await self._let_load_run()
@@ -212,63 +200,68 @@ class _Upgrade:
     async def _let_load_run(self) -> None:
         tally = self._site.tally
         before = tally.counts.copy()
+        work = [name for plugin in self._plugins for name in WORK[plugin]]
         await trio.sleep(STEP_S)
         with trio.move_on_after(PATIENCE_S):
-            while not tally.broken and any(tally.counts[name] == before[name] for name in WORK):  # noqa: ASYNC110
+            while not tally.broken and any(tally.counts[name] == before[name] for name in work):  # noqa: ASYNC110
                 await trio.sleep(0.1)
             return
-        tally.breach(f"the load got none of this done: {[name for name in WORK if tally.counts[name] == before[name]]}")
+        tally.breach(f"the load got none of this done: {[name for name in work if tally.counts[name] == before[name]]}")
 
 
 async def upgrade(folder: Path, postgres_url: str, redis_url: str, old: str, new: str) -> Tally:
-    """Upgrade from one version to another. Whatever went wrong is in the tally's `broken`."""
+    """Upgrade from one version to another. Whatever went wrong is in the tally's `broken`.
+
+    FrontRow's migration since the last release is breaking, so it takes part only if both versions are the same.
+    """
+    has_frontrow = old == new
+    plugins = [name for name in WORK if has_frontrow or name != "frontrow"]
     tally, stripe, lot = Tally(), StripeMock(), Random(1)
-    # The hosts of 0.4.0 ask for this version, which Stripe keeps serving.
-    stripe.api_versions.add("2025-09-30.clover")
     site = _Balancer(tally, pause_factor=4.0)
     with running_meter() as meter, ExitStack() as stack:
         async with trio.open_nursery() as nursery:
             await nursery.start(stripe.run)
             settings = {"postgres.url": postgres_url, "redis.url": redis_url} | _settings(folder, stripe)
-            settings |= _serve_mail(stack)
+            settings |= _serve_mail(stack) | {"plugins.frontrow.enabled": has_frontrow}
             hosts = [Installation(folder, name, settings) for name in ("first", "second")]
-            operator = _Upgrade(site, hosts, stack)
+            operator = _Upgrade(site, hosts, stack, plugins)
             for host in hosts:
                 await operator.start(host, old)
-            sold, accounts, history = await buyers.open_sale(site), spenders.Accounts(meter), list[Seen]()
-            desk, form_token = await sale.open_event(site, None), await open_office(site)
+            history = list[Seen]()
             board = Board(site, tally, Random(lot.random()), 3, partial(_Drawer, site))
-            records = recounts.Records(sold, stripe, accounts, board.acknowledged)
-            for visitor in (
-                *(StripeBuyer(site, tally, Random(lot.random()), sold, number, stripe) for number in range(3)),
-                GroupClerk(site, tally, Random(lot.random()), [(desk.id, desk.names, desk.area)], form_token),
-                lab_users.LabUser(site, tally, Random(lot.random()), history, 0),
-                board,
-            ):
+            records = recounts.Records(buyers.Sold(), stripe, spenders.Accounts(meter), board.acknowledged)
+            visitors = [lab_users.LabUser(site, tally, Random(lot.random()), history, 0), board]
+            if has_frontrow:
+                records = replace(records, sold=await buyers.open_sale(site))
+                visitors += await _buyers_and_clerks(site, records, lot)
+                nursery.start_soon(run_webhooks, site, tally, stripe)
+            for visitor in visitors:
                 nursery.start_soon(visitor.run)
-            moved = await sale.open_event(site, 10)
-            events = [(moved.id, moved.names, moved.area)]
-            nursery.start_soon(_ImportingClerk(site, tally, Random(lot.random()), events, form_token).run)
-            await run_sync(_enter_tax_rates, postgres_url)
-            nursery.start_soon(run_webhooks, site, tally, stripe)
             await operator.run(old, new)
             await site.close()
-            unsettled = partial(_unsettled, records=records)
-            await recount_once_ended(postgres_url, STEP_S * 3 if tally.broken else PATIENCE_S, unsettled)
-            await buyers.settle(site, tally, sold)
+            if has_frontrow:
+                unsettled = partial(_unsettled, records=records)
+                await recount_once_ended(postgres_url, STEP_S * 3 if tally.broken else PATIENCE_S, unsettled)
+                await buyers.settle(site, tally, records.sold)
             await lab_users.settle(site, tally, history)
             nursery.cancel_scope.cancel("everybody has left")
         await site.http.aclose()
         for host in hosts:
             await operator.stop(host)
-    tally.broken += await run_sync(lambda: [*_losses(postgres_url, records), *_defects(folder)])
+    losses = _losses if has_frontrow else recounts.lost_strokes
+    tally.broken += await run_sync(lambda: [*losses(postgres_url, records), *_defects(folder)])
     return tally
 
 
-def _enter_tax_rates(conninfo: str) -> None:
-    """The upgrade step for performances that a script has published."""
-    with psycopg.connect(conninfo) as connection:
-        connection.execute("UPDATE frontrow.tiers SET has_tax_rate = true")
+async def _buyers_and_clerks(site: _Balancer, records: recounts.Records, lot: Random) -> list[Any]:
+    visitors: list[Any] = [
+        StripeBuyer(site, site.tally, Random(lot.random()), records.sold, number, records.stripe) for number in range(3)
+    ]
+    form_token = await open_office(site)
+    for clerk, most in ((GroupClerk, None), (_ImportingClerk, 10)):
+        event = await sale.open_event(site, most)
+        visitors.append(clerk(site, site.tally, Random(lot.random()), [(event.id, event.names, event.area)], form_token))
+    return visitors
 
 
 def _serve_mail(stack: ExitStack) -> dict[str, Any]:

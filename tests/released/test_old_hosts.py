@@ -1,8 +1,7 @@
-"""Only hosts of the last release run beside today's. Older ones hold the migration back, and their data open."""
+"""Hosts of earlier releases hold a breaking migration back, and their data open."""
 
 import re
 from contextlib import contextmanager, suppress
-from functools import partial
 
 import httpx
 import psycopg
@@ -115,9 +114,7 @@ def migrate_as_0_1_2(postgres_url):
 @pytest.mark.parametrize("version", ["0.1.1", "0.3.0", LAST])
 def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url, version):
     new = hosts("new", {"server.workers": 2})
-    commands = [("run",), ("plugins", "check", "gateway"), ("doctor",)]
-    if version != LAST:
-        commands.append(("frontrow", "audit"))
+    commands = [("run",), ("plugins", "check", "gateway"), ("doctor",), ("frontrow", "audit")]
     with serving(hosts("old"), version) as old:
         before = rows(postgres_url, ALL_OBJECTS)
         for words in commands:
@@ -138,19 +135,11 @@ def test_nothing_is_migrated_until_the_old_host_has_stopped(hosts, postgres_url,
         assert [line["requests"] for line in client.get("/api/gateway/spend?by=key").json()["lines"]] == [2]
 
 
-def test_without_the_gateway_the_last_release_runs_beside_todays_host_and_no_older_one_starts(hosts):
-    hosts = partial(hosts, settings={"plugins.gateway.enabled": False})
-    older = hosts("older")
-    with serving(hosts("last"), LAST) as last:
-        event, seats = put_on_sale(last)
-        with serving(hosts("new"), CHECKOUT) as new:
-            order = buy(last, event, next(seats))
-            assert new.get(f"{API}/orders/{order}").json()["state"] == "confirmed"
-        refused = older.run("0.3.0", "frontrow", "audit")
-        assert refused.returncode != 0
-        assert "run a newer version" in refused.stdout
-    with serving(hosts("last"), LAST) as restarted:
-        assert restarted.get("/readyz").is_success
+def test_last_release_refuses_frontrow_after_its_upgrade(hosts):
+    host = hosts("host")
+    for version, is_refused in ((LAST, False), (CHECKOUT, False), (LAST, True)):
+        done = host.run(version, "frontrow", "audit")
+        assert ("run a newer version" in done.stdout, done.returncode != 0) == (is_refused, is_refused), done.stdout
 
 
 def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgres_url):

@@ -95,3 +95,23 @@ test("a phone of release 0.1.2 goes on with tonight's performance and with no ea
     assert.equal(new Choice(kept, slots).holds, event === 2);
   }
 });
+
+test("a phone without a network knows a refunded ticket, also after a reload", () => {
+  const kept = storage();
+  const list = new TicketList(kept, 1);
+  const tickets = ["scanned", "unseen", "valid"].map((code) => [code, "A 1", "", ""]);
+  list.replace({ tickets });
+  list.hear(list.message, KEEPER);
+  list.note("scanned", { verdict: "invalid", reason: "refunded", door: "", at: null });
+  assert.equal(new TicketList(kept, 1).decide("scanned", "Front", 1).reason, "refunded");
+
+  // This list was read before the first refund, and after the second.
+  list.replace({ tickets: [tickets[0], tickets[2]] });
+  list.hear(list.message, KEEPER);
+  const reloaded = new TicketList(kept, 1);
+  const decisions = tickets.map(([code]) => reloaded.decide(code, "Front", 1));
+  assert.deepEqual(decisions.map(({ verdict, reason }) => reason ?? verdict), ["refunded", "dropped", "admitted"]);
+
+  reloaded.replace({ tickets });
+  assert.equal(reloaded.decide("unseen", "Front", 2).verdict, "admitted");
+});

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { csvOf, draftOfCsv } from "../../web/frontrow/office/static/plan/csv.js";
 import { EditorState } from "../../web/frontrow/office/static/plan/editor-state.js";
 import { draftOf, emptyDraft, planOf } from "../../web/frontrow/office/static/plan/draft.js";
-import { bendOf, bendRow, drawnRows, leftToRight } from "../../web/frontrow/office/static/plan/layout.js";
+import { bendOf, bendRow, clearOf, drawnRows, leftToRight } from "../../web/frontrow/office/static/plan/layout.js";
 import { labels, numbers } from "../../web/frontrow/office/static/plan/numbering.js";
 
 const STAGE = { x: 0, y: 0 };
@@ -124,4 +124,12 @@ test("a seat keeps another category than its row in a plan and in a table", () =
   for (const again of [draftOf(planOf(draft)), draftOfCsv(csvOf(draft), draft)]) {
     assert.deepEqual(again.seats.map((seat) => seat.tier), ["pillar", "gold", "gold"]);
   }
+});
+
+test("new rows that would cover seats go behind them", () => {
+  const hall = { stage: STAGE, seat_m: 0.6, row_m: 1 };
+  const rowsAt = (x, y) => drawnRows({ start: { x, y }, end: { x: x + 2, y }, rows: 2, bend: 0, ...hall });
+  const { seats } = drawn().draft;
+  assert.deepEqual(clearOf(rowsAt(-1.3, 5.5), seats, hall), rowsAt(-1.3, 7));
+  for (const free of [rowsAt(3, 5), rowsAt(-1, 2)]) assert.equal(clearOf(free, seats, hall), free);
 });

@@ -3,6 +3,7 @@ import { test } from "node:test";
 
 import { clock, money, roughly } from "../../web/frontrow/sale/money.js";
 import { Plan } from "../../web/frontrow/sale/plan.js";
+import { rowLabels } from "../../web/frontrow/sale/row-labels.js";
 import { BLOCKED, FREE, HELD, Seats, SOLD } from "../../web/frontrow/sale/seats.js";
 import { around, boxOf, hull, isInside, PointGrid } from "../../web/frontrow/sale/shapes.js";
 import { between, centred, fitted, kept, limitsOf, seen, toPlan, zoomed } from "../../web/frontrow/sale/view.js";
@@ -223,4 +224,16 @@ test("a row of two categories is one row, and each seat has its own price", () =
   assert.deepEqual(plan.rows.map(({ label, along }) => [label, along]), [["A", [0, 1, 2, 3]]]);
   assert.deepEqual([0, 1, 2, 3].map((seat) => plan.priceOf(seat)), [5000, 5000, 2000, 2000]);
   assert.equal(plan.rowAt(3), plan.rowAt(0));
+});
+
+test("each row in sight has its name on a phone, wherever the map is", () => {
+  const plan = new Plan(house({ rows: 6, seats: 12 }));
+  const phone = { width: 360, height: 420 };
+  for (let x = -1000; x < 1400; x += 37) {
+    const view = { scale: 120, x, y: -1400 };
+    const isShown = (left, top) => left >= 0 && left <= phone.width && top >= 0 && top <= phone.height;
+    const rows = plan.rows.filter(({ along }) => along.some((seat) => isShown(plan.x[seat] * 120 + x, plan.y[seat] * 120 - 1400)));
+    const names = rowLabels(plan, plan.sections, view, phone).filter((label) => isShown(label.x, label.y));
+    assert.deepEqual(rows.filter((row) => !names.some(({ text }) => text === row.label)), []);
+  }
 });

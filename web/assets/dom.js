@@ -67,6 +67,19 @@ export function write(element, text) {
 }
 
 /**
+ * Like `replaceChildren`, for children with controls. The focus goes to the control that takes the place of its own.
+ * @param {Element} parent
+ * @param {...(Node | string)} children
+ */
+export function refill(parent, ...children) {
+  const controls = () => [...parent.querySelectorAll("input, select, textarea, button")];
+  const at = controls().findIndex((control) => control === document.activeElement);
+  parent.replaceChildren(...children);
+  const successor = at < 0 ? null : (controls()[at] ?? controls().at(-1));
+  if (successor instanceof HTMLElement) successor.focus({ preventScroll: true });
+}
+
+/**
  * Writes a text into the first element that a selector finds, if there is one.
  * @param {ParentNode} place
  * @param {string} selector

@@ -20,6 +20,8 @@ OLD_DOOR: Final = "Import"
 WITHOUT_PROVIDER: Final = (*DESK_METHODS, "transfer", RESERVED, EXCHANGE, IMPORTED)
 EXCHANGED: Final = "exchanged for other tickets"
 """The reason of an order or a refund whose money pays for a new order."""
+VOUCHER_PASSED_ON: Final = "the voucher now pays more"
+"""The reason of a refund for tickets that get the voucher of other tickets of their purchase."""
 BY_OFFICE: Final = "by the box office"
 """The reason that buyers and events get in place of a clerk's words."""
 BUYER: Final = "box office"

@@ -126,6 +126,12 @@ SALE_INVARIANTS: Final = (
                                             ELSE 0 END""",
     ),
     Statement(
+        "places_add_up",
+        "For each tax rate of a real order, its sold places, its invoices and the journal have the same sum.",
+        """SELECT count(DISTINCT order_id) FROM frontrow.uneven_orders
+            WHERE order_id NOT IN (SELECT order_id FROM frontrow.uneven_at_upgrade)""",
+    ),
+    Statement(
         "numbers_have_no_gaps",
         "The numbers of invoices and of credit notes have no gaps.",
         """SELECT count(*) FROM (

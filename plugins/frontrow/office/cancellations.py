@@ -11,6 +11,7 @@ from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.core.desk import IMPORTED
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.free_bookings import FreeBookings
+from plugins.frontrow.orders.payments import in_background
 from plugins.frontrow.queue_watch import WaitForWork, try_each
 
 LOOK_INTERVAL_S: Final = 2.0
@@ -36,7 +37,9 @@ _END: Final = f"""
 UPDATE frontrow.performances AS known SET refunds_until = NULL WHERE refunds_until < clock_timestamp()
    AND NOT EXISTS (SELECT FROM ({_OPEN}) AS each WHERE event_id = known.event_id)
 """
-_HAS_IMPORTED: Final = "SELECT EXISTS (SELECT FROM frontrow.orders WHERE event_id = %s AND method = %s)"
+_HAS_IMPORTED: Final = """
+SELECT EXISTS (SELECT FROM frontrow.orders WHERE event_id = %s AND method = %s AND state = 'confirmed')
+"""
 _AT_STAKE: Final = """
 SELECT coalesce(sum(price), 0)::bigint, count(*) FILTER (WHERE price > 0)
   FROM frontrow.real_orders WHERE event_id = %s AND state = ANY(%s)
@@ -84,7 +87,8 @@ class Cancellations:
     async def refund_some(self) -> int:
         """End the next orders and bookings of cancelled performances. Returns how many."""
         rows = await self._postgres.fetch_all(_TO_END, [REFUNDS_AT_ONCE])
-        await try_each(self._end, rows)
+        with in_background():
+            await try_each(self._end, rows)
         if not rows:
             await self._postgres.execute(_END)
         return len(rows)

@@ -236,12 +236,15 @@ async def _audit(office: Office, given: Namespace) -> int:
     invoices = await office.orders.invoices.doubtful()
     test_payments = await _test_payments(office)
     doubts = {"doubtful_repeats": doubtful, "doubtful_invoices": invoices, "test_payments": test_payments}
-    print_result(audit | doubts, summary="verdict invariants name holds found expected")
+    uneven = await office.orders.invoices.uneven()
+    print_result(audit | doubts | {"uneven_orders": uneven}, summary="verdict invariants name holds found expected")
     for each in test_payments:
         _complain(
             f"order {each['order']} is a test payment that counts as real money "
             f"({', '.join(each['invoices']) or 'no invoice'}): correct it in the office, under Money"
         )
+    for order_id in dict.fromkeys(each["order"] for each in uneven):
+        _complain(f"order {order_id} does not add up: its places, its invoices and the journal differ by tax rate")
     for each in invoices:
         _complain(f"check the tax rate of event {each['event']}: invoices from {each['invoices'][0]} on may be wrong")
     for each in doubtful:
@@ -380,7 +383,8 @@ _COMMANDS: Final = (
         "audit",
         note="The command exits with 1 if a check fails.\n"
         "Under `doubtful_invoices`, it also lists the invoices whose tax rate was never entered,\n"
-        "or differs from the current rate of their price category.",
+        "or differs from the current rate of their price category.\n"
+        "`uneven_orders` has the sums of each order whose places, invoices and journal differ.",
     ),
     _OfficeCommand(
         "operations",

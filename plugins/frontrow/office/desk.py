@@ -13,16 +13,18 @@ from host.api import HostError, HttpProblem, Postgres, ServiceError
 from plugins.frontrow import problems
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED
 from plugins.frontrow.core.desk import BUYER, DeskMethod, desk_payment
+from plugins.frontrow.core.pricing import SoldPlace, for_free, price_of_all
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.office.desk_claims import holding
 from plugins.frontrow.office.operators import Operators
 from plugins.frontrow.office.reservations import Reservations
 from plugins.frontrow.orders.checkout import Checkout
 from plugins.frontrow.orders.models import BuyerDetails
-from plugins.frontrow.orders.pricing import Cost, price_with
+from plugins.frontrow.orders.pricing import Cost
 from plugins.frontrow.orders.store import NewOrder, Order
 from plugins.frontrow.sale.hold_service import HoldService, SeatSelection
-from plugins.frontrow.sale.venues import Venues
+from plugins.frontrow.sale.reductions import offers_of
+from plugins.frontrow.sale.venues import SeatMap, Venues
 from plugins.frontrow.texts import Language
 from plugins.frontrow.trail import log_action
 
@@ -86,8 +88,7 @@ class Desk:
         """What `sell` would take now. Holds nothing. Raises `HttpProblem` 422 as `sell` does."""
         event = await self._venues.require(sale.event_id)
         places = Hold(sale.event_id, sale.seats, "", sale.area, sale.quantity)
-        full_price, _ = price_with(event, places, sale.reductions)
-        return await self._checkout.pricing.cost(event, _price_to_pay(sale, full_price), sale.voucher)
+        return await self._checkout.pricing.cost(event, _offers(event, places, sale), sale.voucher)
 
     async def sell(self, sale: DeskSale, actor: str) -> Order:
         """Sell all of it at once, or nothing; the confirmed order.
@@ -136,14 +137,14 @@ class Desk:
 
     async def _write(self, sale: DeskSale, hold: Hold) -> Order:
         event = await self._venues.require(sale.event_id)
-        price, places = price_with(event, hold, sale.reductions)
-        price = _price_to_pay(sale, price)
+        offers = _offers(event, hold, sale)
+        price = price_of_all(offers)
         order_id, currency = str(uuid.uuid4()), event.currency or "EUR"
         details = BuyerDetails(name=sale.name, email=sale.email, language=sale.language)
         new = NewOrder(order_id, hold, f"{BUYER} {order_id}", currency, price, sale.method, CLAIM_S, details)
-        new = replace(new, is_rehearsal=sale.is_rehearsal)
+        new = replace(new, is_rehearsal=sale.is_rehearsal, places=offers)
         approve = partial(_require_seen, sale.seen_total)
-        return await self._checkout.pricing.write(new, places, sale.voucher, is_online=False, approve=approve)
+        return await self._checkout.pricing.write(new, sale.voucher, is_online=False, approve=approve)
 
     async def _pay(self, order: Order) -> Order:
         """Process an order until it is confirmed or has failed for good. Raises `SaleUndecided`."""
@@ -162,12 +163,14 @@ class Desk:
         raise SaleUndecided(order.id)
 
 
-def _price_to_pay(sale: DeskSale, full_price: int) -> int:
-    """The price before the voucher. Raises `HttpProblem` 422 for a voucher that would be used up for nothing."""
-    price = 0 if sale.method == "free" else full_price
-    if sale.voucher and not price:
+def _offers(event: SeatMap, hold: Hold, sale: DeskSale) -> list[SoldPlace]:
+    """The places before the voucher. Raises `HttpProblem` 422 for a voucher that would be used up for nothing."""
+    offers = offers_of(event, hold, sale.reductions)
+    if sale.method == "free":
+        offers = for_free(offers)
+    if sale.voucher and not price_of_all(offers):
         raise HttpProblem(422, "free places need no voucher", type="voucher-needless")
-    return price
+    return offers
 
 
 def _require_seen(seen: int | None, price: int) -> None:

@@ -4,6 +4,7 @@ import uuid
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 import trio
@@ -12,6 +13,7 @@ from psycopg.errors import UniqueViolation
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import problems
 from plugins.frontrow.core.desk import BUYER, IMPORTED, OLD_DOOR
+from plugins.frontrow.core.pricing import for_free
 from plugins.frontrow.core.ticket_code import TicketPlace
 from plugins.frontrow.office.desk import CLAIM_S
 from plugins.frontrow.office.desk_claims import claim_in, holding, lock_places
@@ -23,6 +25,7 @@ from plugins.frontrow.orders.models import HOLDERS_MAX, BuyerDetails
 from plugins.frontrow.orders.store import NewOrder, Transition, insert_order, made_or_found, step_in
 from plugins.frontrow.sale.hold_service import SeatSelection
 from plugins.frontrow.sale.performances import Performance
+from plugins.frontrow.sale.reductions import offers_of
 from plugins.frontrow.sale.service import Sale
 from plugins.frontrow.tickets.check_in import admit
 from plugins.frontrow.tickets.mail_queue import SKIP_MAILS
@@ -133,11 +136,13 @@ async def _book(
     )
     seats = tuple(each.seat for each in tickets if each.seat)
     wanted = SeatSelection(event.event_id, "", seats, area, len(tickets) - len(seats))
+    seat_map = await sale.venues.require(event.event_id)
     async with holding(sale.hold_service, wanted) as hold, postgres.transaction() as connection:
         if any(each.is_checked_in for each in tickets):
             await lock_admissions(connection, event.event_id)
         await lock_places(connection, hold)
         new = NewOrder(order_id, hold, f"{BUYER} {order_id}", event.currency or "EUR", 0, IMPORTED, CLAIM_S, buyer)
+        new = replace(new, places=for_free(offers_of(seat_map, hold)))
         await claim_in(connection, made_or_found(await insert_order(connection, new)))
         await step_in(connection, Transition(order_id, "capture", 0, 0))
         for nth, each in enumerate(tickets, 1):

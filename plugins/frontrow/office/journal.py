@@ -1,10 +1,9 @@
 """The journal of an event's money: every payment and every refund, split by the tax in it. Pure.
 
-An order has lines, and parts that it gave back while the rest stayed. What it was paid is the sum of both; so the
-entries of an order add up to what it was paid less what it gave back, whatever happened to it.
+A payment is split as the records of its sale are. Refunds and corrections are split as their credit notes and invoices.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
@@ -25,8 +24,7 @@ _PAID: Final = ("captured", "confirmed", "refunding")
 class Part:
     """Money of an order with one tax rate. `at`: when it was refunded; None when it was not.
 
-    `failed_at`: when that refund came back. `lowers_price` is False for a refund of what the order's lines still show,
-    and for one that another refund has replaced.
+    `failed_at`: when that refund came back.
     """
 
     amount: int
@@ -36,7 +34,6 @@ class Part:
     document: str = ""
     failed_at: datetime | None = None
     by_hand: bool = False
-    lowers_price: bool = True
     is_moved: bool = False
     paid_by: str = ""
 
@@ -78,13 +75,14 @@ def entries_of(
     captured: int,
     refunded: int,
     steps: str,
+    sold: Sequence[Part],
     kept: Sequence[Part],
     given_back: Sequence[Part],
     corrections: Sequence[Invoice] = (),
     carried: int = 0,
     invoiced: Sequence[Item] = (),
 ) -> Iterator[Entry]:
-    """The entries of an order. `kept` is what its places cost, `given_back` the parts that were refunded before.
+    """The entries of an order. Its places cost `sold` at the payment, and `kept` now. `given_back` are its refunds.
 
     `corrections` are the documents that changed its tax rates. They count on their own day, and the payment keeps
     the rates of its day, so a month that was exported stays as it was. `carried` came from another order.
@@ -94,20 +92,18 @@ def entries_of(
         return
     times = times_of(steps)
     paid_at = next(times[name] for name in (*_PAID, *times) if name in times)
-    parts = [*kept, *(part for part in given_back if part.lowers_price)]
     corrected = []
     for document in corrections:
         sign = 1 if document.kind == "invoice" else -1
         listed = _as_parts(item for item in document.items if item.amount)
-        parts += (replace(part, amount=-sign * part.amount) for part in listed)
         for rate, amount in by_tax(document.total, listed):
             about = _places(listed, rate), document.number
             corrected.append(Entry(document.issued_at, order_id, sign * amount, rate, *about, is_correction=True))
-    paid = dict(by_tax(captured, parts))
+    paid = dict(by_tax(captured, sold))
     # A reservation may have released places between its invoice and its payment.
     paid_for = _as_parts(invoiced) if total_of(invoiced) == captured else []
     for (tax_rate, amount), moved in zip(paid.items(), shares(carried, list(paid.values())), strict=True):
-        places = _places(paid_for, tax_rate) or _places(parts, tax_rate)
+        places = _places(paid_for, tax_rate) or _places(kept, tax_rate)
         for gross, is_moved in ((moved, True), (amount - moved, False)):
             if gross:
                 yield Entry(paid_at, order_id, gross, tax_rate, places, is_moved=is_moved)
@@ -130,8 +126,7 @@ def parts_of(refund: Refund) -> list[Part]:
     parts = _as_parts(refund.items)
     if refund.is_whole:
         parts = [Part(amount, rate, places=_places(parts, rate)) for rate, amount in by_tax(refund.amount, parts)]
-    lowers_price = not refund.is_whole and refund.state != "replaced"
-    facts = refund.credit_note, refund.failed_at, refund.by_hand, lowers_price, bool(refund.moved_to), refund.paid_by
+    facts = refund.credit_note, refund.failed_at, refund.by_hand, bool(refund.moved_to), refund.paid_by
     return [Part(part.amount, part.tax_rate, refund.done_at, part.places, *facts) for part in parts]
 
 
@@ -160,8 +155,4 @@ def _as_parts(items: Iterable[Item]) -> list[Part]:
 
 
 def _places(parts: Iterable[Part], tax_rate: Decimal) -> str:
-    names: Counter[str] = Counter()
-    for part in parts:
-        if part.places and part.tax_rate == tax_rate:
-            names[part.places] += -1 if part.amount < 0 else 1
-    return ", ".join(names.elements())
+    return ", ".join(part.places for part in parts if part.places and part.tax_rate == tax_rate)

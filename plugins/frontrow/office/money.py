@@ -1,7 +1,6 @@
 """Reports the revenue of an event or a period by payment method, tax rate and category.
 
-Everything is worked out from the orders, so it agrees with them at any time. The view `journal_orders` says
-which orders count.
+It reads the records of the sold places, and the refunds. The view `journal_orders` says which orders count.
 """
 
 import json
@@ -15,7 +14,6 @@ from typing import Final
 from host.api import Postgres
 from plugins.frontrow.core.desk import EXCHANGE, IMPORTED, WITHOUT_PROVIDER
 from plugins.frontrow.core.items import Item, items_from_json
-from plugins.frontrow.core.shares import shares
 from plugins.frontrow.office.journal import Entry, Part, entries_of, parts_of
 from plugins.frontrow.orders.invoices import Invoice, Invoices
 from plugins.frontrow.orders.refund_ledger import refunds_of
@@ -30,11 +28,9 @@ PAGE: Final = 500
 _PAID_S: Final = "split_part(split_part(steps, 'captured@', 2), ' ', 1)::bigint / 1000"
 _LIKENESS: Final = f"""
 CASE WHEN %(folded)s AND state = 'confirmed' AND refunded = 0 AND steps LIKE '%%captured@%%' AND changed IS NULL
-THEN (event_id, method, currency, captured, price, area_id, quantity, nths_given_back,
+THEN (event_id, method, currency, captured,
       CASE WHEN to_timestamp({_PAID_S}) NOT BETWEEN %(first)s::date + 2 AND %(last)s::date - 1 THEN {_PAID_S} / 900 END,
-      ARRAY(SELECT tier FROM frontrow.places WHERE seat_id = ANY(seats) ORDER BY seat_id),
-      ARRAY(SELECT (array_position(seats, seat_id), nth, price, tax_rate) FROM frontrow.order_lines
-             WHERE order_id = known.id ORDER BY seat_id, nth))::text
+      ARRAY(SELECT (tax_rate, price) FROM frontrow.paid_places WHERE order_id = known.id))::text
 ELSE id::text END"""
 # Each page has its orders, and how many orders each stands for. A day more on both sides: the date depends on the zone.
 _PAGES: Final = f"""
@@ -55,7 +51,7 @@ SELECT json_object_agg(id, times)::text FROM (
 _ORDERS: Final = """
 SELECT known.id::text, known.event_id, event.name, coalesce(performance.time_zone, 'UTC'), performance.starts_at,
        coalesce(nullif(known.buyer_name, ''), CASE WHEN known.buyer NOT LIKE '%% %%' THEN known.buyer END, ''),
-       known.method, known.currency, known.captured, known.refunded, known.steps, known.state
+       known.method, known.currency, known.captured, known.refunded, known.steps
   FROM frontrow.orders AS known JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
  WHERE known.id = ANY(%s::uuid[]) ORDER BY known.id
@@ -66,6 +62,16 @@ SELECT DISTINCT ON (order_id) order_id::text, number, content -> 'items' FROM fr
  WHERE order_id = ANY(%s::uuid[]) AND kind = 'invoice'
    AND NOT (content ? 'due_by' AND (SELECT steps FROM frontrow.orders WHERE id = order_id) LIKE '%%expired@%%')
  ORDER BY order_id, CASE WHEN content ? 'due_by' THEN -position ELSE position END
+"""
+_SOLD: Final = """
+SELECT order_id::text, sum(price)::bigint, tax_rate FROM frontrow.paid_places WHERE order_id = ANY(%s::uuid[])
+ GROUP BY order_id, tax_rate
+"""
+_CATEGORIES: Final = f"""
+SELECT concat_ws(', ', nullif(tier_name, ''), nullif(reduction, '')) AS name, place.price, count(*),
+       sum(place.price)::bigint, method = '{IMPORTED}' AS is_imported
+  FROM frontrow.journal_orders AS known JOIN frontrow.current_places AS place ON order_id = known.id
+ WHERE event_id = %s AND state = 'confirmed' GROUP BY name, place.price, is_imported
 """
 _CARRIED: Final = "SELECT order_id::text, carried FROM frontrow.exchanges WHERE order_id = ANY(%s::uuid[])"
 BY_HAND: Final = "by_hand"
@@ -153,6 +159,9 @@ async def journal(
         counts = json.loads(page)
         rows = await postgres.fetch_all(_ORDERS, [ids := list(counts)])
         lines = await lines_of(postgres, ids)
+        sold: dict[str, list[Part]] = defaultdict(list)
+        for order_id, amount, tax_rate in await postgres.fetch_all(_SOLD, [ids]):
+            sold[order_id].append(Part(amount, tax_rate))
         parts: dict[str, list[Part]] = defaultdict(list)
         for refund in await refunds_of(postgres, ids):
             parts[refund.order_id] += parts_of(refund)
@@ -166,11 +175,11 @@ async def journal(
         for document in await Invoices(postgres).rate_corrections(ids):
             corrections[document.order_id].append(document)
         booked = []
-        for order_id, of_event, event, zone_name, starts_at, buyer, method, currency, *money, _ in rows:
+        for order_id, of_event, event, zone_name, starts_at, buyer, method, currency, *money in rows:
             zone, (captured, refunded, steps) = zone_of(zone_name), money
             kept = [Part(line.price, line.tax_rate, places=line.places) for line in lines.get(order_id, ())]
-            changes = parts[order_id], corrections[order_id], carried.get(order_id, 0)
-            for entry in entries_of(order_id, captured, refunded, steps, kept, *changes, invoiced.get(order_id, ())):
+            changes = parts[order_id], corrections[order_id], carried.get(order_id, 0), invoiced.get(order_id, ())
+            for entry in entries_of(order_id, captured, refunded, steps, sold[order_id], kept, *changes):
                 at = entry.at.astimezone(zone)
                 if (first is None or at.date() >= first) and (last is None or at.date() <= last):
                     starts = starts_at and starts_at.astimezone(zone)
@@ -203,13 +212,5 @@ def add_to(found: dict[str, Summary], booked: Iterable[JournalRow]) -> None:
 
 async def categories(postgres: Postgres, event_id: int) -> list[Category]:
     """An event's current sales, including free tickets, highest price first."""
-    sold: dict[tuple[str, int, bool], int] = defaultdict(int)
-    for (page,) in await postgres.fetch_all(_PAGES, {"event": event_id, "first": None, "last": None, "folded": False}):
-        rows = await postgres.fetch_all(_ORDERS, [list(json.loads(page))])
-        methods = {row[0]: row[6] for row in rows if row[-1] == "confirmed"}
-        for order_id, lines in (await lines_of(postgres, list(methods))).items():
-            for line in lines:
-                for price in shares(line.price, [1] * line.quantity):
-                    sold[line.category, price, methods[order_id] == IMPORTED] += 1
-    found = [Category(name, price, count, price * count, imported) for (name, price, imported), count in sold.items()]
+    found = [Category(*row) for row in await postgres.fetch_all(_CATEGORIES, [event_id])]
     return sorted(found, key=lambda each: (-each.price, each.is_imported, each.name))

@@ -2,12 +2,14 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any, Final
 
 from host.api import Postgres
 from plugins.frontrow.orders.purchases import REFUNDED_ORDER
 from plugins.frontrow.orders.refund_ledger import COLUMNS, refund_of
 from plugins.frontrow.orders.refund_states import Refund
+from plugins.frontrow.sale.performances import zone_of
 
 PAGE: Final = 100
 
@@ -15,10 +17,12 @@ _OPEN: Final = f"""
   FROM frontrow.refunds AS refund JOIN frontrow.orders AS known ON known.id = {REFUNDED_ORDER}
   JOIN frontrow.orders AS payer ON payer.id = refund.order_id
   JOIN frontrow.events AS event ON event.id = known.event_id
+  LEFT JOIN frontrow.performances AS performance ON performance.event_id = event.id
  WHERE refund.state NOT IN ('done', 'replaced') AND known.event_id = coalesce(%(event)s::bigint, known.event_id)
 """
 _LIST: Final = f"""
 SELECT payer.is_rehearsal OR EXISTS (SELECT FROM frontrow.test_payments WHERE order_id = payer.id),
+       coalesce(performance.time_zone, 'UTC'), performance.starts_at,
        event.name, coalesce(nullif(known.buyer_name, ''), known.buyer_email), known.currency,
        coalesce(nullif(paid_by, ''), payer.method),
        EXISTS (SELECT FROM frontrow.disputes WHERE order_id = payer.id AND state = 'open'), {COLUMNS}
@@ -31,7 +35,7 @@ SELECT count(*) FILTER (WHERE refund.state = 'failed' OR refund.state = 'request
        count(*) FILTER (WHERE refund.state = 'to_hand_back'),
        count(*) FILTER (WHERE refund.state = 'pending' OR refund.state = 'requested' AND refund.problem = ''),
        (SELECT count(*) FROM frontrow.orders AS known
-         WHERE event_id = %(event)s
+         WHERE known.event_id = %(event)s
            AND state IN ('authorised', 'claimed', 'captured', 'confirmed', 'voiding', 'refunding')
            AND NOT EXISTS (SELECT FROM frontrow.refunds WHERE order_id = known.id AND is_whole))
 {_OPEN}
@@ -59,6 +63,7 @@ class OpenRefund:
     """A refund with the words that a clerk needs. `buyer` may be empty."""
 
     event: str
+    starts_at: datetime | None
     buyer: str
     currency: str
     method: str
@@ -84,8 +89,9 @@ async def open_refunds(postgres: Postgres, event_id: int | None, page: int) -> t
 
 
 def _open_refund(row: Sequence[Any]) -> OpenRefund:
-    is_rehearsal, event, buyer, currency, method, is_disputed, *refund = row
-    return OpenRefund(event, buyer, currency, method, is_disputed, refund_of(refund), is_rehearsal)
+    is_rehearsal, zone, starts_at, event, buyer, currency, method, is_disputed, *refund = row
+    local_start = starts_at and starts_at.astimezone(zone_of(zone))
+    return OpenRefund(event, local_start, buyer, currency, method, is_disputed, refund_of(refund), is_rehearsal)
 
 
 async def count_refunds(postgres: Postgres, event_id: int | None = None) -> RefundCounts:

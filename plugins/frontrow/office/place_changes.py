@@ -23,7 +23,10 @@ _Item = TypeVar("_Item")
 
 @dataclass(frozen=True, slots=True)
 class SeatChange:
-    """A seat `before` and `after` the change. A new seat has the id 0, and `is_blocked` only counts for a new seat."""
+    """A seat `before` and `after` the change. A new seat has the id 0.
+
+    `is_blocked` says that the plan keeps the seat back, and that the performance does not do so yet.
+    """
 
     seat_id: int
     before: Place | None
@@ -74,6 +77,8 @@ class PlaceChanges:
     removed_seats: dict[int, Place]
     areas: Sequence[AreaChange]
     removed_areas: Sequence[Area]
+    kept_back: Collection[int]
+    """The ids of the seats that the performance keeps back so far."""
     new_tiers: Sequence[TierPlan]
     """The plan's categories that new places need, and that the performance lacks."""
     stage: tuple[float, float]
@@ -90,7 +95,7 @@ class PlaceChanges:
     @property
     def changes_layout(self) -> bool:
         """Whether anything changes besides capacities."""
-        if self.removed_seats or self.removed_areas or self.moves_stage:
+        if self.removed_seats or self.removed_areas or self.moves_stage or any(seat.is_blocked for seat in self.seats):
             return True
         if any(seat.before is None or seat.is_renamed or seat.is_moved or seat.changes_kind for seat in self.seats):
             return True
@@ -107,9 +112,13 @@ def name_of(place: Place) -> str:
 
 
 def compare(
-    event: SeatMap, plan: VenuePlan, own_capacities: Collection[int], recognition: Recognition | None = None
+    event: SeatMap,
+    plan: VenuePlan,
+    own_capacities: Collection[int],
+    kept_back: Collection[int],
+    recognition: Recognition | None = None,
 ) -> PlaceChanges:
-    """What taking over the plan would change. Places that stay keep their category.
+    """What taking over the plan would change. Places that stay keep their category, and none goes on sale.
 
     The areas whose ids are in `own_capacities` also keep their capacity. Without a `recognition`, the one that keeps
     more seats is used, and else the name.
@@ -129,7 +138,9 @@ def compare(
     for position, (place, is_blocked) in enumerate(planned):
         if position in pairs:
             before = event.places[pairs[position]]
-            seats.append(SeatChange(event.seat_ids[pairs[position]], before, replace(place, tier=before.tier)))
+            seat_id = event.seat_ids[pairs[position]]
+            after = replace(place, tier=before.tier)
+            seats.append(SeatChange(seat_id, before, after, is_blocked and seat_id not in kept_back))
         else:
             tier = row_tiers.get(_row_and_tier(place), codes[place.tier])
             seats.append(SeatChange(0, None, replace(place, tier=tier), is_blocked))
@@ -144,6 +155,7 @@ def compare(
         removed_seats=removed_seats,
         areas=areas,
         removed_areas=[area for area in event.areas if area.id not in kept_areas],
+        kept_back=kept_back,
         new_tiers=[tier for tier in plan.tiers if tier.code in used and tier.code not in event.prices],
         stage=stage,
         moves_stage=_in_centimetres(*stage) != _in_centimetres(*event.seating.stage),

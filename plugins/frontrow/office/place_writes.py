@@ -35,7 +35,12 @@ WITH plan AS MATERIALIZED (
            AS place (seat_id bigint, position int, section text, "row" text, number text, x real, y real, tier text,
                      kind text, aisle_after boolean, is_blocked boolean)
 ), kept AS (
-    UPDATE frontrow.seats SET position = plan.position, label = plan.label FROM plan WHERE id = plan.seat_id
+    -- A sold seat is kept back as soon as it is free.
+    UPDATE frontrow.seats AS seat
+       SET position = plan.position, label = plan.label,
+           is_blocked = seat.is_blocked OR plan.is_blocked AND booking_id IS NULL,
+           is_lent = is_lent OR plan.is_blocked AND booking_id IS NOT NULL
+      FROM plan WHERE id = plan.seat_id
     RETURNING id, plan.position
 ), added AS (
     INSERT INTO frontrow.seats (event_id, position, label, is_blocked)

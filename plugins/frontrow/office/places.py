@@ -28,6 +28,7 @@ from plugins.frontrow.trail import log_action
 _IS_BEING_PAID: Final = "state IN ('held', 'authorised') AND pay_by > clock_timestamp()"
 _PLAN: Final = "SELECT name, revision, plan::text FROM frontrow.venues WHERE id = %s"
 _AREAS: Final = "SELECT id, name, capacity, sold, has_own_capacity FROM frontrow.areas WHERE event_id = %s ORDER BY id"
+_KEPT_BACK: Final = "SELECT id FROM frontrow.seats WHERE event_id = %s AND (is_blocked OR is_lent)"
 _LOCK_AREAS: Final = f"{_AREAS} FOR UPDATE"
 _LOCK_SEATS: Final = """
 SELECT array_agg(id) FILTER (WHERE booking_id IS NOT NULL)
@@ -109,7 +110,8 @@ async def compare_with_plan(
     name, revision, text = row
     plan = await trio.to_thread.run_sync(VenuePlan.model_validate_json, text)
     own = {area.id for area in await read_areas(postgres, event_id) if area.has_own_capacity}
-    changes = await trio.to_thread.run_sync(compare, event, plan, own, recognition)
+    kept_back = {row[0] for row in await postgres.fetch_all(_KEPT_BACK, [event_id])}
+    changes = await trio.to_thread.run_sync(compare, event, plan, own, kept_back, recognition)
     return Comparison(event.venue_id, name, plan.currency, f"{revision}-{event.layout}", changes)
 
 

@@ -5,7 +5,7 @@ A correction counts for new orders. What was ordered keeps the price that it was
 
 import re
 import unicodedata
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, Final
@@ -14,15 +14,14 @@ from host.api import HostError, Postgres
 from plugins.frontrow.core.money import decimals_of
 from plugins.frontrow.office.repeats import COPY
 from plugins.frontrow.orders.checks import LACKS_RATE
-from plugins.frontrow.sale.order_lines import KEEP_LINES_OF_EVENT
-from plugins.frontrow.sale.venues import REDUCTION_LIMITS, Venues
+from plugins.frontrow.sale.venues import REDUCTION_CODES, REDUCTION_LIMITS, Venues
 from plugins.frontrow.trail import log_action
 
 TIERS_MAX: Final = 100
 REDUCTIONS_MAX: Final = 20
 _CODE_CHARS: Final = 30
 
-# Locks the event: whoever changes its prices at the same time waits. `KEEP_LINES_OF_EVENT` comes next.
+# Locks the event: whoever changes its prices at the same time waits.
 _REVISE: Final = """
 UPDATE frontrow.events SET revision = revision + 1, currency = coalesce(%s, currency) WHERE id = %s AND is_public
 """
@@ -46,8 +45,8 @@ DELETE FROM frontrow.tiers AS tier WHERE event_id = %(event)s AND code = %(code)
 _REDUCTIONS: Final = "SELECT name, tier, price FROM frontrow.reductions WHERE event_id = %s ORDER BY name"
 _REMOVE_REDUCTIONS: Final = "DELETE FROM frontrow.reductions WHERE event_id = %s AND name = ANY(%s)"
 _ADD_REDUCTION: Final = """
-INSERT INTO frontrow.reductions (event_id, tier, name, price, per_order_max)
-SELECT event_id, code, %s, reduced.price, %s::int
+INSERT INTO frontrow.reductions (event_id, tier, name, code, price, per_order_max)
+SELECT event_id, code, %s, %s, reduced.price, %s::int
   FROM frontrow.tiers JOIN unnest(%s::text[], %s::bigint[]) AS reduced (code, price) USING (code) WHERE event_id = %s
 """
 _CURRENCY: Final = "SELECT coalesce(currency, 'EUR') FROM frontrow.events WHERE id = %s FOR NO KEY UPDATE"
@@ -137,7 +136,6 @@ class Prices:
             if shift := decimals_of(kept or before) - decimals_of(before):
                 await connection.execute(_SHIFT_DECIMALS, [shift, event_id])
             await connection.execute(_REVISE, [kept, event_id])
-            await connection.execute(KEEP_LINES_OF_EVENT, {"event": event_id})
             for tier in tiers:
                 entered = tier.name, tier.price, tier.tax_rate, tier.has_tax_rate
                 await connection.execute(_SAVE, [*entered, event_id, tier.code])
@@ -203,13 +201,15 @@ class Prices:
         """
         async with self._postgres.transaction() as connection:
             await connection.execute(_REVISE, [None, event_id])
-            known = {row[0] for row in await (await connection.execute(_REDUCTIONS, [event_id])).fetchall()}
+            known = dict(await (await connection.execute(REDUCTION_CODES, [event_id])).fetchall())
             replaced = [each for each in known if each == replaces or each.casefold() == name.casefold()]
             if prices and len(known) - len(replaced) >= REDUCTIONS_MAX:
                 raise InvalidPrices(f"a performance has at most {REDUCTIONS_MAX} reductions")
+            kept = [known[each] for each in (replaces, *replaced) if each in known]
+            code = kept[0] if kept else _unused(name, known.values())
             await connection.execute(_REMOVE_REDUCTIONS, [event_id, replaced])
             await connection.execute(
-                _ADD_REDUCTION, [name, per_order_max, list(prices), list(prices.values()), event_id]
+                _ADD_REDUCTION, [name, code, per_order_max, list(prices), list(prices.values()), event_id]
             )
             detail = {"reduction": name, "prices": dict(prices), "per_order_max": per_order_max}
             await log_action(connection, actor, "prices", event_id, detail)
@@ -227,7 +227,6 @@ class Prices:
     async def _assign(self, event_id: int, code: str, sql: str, values: Any, what: dict[str, Any], actor: str) -> int:
         async with self._postgres.transaction() as connection:
             await connection.execute(_REVISE, [None, event_id])
-            await connection.execute(KEEP_LINES_OF_EVENT, {"event": event_id})
             rows = await (await connection.execute(_TIERS, [event_id])).fetchall()
             if code not in {row[0] for row in rows}:
                 raise InvalidPrices("there is no such category")
@@ -248,4 +247,8 @@ def code_of(name: str, taken: set[str]) -> str:
     """A code for a category's name that no other has: "1ʳᵉ catégorie" is "1re-categorie"."""
     ascii_name = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode().lower()
     base = re.sub(r"[^a-z0-9]+", "-", ascii_name).strip("-")[:_CODE_CHARS].strip("-") or "category"
+    return _unused(base, taken)
+
+
+def _unused(base: str, taken: Collection[str]) -> str:
     return next(code for code in (base, *(f"{base}-{n}" for n in range(2, len(taken) + 3))) if code not in taken)

@@ -36,8 +36,8 @@ COPY: Final = (
     f"""{_PAIRS}, priced AS (
            UPDATE frontrow.places SET tier = old_tier FROM known WHERE seat_id = id AND known.tier <> old_tier
        ), kept AS (
-           UPDATE frontrow.seats SET is_blocked = was_kept_back FROM known
-            WHERE seats.id = known.id AND is_kept_back <> was_kept_back AND booking_id IS NULL
+           UPDATE frontrow.seats SET is_blocked = true FROM known
+            WHERE seats.id = known.id AND was_kept_back AND NOT is_kept_back AND booking_id IS NULL
        )
        INSERT INTO frontrow.new_places SELECT %(to)s, ARRAY(
            (SELECT label FROM pair WHERE event_id = %(to)s AND NOT (seats = 2 AND is_in_both) ORDER BY position)
@@ -54,8 +54,8 @@ COPY: Final = (
            EXCEPT SELECT code FROM frontrow.tiers WHERE event_id = %(from)s)""",
     """INSERT INTO frontrow.tiers (event_id, code, name, price, tax_rate, has_tax_rate)
        SELECT %(to)s, code, name, price, tax_rate, has_tax_rate FROM frontrow.tiers WHERE event_id = %(from)s""",
-    """INSERT INTO frontrow.reductions (event_id, tier, name, price, per_order_max)
-       SELECT %(to)s, tier, name, price, per_order_max FROM frontrow.reductions WHERE event_id = %(from)s""",
+    """INSERT INTO frontrow.reductions (event_id, tier, name, code, price, per_order_max)
+       SELECT %(to)s, tier, name, code, price, per_order_max FROM frontrow.reductions WHERE event_id = %(from)s""",
 )
 _NEW_PLACES: Final = "SELECT places FROM frontrow.new_places WHERE event_id = %s"
 

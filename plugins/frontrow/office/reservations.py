@@ -140,9 +140,9 @@ class Reservations:
                 await lock_places(connection, order.hold)
                 await connection.execute(_DROP_BOOKING, [order_id])
                 await claim_in(connection, order)
+            await refresh_rates(connection, order_id, is_credited=has_expired)
             await order_state.pay_reservation(connection, order_id, method if amount else "free")
             await step_in(connection, Transition(order_id, "capture", amount, amount))
-            await refresh_rates(connection, order_id, is_credited=has_expired)
             if (await connection.execute(_CLOSE, [order_id])).rowcount:
                 await connection.execute(_NO_SECOND_INVOICE, [order_id])
 

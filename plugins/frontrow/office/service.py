@@ -69,6 +69,6 @@ def open_office(
     desk = Desk(ctx.postgres, sale.venues, sale.hold_service, orders.checkout, operators)
     outage, ended = SideJob(ctx.log, "ended reservations are not closed now"), seats.queues.waiter("reservations")
     nursery.start_soon(run_polling, desk.reservations.close_ended, LOOK_INTERVAL_S, outage, 1, ended)
-    order_changes = OrderChanges(ctx.postgres, orders.checkout.provider, sale.hold_service, ctx.log)
+    order_changes = OrderChanges(ctx.postgres, sale.venues, sale.hold_service, orders.checkout.refunds)
     accounts = Accounts(ctx.postgres, ctx.config.roles)
     return Office(seats, sale, orders, operators, auditor, accounts, programme, prices, desk, order_changes, mails)

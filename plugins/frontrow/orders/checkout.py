@@ -322,7 +322,7 @@ class Checkout:
             self.tally.orders_confirmed += has_moved
             return order
         if action == "refund":
-            await self.refunds.settle(order.id)
+            await self.refunds.settle_ended(order.id)
             # The refunds have their own schedule from here on.
             await self.store.stop_polling(order)
             return await self.store.find(order.id)

@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from host.api import HttpProblem
 from plugins.frontrow.core.checkout import PERFORMANCE_CANCELLED, REHEARSAL_OVER, SALE_ENDED
-from plugins.frontrow.core.desk import BY_OFFICE, EXCHANGED
+from plugins.frontrow.core.desk import BY_OFFICE, EXCHANGED, VOUCHER_PASSED_ON
 from plugins.frontrow.core.payment import DISPUTE_LOST
 from plugins.frontrow.orders.refund_states import Refund
 from plugins.frontrow.orders.store import Order
@@ -14,7 +14,7 @@ from plugins.frontrow.seats.box_office import GONE, LIMIT, SOLD
 OWN_REASONS: Final = (
     *("", SOLD, GONE, LIMIT, SALE_ENDED, PERFORMANCE_CANCELLED, "hold-lost", "by the buyer", "by the house"),
     *(EXCHANGED, "exchanged for cheaper seats", DISPUTE_LOST, "refunded at Stripe", "refunded at the payment provider"),
-    REHEARSAL_OVER,
+    *(REHEARSAL_OVER, VOUCHER_PASSED_ON),
 )
 """Any other reason for a refund or a cancellation has the words of a clerk."""
 

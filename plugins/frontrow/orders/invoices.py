@@ -15,10 +15,12 @@ from plugins.frontrow.core.items import Item, items_from_json, items_to_json, to
 from plugins.frontrow.orders.checks import LACKS_RATE
 from plugins.frontrow.orders.details import MARK_CHANGED
 from plugins.frontrow.orders.purchases import ORDERS_OF
+from plugins.frontrow.orders.store import lock_order
 from plugins.frontrow.pacing import fetch_paced
 from plugins.frontrow.queue_watch import try_each
 from plugins.frontrow.sale.order_lines import Line, lines_in, lines_of
 from plugins.frontrow.sale.performances import Organiser, zone_of
+from plugins.frontrow.sale.sold_places import read_places, save_places
 from plugins.frontrow.seats.batcher import records
 from plugins.frontrow.trail import log_action
 
@@ -37,7 +39,6 @@ SELECT order_id::text FROM frontrow.invoices_due WHERE order_id = coalesce(%s::u
  ORDER BY position LIMIT %s
 """
 _TAKE_DUE: Final = "DELETE FROM frontrow.invoices_due WHERE order_id = ANY(%s::uuid[]) RETURNING order_id::text"
-# After an exchange of an earlier release, an invoice names the voucher unless the buyer has paid up to the full price.
 # With NOT EXISTS in place of the count, the planner may read all invoices for each batch.
 _DETAILS: Final = f"""
 SELECT known.id::text, jsonb_build_object(
@@ -49,9 +50,8 @@ SELECT known.id::text, jsonb_build_object(
                        AND 0 = (SELECT count(*) FROM frontrow.real_invoices WHERE order_id = known.id),
        'currency', known.currency, 'voucher', coalesce((
            SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
-            WHERE order_id = {ORDERS_OF.format("known.id")} AND NOT EXISTS (
-                  SELECT FROM frontrow.exchanges
-                   WHERE order_id = known.id AND NOT coalesce(has_voucher, carried >= known.captured))), ''))
+            WHERE order_id = {ORDERS_OF.format("known.id")}
+              AND (SELECT bool_or(has_voucher) FROM frontrow.current_places WHERE order_id = known.id)), ''))
   FROM frontrow.organiser AS seller, frontrow.orders AS known
   JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
@@ -78,22 +78,20 @@ SELECT number FROM frontrow.invoices
 """
 _IS_BILLED: Final = "known.price > 0 AND (known.state = 'confirmed' OR (known.state, method) = ('unpaid', 'reserved'))"
 _LOCK_ORDER: Final = f"""
-SELECT erased_at IS NOT NULL, state, event_id FROM frontrow.orders AS known
+SELECT erased_at IS NOT NULL, event_id FROM frontrow.orders AS known
  WHERE id = %s AND {_IS_BILLED} FOR NO KEY UPDATE
 """
-# A line's category is the one that it was sold in. After a renaming, it is that of its place.
-# An exchanged seat keeps the tax of the category that was invoiced.
-_OTHER_RATES: Final = f"""
-SELECT line.order_id, line.seat_id, line.nth, today.tax_rate
-  FROM frontrow.orders AS known
-  JOIN frontrow.order_lines AS line ON line.order_id = known.id AND line.seat_id = ANY(known.seats || 0::bigint)
-  LEFT JOIN frontrow.places AS place ON place.seat_id = line.seat_id
+# A place has the category that it was sold in. If that one was removed, the place's present category counts.
+_RATES_TODAY: Final = """
+SELECT sold.order_id, sold.seat_id, sold.nth, today.tax_rate
+  FROM frontrow.orders AS known JOIN frontrow.current_places AS sold ON sold.order_id = known.id
+  LEFT JOIN frontrow.places AS place ON place.seat_id = sold.seat_id
   LEFT JOIN frontrow.areas AS area ON area.id = known.area_id,
-       LATERAL (SELECT tier.tax_rate FROM frontrow.tiers AS tier WHERE tier.event_id = known.event_id
-                 ORDER BY tier.code IS DISTINCT FROM line.taxed_as,
-                          tier.name <> line.tier_name, tier.code <> coalesce(place.tier, area.tier) LIMIT 1) AS today
- WHERE line.tax_rate <> today.tax_rate AND {_IS_BILLED} AND NOT frontrow.is_demo(known.id)
-"""
+       LATERAL (SELECT tier.tax_rate FROM frontrow.tiers AS tier
+                 WHERE tier.event_id = known.event_id AND tier.code IN (sold.tier, place.tier, area.tier)
+                 ORDER BY tier.code <> sold.tier LIMIT 1) AS today
+ WHERE sold.tax_rate <> today.tax_rate"""
+_OTHER_RATES: Final = f"{_RATES_TODAY} AND {_IS_BILLED} AND NOT frontrow.is_demo(known.id)"
 _WITH_OTHER_RATES: Final = f"""
 SELECT DISTINCT order_id::text
   FROM ({_OTHER_RATES} AND known.event_id = %s AND known.id = coalesce(%s::uuid, known.id)) AS other
@@ -108,12 +106,9 @@ SELECT event_id, array_agg(number ORDER BY position) FROM frontrow.real_orders A
        AND event_id IN (SELECT event_id FROM frontrow.tiers AS tier WHERE price > 0 AND {LACKS_RATE})
  GROUP BY event_id ORDER BY event_id
 """
-_TAKE_RATES: Final = f"""
-UPDATE frontrow.order_lines AS kept SET tax_rate = other.tax_rate FROM ({_OTHER_RATES} AND known.id = %s) AS other
- WHERE (kept.order_id, kept.seat_id, kept.nth) = (other.order_id, other.seat_id, other.nth)
+_UNEVEN: Final = """
+SELECT order_id::text, tax_rate::float8, places, invoices, journal FROM frontrow.uneven_orders ORDER BY 1, 2
 """
-# A new invoice for a reservation names its present seats, so their own categories count again.
-_TAX_AS_SEATED: Final = "UPDATE frontrow.order_lines SET taxed_as = NULL WHERE order_id = %s AND taxed_as IS NOT NULL"
 _RATE_CORRECTIONS: Final = f"""
 {_SELECT}
  WHERE number IN (SELECT unnest(ARRAY[number, content ->> 'old_rates_in']) FROM frontrow.invoices
@@ -213,6 +208,11 @@ class Invoices:
         """The valid invoices, by event, whose tax rate nobody has entered or differs from that of their category."""
         return [{"event": event, "invoices": numbers} for event, numbers in await self._postgres.fetch_all(_DOUBTFUL)]
 
+    async def uneven(self) -> list[dict[str, Any]]:
+        """Each tax rate of an order for which its places, its invoices and the journal have different sums."""
+        names = ("order", "tax_rate", "places", "invoices", "journal")
+        return [dict(zip(names, row, strict=True)) for row in await self._postgres.fetch_all(_UNEVEN)]
+
     async def rate_corrections(self, order_ids: Sequence[str]) -> list[Invoice]:
         """The credit notes and invoices that have changed the tax rates of these orders, the oldest first."""
         return [_invoice(row) for row in await self._postgres.fetch_all(_RATE_CORRECTIONS, [list(order_ids)])]
@@ -225,7 +225,7 @@ class Invoices:
         async with self._postgres.transaction() as connection:
             if (locked := await (await connection.execute(_LOCK_ORDER, [order_id])).fetchone()) is None:
                 return False
-            is_erased, state, event_id = locked
+            is_erased, event_id = locked
             await prepare_change(connection, order_id)
             if (old := await _newest_invoice(connection, order_id)) is None:
                 return False
@@ -236,24 +236,14 @@ class Invoices:
             after = items_of(await lines_in(connection, order_id))
             if before == after and (is_erased or not _differ(old.content, details)):
                 return False
-            credit_note = await issue_credit_note(connection, order_id, before)
-            mark = {"old_rates_in": credit_note} if before != after else {}
-            if state == "unpaid":
-                # The journal has no payment to correct yet.
-                mark = {name: old.content[name] for name in ("due_by", "terms")}
-            await _insert(connection, "invoice", {order_id: details | {"items": items_to_json(after)} | mark})
+            await replace_invoice(connection, order_id, before, has_new_rates=before != after)
             await log_action(connection, actor, "correct invoice", event_id, {"order": order_id})
         return True
 
 
 def items_of(lines: Iterable[Line]) -> tuple[Item, ...]:
     """The lines of an order as items."""
-    return tuple(item_of(line, line.price) for line in lines)
-
-
-def item_of(line: Line, amount: int) -> Item:
-    """An amount that is charged or refunded for a line."""
-    return Item(line.places, line.category, amount, line.tax_rate)
+    return tuple(Item(line.places, line.category, line.price, line.tax_rate) for line in lines)
 
 
 async def prepare_change(connection: Any, order_id: str) -> None:
@@ -262,28 +252,45 @@ async def prepare_change(connection: Any, order_id: str) -> None:
     await _issue_due(connection, {order_id: await lines_in(connection, order_id)})
 
 
+async def replace_invoice(connection: Any, order_id: str, billed: Sequence[Item], *, has_new_rates: bool) -> None:
+    """Credit all that is still `billed`, and invoice the order's present places. Call `prepare_change` first."""
+    if (old := await _newest_invoice(connection, order_id)) is None:
+        return
+    credit_note = await issue_credit_note(connection, order_id, billed)
+    mark = {"old_rates_in": credit_note} if has_new_rates else {}
+    if (await lock_order(connection, order_id)).state == "unpaid":
+        # The journal has no payment to correct yet.
+        mark = {name: old.content[name] for name in ("due_by", "terms")}
+    await _issue_invoice(connection, order_id, mark)
+
+
 async def refresh_rates(connection: Any, order_id: str, *, is_credited: bool = False) -> None:
-    """Give a locked reservation today's tax rates, unless it has a valid invoice."""
+    """Give a locked reservation today's tax rates before its payment, unless it has a valid invoice."""
     if is_credited or await _newest_invoice(connection, order_id) is None:
-        await connection.execute(_TAX_AS_SEATED, [order_id])
         await _take_rates(connection, order_id)
 
 
 async def _take_rates(connection: Any, order_id: str) -> None:
-    cursor = await connection.execute(_TAKE_RATES, [order_id])
-    if cursor.rowcount:
+    cursor = await connection.execute(f"{_RATES_TODAY} AND known.id = %s", [order_id])
+    rates = {(seat_id, nth): rate for _, seat_id, nth, rate in await cursor.fetchall()}
+    if rates:
+        places = await read_places(connection, order_id)
+        taxed = [place._replace(tax_rate=rates.get((place.seat_id, place.nth), place.tax_rate)) for place in places]
+        await save_places(connection, order_id, taxed)
         await connection.execute(MARK_CHANGED, [order_id])
 
 
 async def issue_unpaid(connection: Any, order_id: str, due_by: datetime, terms: str) -> None:
     """Invoice a reservation at today's tax rates, after `prepare_change`. A credit note cancels an earlier invoice."""
     await issue_credit_note(connection, order_id, items_of(await lines_in(connection, order_id)))
-    await connection.execute(_TAX_AS_SEATED, [order_id])
     await _take_rates(connection, order_id)
+    await _issue_invoice(connection, order_id, {"due_by": due_by.isoformat(), "terms": terms})
+
+
+async def _issue_invoice(connection: Any, order_id: str, more: Mapping[str, Any]) -> None:
     items = items_of(await lines_in(connection, order_id))
     ((_, details),) = await (await connection.execute(_DETAILS, [[order_id]])).fetchall()
-    content = details | {"items": items_to_json(items), "due_by": due_by.isoformat(), "terms": terms}
-    await _insert(connection, "invoice", {order_id: content})
+    await _insert(connection, "invoice", {order_id: {**details, "items": items_to_json(items), **more}})
 
 
 async def issue_credit_note(connection: Any, order_id: str, items: Sequence[Item]) -> str:

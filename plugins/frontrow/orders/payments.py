@@ -4,8 +4,9 @@ A provider keeps one payment for each order, and every call may be repeated: it 
 does nothing twice. A call without an answer is `OutcomeUnknown`: ask `find`, or call again.
 """
 
-from collections.abc import Awaitable, Callable, Mapping
-from contextlib import aclosing
+from collections.abc import Awaitable, Callable, Iterator, Mapping
+from contextlib import aclosing, contextmanager
+from contextvars import ContextVar
 from typing import Any, Final, Protocol
 
 import httpx
@@ -16,6 +17,7 @@ from plugins.frontrow.core.payment import Payment
 
 PATH: Final = "/v1/payments"
 ANSWER_BYTES_MAX: Final = 64 * 1024
+_IS_IN_BACKGROUND: Final = ContextVar("is_in_background", default=False)
 
 
 class Refused(HostError):
@@ -166,3 +168,14 @@ async def _content_of(reply: Reply) -> bytes:
 def _payment(document: Mapping[str, Any]) -> Payment:
     names = ("id", "order_id", "amount", "state", "authorised", "captured", "refunded")
     return Payment(*(document[name] for name in names))
+
+
+@contextmanager
+def in_background() -> Iterator[None]:
+    """No buyer waits for the calls of this block and its tasks. A provider with a rate limit lets buyers go first."""
+    with _IS_IN_BACKGROUND.set(True):
+        yield
+
+
+def is_in_background() -> bool:
+    return _IS_IN_BACKGROUND.get()

@@ -8,15 +8,15 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from host.api import HttpProblem, Postgres
-from plugins.frontrow.core.pricing import Discount, order_price
+from plugins.frontrow.core.pricing import Discount, SoldPlace, price_of_all, sold, voucher_of_all
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.orders.by_seat import HeldPlaces
 from plugins.frontrow.orders.models import OrderRequest, QuoteRequest
 from plugins.frontrow.orders.payments import PaymentProvider
-from plugins.frontrow.orders.store import NewOrder, Order, OrderStore, find_by_hold, insert_order, made_or_found
+from plugins.frontrow.orders.store import NewOrder, Order, OrderStore
 from plugins.frontrow.orders.vouchers import Vouchers
 from plugins.frontrow.sale.hold_service import price_of
-from plugins.frontrow.sale.reductions import REFUSAL, PricedPlace, check_online_limits, keep_places, priced_places
+from plugins.frontrow.sale.reductions import REFUSAL, check_online_limits, offers_of
 from plugins.frontrow.sale.venues import SeatMap, Venues
 
 
@@ -33,7 +33,6 @@ class Pricing:
 
     def __init__(self, postgres: Postgres, venues: Venues, store: OrderStore, provider: PaymentProvider) -> None:
         self.vouchers = Vouchers(postgres)
-        self._postgres = postgres
         self._venues = venues
         self._store = store
         self._provider = provider
@@ -46,18 +45,18 @@ class Pricing:
     async def quote(self, hold: Hold, wanted: QuoteRequest) -> dict[str, Any]:
         """What an order of the hold would cost now. Reserves nothing."""
         event = await self._venues.require(hold.event_id)
-        full_price = price_with(event, hold, _online_reductions(event, hold, wanted))[0]
+        offers = offers_of(event, hold, _online_reductions(event, hold, wanted))
         currency = event.currency or "EUR"
-        cost = await self.cost(event, full_price, wanted.voucher)
+        cost = await self.cost(event, offers, wanted.voucher, self._provider.unit(currency))
         return {"price": self._chargeable(cost.price, currency), "discount": cost.discount, "currency": currency}
 
-    async def cost(self, event: SeatMap, full_price: int, voucher: str) -> Cost:
+    async def cost(self, event: SeatMap, offers: Sequence[SoldPlace], voucher: str, unit: int = 1) -> Cost:
         """What places cost with a voucher's code, which may be empty. Raises `HttpProblem` 422 for a refused one."""
-        discount = Discount()
+        discount = None
         if voucher:
             discount = await self.vouchers.find(voucher, event.event_id, event.currency or "EUR")
-        price = order_price([full_price], discount)
-        return Cost(price, full_price - price)
+        places = sold(offers, discount, unit)
+        return Cost(price_of_all(places), voucher_of_all(places))
 
     async def make_order(
         self, hold: Hold, order_id: str, wanted: OrderRequest, pay_s: float, *, is_rehearsal: bool = False
@@ -69,50 +68,50 @@ class Pricing:
                 the provider, or free places without a buyer's name.
         """
         event = await self._venues.require(hold.event_id)
-        price, places = price_with(event, hold, _online_reductions(event, hold, wanted))
+        reductions = _online_reductions(event, hold, wanted)
+        offers = offers_of(event, hold, reductions)
+        price = price_of_all(offers)
         holders = HeldPlaces.of(hold).arrange("holders", wanted.holders, wanted.holders_by_seat)
         details = wanted if holders == wanted.holders else wanted.model_copy(update={"holders": holders})
-        if not price and not places and not wanted.name:
+        if not price and not any(reductions) and not wanted.name:
             raise HttpProblem(422, "there is nothing to pay: book the hold, or give a name", type="nothing-to-pay")
-        new = NewOrder(order_id, hold, wanted.buyer, event.currency or "EUR", price, wanted.method, pay_s, details)
-        return await self.write(replace(new, is_rehearsal=is_rehearsal), places, wanted.voucher, is_online=True)
+        currency = event.currency or "EUR"
+        new = NewOrder(
+            order_id, hold, wanted.buyer, currency, price, wanted.method, pay_s, details, is_rehearsal, offers
+        )
+        return await self.write(new, wanted.voucher, is_online=True)
 
     async def write(
         self,
         new: NewOrder,
-        places: Sequence[PricedPlace],
         voucher: str,
         *,
         is_online: bool,
         approve: Callable[[int], None] | None = None,
     ) -> Order:
-        """Write an order, or return the order that its hold already has. `new` and `places` are as of `price_with`.
+        """Write an order, or return the order that its hold already has. `new` has its places before the voucher.
 
         `approve` gets the final price first. If it raises an error, nothing is written.
 
         Raises:
             HttpProblem: 422 for a refused voucher, or an amount that is too small for the provider.
         """
+        unit = self._provider.unit(new.currency) if is_online else 1
 
-        def at(price: int) -> NewOrder:
-            price = self._chargeable(price, new.currency) if is_online else price
+        def priced(discount: Discount | None) -> NewOrder:
+            places = sold(new.places, discount, unit)
+            price = price_of_all(places)
+            if is_online:
+                price = self._chargeable(price, new.currency)
             if approve:
                 approve(price)
-            return new if price == new.price > 0 else replace(new, price=price, method=new.method if price else "free")
-
-        async def insert(connection: Any, price: int) -> Order | None:
-            order = await insert_order(connection, at(price))
-            if order is not None and places:
-                await keep_places(connection, order.id, order.event_id, places)
-            return order
+            if places == new.places and price:
+                return new
+            return replace(new, price=price, method=new.method if price else "free", places=places)
 
         if voucher and new.price:
-            return await self.vouchers.redeem(voucher, new, insert)
-        if not places:
-            return await self._store.make(at(new.price))
-        async with self._postgres.transaction() as connection:
-            order = await insert(connection, new.price) or await find_by_hold(connection, new.hold)
-        return made_or_found(order)
+            return await self.vouchers.redeem(voucher, new, priced)
+        return await self._store.make(priced(None))
 
     def _chargeable(self, price: int, currency: str) -> int:
         return self._provider.chargeable(price, currency) if price else 0
@@ -126,15 +125,3 @@ def _online_reductions(event: SeatMap, hold: Hold, wanted: OrderRequest | QuoteR
         raise HttpProblem(422, problem.detail, type=REFUSAL, title="Reduction refused", **problem.extra) from None
     check_online_limits(event, reductions)
     return reductions
-
-
-def price_with(event: SeatMap, hold: Hold, reductions: Sequence[str]) -> tuple[int, list[PricedPlace]]:
-    """The price of a hold before any voucher, and the lines to keep. An order without reductions needs none.
-
-    Raises:
-        HttpProblem: 422, a reduction is refused.
-    """
-    if not any(reductions):
-        return price_of(event, hold), []
-    places = priced_places(event, hold, reductions)
-    return sum(place.price for place in places), places

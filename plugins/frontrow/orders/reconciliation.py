@@ -13,7 +13,7 @@ from host.api import OutcomeUnknown
 from plugins.frontrow.core.checkout import FINAL
 from plugins.frontrow.core.desk import WITHOUT_PROVIDER
 from plugins.frontrow.core.payment import Payment
-from plugins.frontrow.orders.payments import PaymentProvider, Refused
+from plugins.frontrow.orders.payments import PaymentProvider, Refused, in_background
 from plugins.frontrow.orders.store import Order, OrderStore
 
 AT_ONCE_MAX: Final = 8
@@ -87,7 +87,8 @@ async def reconcile(
                 found.unanswered.append(order.id)
                 return
             try:
-                payment = await provider.find(order.id)
+                with in_background():
+                    payment = await provider.find(order.id)
             except Refused:
                 payment = None
             except OutcomeUnknown as error:

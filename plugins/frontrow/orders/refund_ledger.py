@@ -18,12 +18,14 @@ from plugins.frontrow.core.checkout import RETRY_S
 from plugins.frontrow.core.desk import order_of
 from plugins.frontrow.core.items import Item, difference, items_from_json, items_to_json, scaled
 from plugins.frontrow.core.payment import DISPUTE_LOST, WON_BACK, ProviderRefund
+from plugins.frontrow.core.pricing import SoldPlace, lowered, price_of_all
 from plugins.frontrow.orders.exchange_links import take_share
 from plugins.frontrow.orders.invoices import issue_credit_note, items_of, prepare_change
 from plugins.frontrow.orders.purchases import ORDERS_OF, REFUNDED_ORDER, Member, Purchase
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, match, moved, renewed, split, sum_of
 from plugins.frontrow.orders.store import Order, Transition, lock_order, step_in
 from plugins.frontrow.sale.order_lines import lines_in
+from plugins.frontrow.sale.sold_places import read_places, save_places
 from plugins.frontrow.trail import write_event
 
 _MOVED_TO: Final[tuple[Literal["new_order", "first_order"], ...]] = ("new_order", "first_order")
@@ -151,14 +153,22 @@ class Books:
                     part, rest = split(rest, amount, new_id() if amount < rest.amount else rest.id)
                     self.put(rest, replace(part, paid_by=method))
 
-    async def lower_price(self, amount: int) -> tuple[Item, ...]:
-        """Lower the order's price while it keeps its places. Returns by how much each of its lines drops."""
-        before = items_of(await lines_in(self.connection, self.order.id))
-        await order_state.lower_price(self.connection, self.order.id, amount)
-        self.order = replace(self.order, price=self.order.price - amount)
-        return difference(before, items_of(await lines_in(self.connection, self.order.id)))
+    async def lower_price(self, amount: int, unit: int = 1) -> tuple[Item, ...]:
+        """Waive a part of the order's price while it keeps its places. Returns by how much each of its lines drops."""
+        places = await read_places(self.connection, self.order.id)
+        return await self.reprice(lowered(places, amount, unit))
 
-    async def book(self, seen: Sequence[ProviderRefund]) -> ProviderRefund | None:
+    async def reprice(self, places: Sequence[SoldPlace]) -> tuple[Item, ...]:
+        """Give the order's places lower prices. Returns as `lower_price` does."""
+        before = items_of(await lines_in(self.connection, self.order.id))
+        await save_places(self.connection, self.order.id, places)
+        price = price_of_all(places)
+        await order_state.lower_price(self.connection, self.order.id, self.order.price - price)
+        self.order = replace(self.order, price=price)
+        drops = difference(before, items_of(await lines_in(self.connection, self.order.id)))
+        return tuple(item for item in drops if item.amount)
+
+    async def book(self, seen: Sequence[ProviderRefund], unit: int = 1) -> ProviderRefund | None:
         """Book the provider's refunds. Returns one that the order cannot afford while it keeps its tickets."""
         # `seen` may be older than the stored disputes.
         lost = dict(await (await self.connection.execute(_LOST, [self.order.id])).fetchall()) if seen else {}
@@ -176,7 +186,7 @@ class Books:
             return unexpected[-1]
         await prepare_change(self.connection, self.order.id)
         for theirs in unexpected:
-            refund = await self.owe(await self.lower_price(theirs.amount), theirs.reason)
+            refund = await self.owe(await self.lower_price(theirs.amount, unit), theirs.reason)
             named = replace(next(each for each in seen if each.id == theirs.id), refund_id=refund.id)
             self.refunds, _ = match(self.refunds, [named], self.now, new_id, has_tickets=True)
         return None

@@ -15,17 +15,21 @@ import trio
 
 from host.api import HostError, OutcomeUnknown, Postgres, ServiceError, ServiceUnavailable
 from plugins.frontrow.core.checkout import RETRY_S
-from plugins.frontrow.core.desk import order_of
-from plugins.frontrow.core.items import Item, scaled, total_of
+from plugins.frontrow.core.desk import VOUCHER_PASSED_ON, order_of
+from plugins.frontrow.core.items import Item, total_of
 from plugins.frontrow.core.payment import WON_BACK, Payment, ProviderRefund
+from plugins.frontrow.core.pricing import with_voucher
 from plugins.frontrow.orders.disputes import disputes_of
 from plugins.frontrow.orders.exchange_links import share_of, without_money
-from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused
+from plugins.frontrow.orders.invoices import prepare_change
+from plugins.frontrow.orders.payments import PaymentProvider, ProviderError, Refused, in_background
+from plugins.frontrow.orders.purchase_voucher import lock_purchase, voucher_of
 from plugins.frontrow.orders.purchases import Purchase
 from plugins.frontrow.orders.refund_ledger import Books, new_id, open_books, purchase_of, refunds_of
 from plugins.frontrow.orders.refund_states import Refund, is_about_dispute, moved, renewed, sum_of
 from plugins.frontrow.orders.store import NoOrder, Order, OrderStore, Transition
 from plugins.frontrow.sale.hold_service import HoldService
+from plugins.frontrow.sale.sold_places import read_places
 from plugins.frontrow.trail import log_action
 
 AT_ONCE_MAX: Final = 8
@@ -60,6 +64,7 @@ SELECT DISTINCT order_id::text FROM frontrow.refunds AS refund WHERE state = 'to
    AND EXISTS (SELECT FROM frontrow.exchanges WHERE refund.order_id IN (order_id, first_id))
 """
 _ORDER_OF: Final = "SELECT order_id::text FROM frontrow.refunds WHERE id = %s"
+_HAS_EXCHANGE: Final = "SELECT EXISTS (SELECT FROM frontrow.exchanges WHERE %(order)s IN (order_id, source_id))"
 _OPEN_DISPUTE: Final = "SELECT FROM frontrow.disputes WHERE order_id = %s AND state = 'open'"
 
 
@@ -113,8 +118,33 @@ class Refunds:
         async with open_books(connection, order_id) as books:
             unit = await self.unit_of(connection, books.order)
             if extra := min(-total_of(items) % unit, books.order.price):
-                await books.lower_price(extra)
-            return (await books.owe(scaled(items, total_of(items) + extra), reason)).amount
+                items += await books.lower_price(extra)
+            return (await books.owe(items, reason)).amount
+
+    async def pass_voucher_on(self, connection: Any, order_id: str) -> dict[str, int]:
+        """Let the unused part of a fixed voucher pay for the purchase's places. Returns the refunds by order.
+
+        Call `lock_purchase` first, and `settle` for these orders after the commit.
+        """
+        voucher = await voucher_of(connection, order_id)
+        unused = voucher.discount.amount
+        refunds: dict[str, int] = {}
+        for each in voucher.payable:
+            if unused > 0:
+                await prepare_change(connection, each)
+                async with open_books(connection, each) as books:
+                    places = await read_places(connection, each)
+                    unit = await self.unit_of(connection, books.order)
+                    items = await books.reprice(with_voucher(places, unused, unit))
+                unused -= total_of(items)
+                refunds[each] = await self.owe_part(connection, each, items, VOUCHER_PASSED_ON)
+        return refunds
+
+    async def settle_ended(self, order_id: str) -> None:
+        """Like `settle`, for an order that has just lost its tickets. Its voucher first goes to those that remain."""
+        others = await self._leave_voucher(order_id)
+        for each in (order_id, *others):
+            await self.settle(each)
 
     async def unit_of(self, connection: Any, order: Order) -> int:
         """The smallest amount that an order can pay back."""
@@ -124,9 +154,10 @@ class Refunds:
     async def settle_due(self) -> int:
         """Settle the next orders whose refunds are due. Returns the number of refunds."""
         rows = await self._postgres.fetch_all(_LEASE, [RETRY_S_MAX, 2 * WATCH_DAYS, AT_ONCE_MAX])
-        async with trio.open_nursery() as nursery:
-            for order_id in {row[0] for row in rows}:
-                nursery.start_soon(self._settle_quietly, order_id)
+        with in_background():
+            async with trio.open_nursery() as nursery:
+                for order_id in {row[0] for row in rows}:
+                    nursery.start_soon(self._settle_quietly, order_id)
         return len(rows)
 
     async def settle(self, order_id: str) -> None:
@@ -262,7 +293,7 @@ class Refunds:
 
     async def _book(self, order_id: str, seen: Sequence[ProviderRefund]) -> Books:
         async with self._books(order_id) as books:
-            whole = await books.book(seen)
+            whole = await books.book(seen, self._provider.unit(books.order.currency))
         if whole is not None:
             await self._end(order_id, whole.reason)
             async with self._books(order_id) as books:
@@ -273,10 +304,19 @@ class Refunds:
                 await self._book(later_id, ())
                 async with self._books(order_id) as books:
                     await books.book(seen)
+        if whole is not None:
+            await self._leave_voucher(order_id)
         if seen:
             days = WATCH_DAYS if any(each.can_fail for each in seen) else 0
             await self._postgres.execute(_REST, [days, order_id])
         return books
+
+    async def _leave_voucher(self, order_id: str) -> list[str]:
+        if not await self._postgres.fetch_value(_HAS_EXCHANGE, {"order": order_id}):
+            return []
+        async with self._postgres.transaction() as connection:
+            await lock_purchase(connection, order_id)
+            return list(await self.pass_voucher_on(connection, order_id))
 
     async def _end(self, order_id: str, reason: str) -> None:
         order, has_moved = await self._store.apply(Transition(order_id, "refund", reason=reason, try_s=RETRY_S))

@@ -5,23 +5,36 @@ from typing import Final
 from plugins.frontrow.order_state import ORDER_COLUMNS
 from plugins.frontrow.orders import buyers
 from plugins.frontrow.orders.checks import REFUSAL
+from plugins.frontrow.sale import sold_places
 from plugins.frontrow.seats.lock_order import after
 
+# The tax rate comes from the table, because a host's seat map may be a second old.
 NEW_MANY: Final = f"""
-INSERT INTO frontrow.orders AS known
-       (id, event_id, buyer, hold_nonce, seats, area_id, quantity, currency, price, method, {buyers.NAMES},
-        is_rehearsal, seats_as_held, pay_by, try_at, steps)
-SELECT id, event_id, buyer, hold_nonce, seats::bigint[], nullif(area_id, 0), quantity, currency, price, method,
-       {buyers.NAMES}, is_rehearsal, asked::bigint[],
-       clock_timestamp() + make_interval(secs => pay_s), clock_timestamp() + make_interval(secs => pay_s),
-       frontrow.step('held')
-  FROM json_to_recordset(%s::json)
-       AS given (id uuid, event_id bigint, buyer text, hold_nonce text, seats text, area_id bigint, quantity int,
-                 currency text, price bigint, method text, {buyers.DEFINITIONS}, is_rehearsal boolean, asked text,
-                 pay_s float8)
- WHERE {REFUSAL} IS NULL ORDER BY hold_nonce
-ON CONFLICT DO NOTHING
-RETURNING {ORDER_COLUMNS}
+WITH given AS MATERIALIZED (
+    SELECT * FROM json_to_recordset(%s::json)
+           AS given (id uuid, event_id bigint, buyer text, hold_nonce text, seats text, area_id bigint, quantity int,
+                     currency text, price bigint, method text, {buyers.DEFINITIONS}, is_rehearsal boolean, asked text,
+                     pay_s float8, places json)
+), known AS (
+    INSERT INTO frontrow.orders
+           (id, event_id, buyer, hold_nonce, seats, area_id, quantity, currency, price, method, {buyers.NAMES},
+            is_rehearsal, seats_as_held, pay_by, try_at, steps)
+    SELECT id, event_id, buyer, hold_nonce, seats::bigint[], nullif(area_id, 0), quantity, currency, price, method,
+           {buyers.NAMES}, is_rehearsal, asked::bigint[],
+           clock_timestamp() + make_interval(secs => pay_s), clock_timestamp() + make_interval(secs => pay_s),
+           frontrow.step('held')
+      FROM given WHERE {REFUSAL} IS NULL ORDER BY hold_nonce
+    ON CONFLICT DO NOTHING
+    RETURNING *
+), sold AS (
+    INSERT INTO frontrow.sold_places (order_id, {sold_places.COLUMNS})
+    SELECT id, seat_id, nth, tier, tier_name,
+           coalesce((SELECT tax_rate FROM frontrow.tiers WHERE (event_id, code) = (given.event_id, tier)), tax_rate),
+           full_price, reduction, reduction_code, has_voucher, voucher, waived
+      FROM given, json_to_recordset(places) AS place ({sold_places.DEFINITIONS})
+     WHERE id IN (SELECT id FROM known)
+)
+SELECT {ORDER_COLUMNS} FROM known
 """
 OF_HOLDS: Final = f"SELECT {ORDER_COLUMNS} FROM frontrow.orders AS known WHERE known.hold_nonce = ANY(%s)"
 FIND_MANY: Final = f"SELECT {ORDER_COLUMNS} FROM frontrow.orders AS known WHERE known.id = ANY(%s::uuid[])"

@@ -10,6 +10,7 @@ from psycopg import errors as sql_error
 from host.api import HostError, Postgres, ServiceUnavailable
 from plugins.frontrow.core.checkout import STEPS
 from plugins.frontrow.core.desk import RESERVED
+from plugins.frontrow.core.pricing import SoldPlace
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.order_state import LEASE, REST, STEP_MANY
 from plugins.frontrow.orders import buyers
@@ -95,7 +96,7 @@ class Order:
 
 @dataclass(frozen=True, slots=True)
 class NewOrder:
-    """An order to be made. `pay_s`: how long the buyer has to pay."""
+    """An order to be made. `pay_s`: how long the buyer has to pay. The prices of its `places` add up to `price`."""
 
     id: str
     hold: Hold
@@ -106,6 +107,7 @@ class NewOrder:
     pay_s: float
     details: BuyerDetails = field(default_factory=BuyerDetails)
     is_rehearsal: bool = False
+    places: Sequence[SoldPlace] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -312,6 +314,7 @@ def _columns_of_new(new: NewOrder) -> dict[str, Any]:
         **{column.name: getattr(new.details, name) for name, column in buyers.COLUMNS.items()},
         "is_rehearsal": new.is_rehearsal,
         "pay_s": new.pay_s,
+        "places": [place._asdict() for place in new.places],
     }
 
 

@@ -5,13 +5,13 @@ its whole purchase is cancelled, refunded or not paid in time. No voucher pays f
 """
 
 import unicodedata
-from collections.abc import Awaitable, Callable
-from dataclasses import dataclass, replace
+from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any, Final
 
 from host.api import HttpProblem, Postgres
 from plugins.frontrow import order_state
-from plugins.frontrow.core.pricing import Discount, order_price
+from plugins.frontrow.core.pricing import Discount, voucher_of_all
 from plugins.frontrow.orders.purchases import ORDERS_OF
 from plugins.frontrow.orders.store import NewOrder, Order, find_by_hold, insert_order
 from plugins.frontrow.trail import log_action
@@ -42,38 +42,7 @@ SELECT count(*) FILTER (WHERE state <> 'expired'), count(*) FILTER (WHERE state 
  WHERE voucher_id = %s AND (state NOT IN ('cancelled', 'declined', 'voiding', 'voided', 'refunding', 'refunded')
        OR EXISTS (SELECT FROM frontrow.orders WHERE id = {ORDERS_OF.format("known.id")} AND state = 'confirmed'))
 """
-_USE: Final = "INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount) VALUES (%s, %s, %s)"
-# The first order of a purchase starts with all of a fixed amount. Each exchange passes a part on to its new order.
-_OF_ORDER: Final = f"""
-SELECT coalesce(percent, 0),
-       coalesce(link.voucher_amount, voucher.amount, 0)
-       - (SELECT coalesce(sum(voucher_amount), 0) FROM frontrow.exchanges WHERE source_id = %(order)s)::bigint,
-       link.order_id IS NULL OR coalesce(link.has_voucher, false),
-       coalesce(voucher.event_id = %(event)s, true)
-       AND (voucher.series_id IS NULL OR coalesce(voucher.series_id = performance.series_id, false))
-  FROM frontrow.voucher_uses AS used JOIN frontrow.vouchers AS voucher ON voucher.id = voucher_id
-  LEFT JOIN frontrow.exchanges AS link ON link.order_id = %(order)s
-  LEFT JOIN frontrow.performances AS performance ON performance.event_id = %(event)s
- WHERE used.order_id = {ORDERS_OF.format("%(order)s::uuid")}
-"""
-
-Insert = Callable[[Any, int], Awaitable[Order | None]]
-"""Writes an order at a price, in a connection's transaction. Returns None if its hold already has one."""
-
-
-@dataclass(frozen=True, slots=True)
-class Redeemed:
-    """An order's part of the voucher of its purchase. It stays when the voucher expires or is switched off."""
-
-    part: Discount
-    applies: bool
-    """Whether it lowers this order's price. An exchange may have led to a performance that the voucher is not for."""
-    is_for_event: bool
-    """Whether the voucher is for the performance that the caller has asked about."""
-
-    @property
-    def discount(self) -> Discount:
-        return self.part if self.applies else Discount()
+_USE: Final = "INSERT INTO frontrow.voucher_uses (order_id, voucher_id, discount, amount) VALUES (%s, %s, %s, %s)"
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,16 +50,6 @@ class _Terms:
     voucher_id: int
     uses_max: int | None
     discount: Discount
-
-
-async def redeemed_by(connection: Any, order_id: str, event_id: int) -> Redeemed:
-    """The voucher of an order. Without one, its part takes nothing off."""
-    cursor = await connection.execute(_OF_ORDER, {"order": order_id, "event": event_id})
-    row = await cursor.fetchone()
-    if row is None:
-        return Redeemed(Discount(), applies=False, is_for_event=False)
-    percent, amount, applies, is_for_event = row
-    return Redeemed(Discount(percent, amount), applies, is_for_event)
 
 
 def normalise(code: str) -> str:
@@ -104,10 +63,6 @@ class Vouchers:
     def __init__(self, postgres: Postgres) -> None:
         self._postgres = postgres
 
-    async def discount(self, code: str, event_id: int, price: int, currency: str) -> int:
-        """How much a voucher would take off a price now. Reserves nothing."""
-        return price - order_price([price], await self.find(code, event_id, currency))
-
     async def find(self, code: str, event_id: int, currency: str) -> Discount:
         """The discount of a voucher that an order could use now. Reserves nothing."""
         row = await self._postgres.fetch_one(_FIND, {"code": normalise(code), "event": event_id, "currency": currency})
@@ -116,12 +71,8 @@ class Vouchers:
             raise _refusal("voucher-used")
         return terms.discount
 
-    async def redeem(self, code: str, new: NewOrder, insert: Insert | None = None) -> Order:
-        """Create an order at the lower price, or return the order that its hold already has."""
-
-        async def insert_as_given(connection: Any, price: int) -> Order | None:
-            return await insert_order(connection, replace(new, price=price, method=new.method if price else "free"))
-
+    async def redeem(self, code: str, new: NewOrder, priced: Callable[[Discount], NewOrder]) -> Order:
+        """Create the order that is `priced` with the voucher, or return the order that its hold already has."""
         values = {"code": normalise(code), "event": new.hold.event_id, "currency": new.currency}
         async with self._postgres.transaction() as connection:
             row = await (await connection.execute(_FIND + " FOR NO KEY UPDATE OF voucher", values)).fetchone()
@@ -130,9 +81,10 @@ class Vouchers:
             terms = _terms(row)
             if terms.uses_max is not None and not await _make_room(connection, terms.voucher_id, terms.uses_max):
                 raise _refusal("voucher-used")
-            price = order_price([new.price], terms.discount)
-            if order := await (insert or insert_as_given)(connection, price):
-                await connection.execute(_USE, [order.id, terms.voucher_id, new.price - price])
+            lower = priced(terms.discount)
+            if order := await insert_order(connection, lower):
+                used = [order.id, terms.voucher_id, voucher_of_all(lower.places), terms.discount.amount]
+                await connection.execute(_USE, used)
             order = order or await find_by_hold(connection, new.hold)
         assert order is not None, "the insert only fails when the hold has an order"
         return order

@@ -1,4 +1,4 @@
-"""Order lines: each place with its name, category, and price and tax at the time of the order."""
+"""Order lines: the record of each sold place, with the name that the place has today."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable
@@ -7,48 +7,17 @@ from decimal import Decimal
 from typing import Any, Final
 
 from host.api import Postgres
-from plugins.frontrow.core.shares import shares
 from plugins.frontrow.pacing import paced
 
 _PLACES: Final = """
-SELECT known.id::text, known.price, 0, asked.seat_id, 1, place.section, place.row_label, place.number, '', seat.label,
-       coalesce(line.tier_name, tier.name, ''), coalesce(line.price, tier.price, 0),
-       coalesce(line.tax_rate, tier.tax_rate, 0), coalesce(line.reduction, ''),
-       coalesce(line.full_price, line.price, tier.price, 0)
-  FROM frontrow.orders AS known CROSS JOIN LATERAL unnest(known.seats) AS asked (seat_id)
-  JOIN frontrow.seats AS seat ON seat.id = asked.seat_id
-  LEFT JOIN frontrow.places AS place ON place.seat_id = asked.seat_id
-  LEFT JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (known.event_id, place.tier)
-  LEFT JOIN frontrow.order_lines AS line ON (line.order_id, line.seat_id, line.nth) = (known.id, asked.seat_id, 0)
- WHERE known.id = ANY(%(ids)s::uuid[])
-UNION ALL
-SELECT known.id::text, known.price, place.nth, 0, 1, '', '', '', area.name, '',
-       coalesce(own.tier_name, line.tier_name, tier.name, ''), coalesce(own.price, line.price, tier.price, 0),
-       coalesce(own.tax_rate, line.tax_rate, tier.tax_rate, 0), coalesce(own.reduction, ''),
-       coalesce(own.full_price, own.price, line.price, tier.price, 0)
-  FROM frontrow.orders AS known JOIN frontrow.areas AS area ON area.id = known.area_id
- CROSS JOIN LATERAL generate_series(1, known.quantity + cardinality(known.nths_given_back)) AS place (nth)
-  LEFT JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (known.event_id, area.tier)
-  LEFT JOIN frontrow.order_lines AS line ON (line.order_id, line.seat_id, line.nth) = (known.id, 0, 0)
-  LEFT JOIN frontrow.order_lines AS own ON (own.order_id, own.seat_id, own.nth) = (known.id, 0, place.nth)
- WHERE known.id = ANY(%(ids)s::uuid[]) AND place.nth <> ALL (known.nths_given_back)
+SELECT order_id::text, sold.nth, seat_id, coalesce(section, ''), coalesce(row_label, ''), coalesce(number, ''),
+       coalesce(area.name, ''), coalesce(seat.label, ''), tier_name, sold.price, tax_rate, reduction
+  FROM frontrow.current_places AS sold JOIN frontrow.orders AS known ON known.id = order_id
+  LEFT JOIN frontrow.seats AS seat ON seat.id = seat_id
+  LEFT JOIN frontrow.places USING (seat_id)
+  LEFT JOIN frontrow.areas AS area ON area.id = known.area_id
+ WHERE order_id = ANY(%s::uuid[]) ORDER BY seat_id, sold.nth
 """
-_KEEP: Final = """
-INSERT INTO frontrow.order_lines (order_id, seat_id, tier_name, price, tax_rate)
-SELECT known.id, seat_id, tier.name, tier.price, tier.tax_rate
-  FROM frontrow.orders AS known CROSS JOIN LATERAL unnest(known.seats) AS seat_id
-  JOIN frontrow.places AS place USING (seat_id)
-  JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (known.event_id, place.tier)
- WHERE {which}
-UNION ALL
-SELECT known.id, 0, tier.name, tier.price, tier.tax_rate
-  FROM frontrow.orders AS known JOIN frontrow.areas AS area ON area.id = known.area_id
-  JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (known.event_id, area.tier)
- WHERE {which}
-ON CONFLICT DO NOTHING
-"""
-KEEP_LINES_OF_EVENT: Final = _KEEP.format(which="known.event_id = %(event)s")
-"""Keeps what all places ordered so far cost. For the transaction that corrects prices, before it does."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,7 +25,6 @@ class Line:
     """A seat, or `quantity` places of an `area`. `price` is that of all of them, in the currency's smallest unit.
 
     `reduction` is the name of a reduced price, or empty. `nths` has the numbers of an area's places.
-    `full_price` is the price before the order's voucher.
     """
 
     seat_id: int
@@ -71,7 +39,6 @@ class Line:
     tax_rate: Decimal
     reduction: str = ""
     nths: tuple[int, ...] = ()
-    full_price: int = 0
 
     @property
     def nth(self) -> int:
@@ -112,45 +79,36 @@ async def lines_in(connection: Any, order_id: str) -> list[Line]:
 
 async def places_of(postgres: Postgres, order_ids: Collection[str]) -> dict[str, list[Line]]:
     """Like `lines_of`, with one line for each single place."""
-    return await _by_order(await postgres.fetch_all(_PLACES, {"ids": list(order_ids)}))
+    return await _by_order(await postgres.fetch_all(_PLACES, [list(order_ids)]))
 
 
 async def places_in(connection: Any, order_id: str) -> list[Line]:
     """Like `lines_in`, with one line for each single place."""
-    rows = await (await connection.execute(_PLACES, {"ids": [order_id]})).fetchall()
+    rows = await (await connection.execute(_PLACES, [[order_id]])).fetchall()
     return (await _by_order(rows)).get(order_id, [])
 
 
 def grouped(places: Iterable[Line]) -> list[Line]:
-    """Join the places of an area that have the same reduction into one line."""
-    lines: dict[tuple[int, str], Line] = {}
+    """Join the places of an area that have the same reduction and tax rate into one line."""
+    lines: dict[tuple[int, str, Decimal], Line] = {}
     for place in places:
-        key = place.seat_id, place.reduction
+        key = place.seat_id, place.reduction, place.tax_rate
         if (line := lines.get(key)) is None:
             lines[key] = place
         else:
             quantity, price = line.quantity + place.quantity, line.price + place.price
-            full_price = line.full_price + place.full_price
-            lines[key] = replace(
-                line, quantity=quantity, price=price, nths=line.nths + place.nths, full_price=full_price
-            )
+            lines[key] = replace(line, quantity=quantity, price=price, nths=line.nths + place.nths)
     return list(lines.values())
 
 
 async def _by_order(rows: Iterable[Any]) -> dict[str, list[Line]]:
-    found: dict[str, list[Any]] = defaultdict(list)
-    for row in rows:
-        found[row[0]].append(row)
-    return dict(await paced((order_id, _adding_up(places)) for order_id, places in found.items()))
+    found: dict[str, list[Line]] = defaultdict(list)
+    for order_id, line in await paced(map(_line, rows)):
+        found[order_id].append(line)
+    return dict(found)
 
 
-def _adding_up(rows: list[Any]) -> list[Line]:
-    """An order's own price counts: it may be free, or from the second in which a price was corrected."""
-    total = rows[0][1]
-    values: list[list[Any]] = [[*row[3:-1], (row[2],) if row[2] else (), row[-1]] for row in rows]
-    lines = [Line(*each) for each in values]
-    lines.sort(key=lambda line: (line.seat_id, line.nth))
-    prices = shares(total, [line.price for line in lines])
-    return [
-        line if line.price == price else replace(line, price=price) for line, price in zip(lines, prices, strict=True)
-    ]
+def _line(row: Any) -> tuple[str, Line]:
+    order_id, nth, seat_id, *rest = row
+    values: list[Any] = [seat_id, 1, *rest, (nth,) if nth else ()]
+    return order_id, Line(*values)

@@ -1,60 +1,54 @@
 """Reduced prices: what each place of a hold costs with the reduction that its buyer chose."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from decimal import Decimal
 from itertools import zip_longest
 from typing import Any, Final
 
 from host.api import HttpProblem
+from plugins.frontrow.core.pricing import SoldPlace
 from plugins.frontrow.core.tokens import Hold
 from plugins.frontrow.sale.venues import SeatMap
 
 NAME_CHARS_MAX: Final = 40
 REFUSAL: Final = "reduction-unknown"
 
-# The organiser may have removed the category since its price was read. The place then has no tax, as in `order_lines`.
-_KEEP: Final = """
-INSERT INTO frontrow.order_lines (order_id, seat_id, nth, tier_name, reduction, price, tax_rate)
-SELECT %s, seat_id, nth, coalesce(tier.name, ''), reduction, place.price, coalesce(tier.tax_rate, 0)
-  FROM unnest(%s::bigint[], %s::int[], %s::text[], %s::text[], %s::bigint[])
-       AS place (seat_id, nth, tier_code, reduction, price)
-  LEFT JOIN frontrow.tiers AS tier ON (tier.event_id, tier.code) = (%s, tier_code)
-"""
+_NO_TIER: Final = ("", Decimal(0))
 
 
-@dataclass(frozen=True, slots=True)
-class PricedPlace:
-    """A seat (`nth` is 0) or the nth place of an area (`seat_id` is 0), with its price before any voucher."""
-
-    seat_id: int
-    nth: int
-    tier: str
-    reduction: str
-    price: int
-
-
-def priced_places(event: SeatMap, hold: Hold, reductions: Sequence[str]) -> list[PricedPlace]:
+def offers_of(event: SeatMap, hold: Hold, reductions: Sequence[str] = ()) -> list[SoldPlace]:
     """The places of a hold. `reductions` has a name for each, by ascending seat id; an empty one is the full price.
 
     Raises:
         HttpProblem: 422, a place's category does not offer its reduction, or there are more names than places.
     """
     event.check_places(hold)
-    if (area := event.area(hold.area)) is not None:
-        places = [(0, nth, area.tier) for nth in range(1, hold.quantity + 1)]
+    if hold.area:
+        places = [(0, nth) for nth in range(1, hold.quantity + 1)]
     else:
-        places = [(seat_id, 0, event.places[event.position_of[seat_id]].tier) for seat_id in hold.seats]
+        places = [(seat_id, 0) for seat_id in hold.seats]
     if len(reductions) > len(places):
         raise _refusal(f"there are {len(reductions)} reductions for {len(places)} places")
-    priced: list[PricedPlace] = []
+    offers: list[SoldPlace] = []
     for place, name in zip_longest(places, reductions):
-        seat_id, nth, tier = place
-        price = event.reductions.get(tier, {}).get(name) if name else event.prices.get(tier, 0)
-        if price is None:
+        seat_id, nth = place
+        offer = offer_of(event, seat_id, hold.area, nth, name or "")
+        if name and not offer.reduction:
             which = f"seat {seat_id}" if seat_id else f"place {nth} of the hold"
             raise _refusal(f"{which} has no reduction {name!r}")
-        priced.append(PricedPlace(seat_id, nth, tier, name or "", price))
-    return priced
+        offers.append(offer)
+    return offers
+
+
+def offer_of(event: SeatMap, seat_id: int, area_id: int, nth: int, reduction: str) -> SoldPlace:
+    """A seat, or the nth place of an area, as it is on sale today. It has the reduction if its category offers that."""
+    area = None if seat_id else event.area(area_id)
+    tier = area.tier if area else event.places[event.position_of[seat_id]].tier
+    name, tax_rate = event.tier_terms.get(tier, _NO_TIER)
+    if reduction and (price := event.reductions.get(tier, {}).get(reduction)) is not None:
+        code = event.reduction_codes.get(reduction, reduction)
+        return SoldPlace(seat_id, nth, tier, name, tax_rate, price, reduction, code)
+    return SoldPlace(seat_id, nth, tier, name, tax_rate, event.prices.get(tier, 0))
 
 
 def check_online_limits(event: SeatMap, reductions: Sequence[str]) -> None:
@@ -63,12 +57,6 @@ def check_online_limits(event: SeatMap, reductions: Sequence[str]) -> None:
         if reductions.count(name) > most:
             limit = f"is for at most {most} of an order's places" if most else "is sold at the box office only"
             raise _refusal(f"the reduction {name!r} {limit}", reduction=name, most=most)
-
-
-async def keep_places(connection: Any, order_id: str, event_id: int, places: Sequence[PricedPlace]) -> None:
-    """Write the lines of an order, in the transaction that creates it."""
-    columns = zip(*((each.seat_id, each.nth, each.tier, each.reduction, each.price) for each in places), strict=True)
-    await connection.execute(_KEEP, [order_id, *map(list, columns), event_id])
 
 
 def _refusal(text: str, **extra: Any) -> HttpProblem:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from decimal import Decimal
 from typing import Any, Final
 
 import trio
@@ -78,7 +79,7 @@ _REVISIONS: Final = "SELECT id, revision FROM frontrow.events WHERE id = ANY(%s)
 _STATE: Final = "SELECT state FROM frontrow.sales WHERE event_id = %s"
 # A category's price may have been lowered below one of its reductions.
 _TIERS: Final = """
-SELECT code, name, price,
+SELECT code, name, price, tax_rate,
        (SELECT json_object_agg(name, least(price, tier.price) ORDER BY price DESC, name) FROM frontrow.reductions
          WHERE (reductions.event_id, reductions.tier) = (tier.event_id, tier.code))
   FROM frontrow.tiers AS tier WHERE event_id = %s ORDER BY price DESC, code
@@ -86,6 +87,7 @@ SELECT code, name, price,
 REDUCTION_LIMITS: Final = """
 SELECT name, per_order_max FROM frontrow.reductions WHERE event_id = %s AND per_order_max IS NOT NULL
 """
+REDUCTION_CODES: Final = "SELECT DISTINCT name, coalesce(code, name) FROM frontrow.reductions WHERE event_id = %s"
 _AREAS: Final = "SELECT id, name, tier, x, y, capacity FROM frontrow.areas WHERE event_id = %s ORDER BY id"
 _PLACES: Final = """
 SELECT seat.id, seat.label, seat.position,
@@ -144,6 +146,14 @@ class SeatMap:
     """How many places of an online order may have a reduction, by its name. Only the desk sells one with 0."""
     layout: int = 0
     """Rises when seats or areas are added, removed, renamed or moved. Positions are valid for one layout."""
+    tier_terms: Mapping[str, tuple[str, Decimal]] = field(default_factory=dict)
+    """The name and the tax rate of each category, by its code."""
+    reduction_codes: Mapping[str, str] = field(default_factory=dict)
+    """By today's names. A renamed reduction keeps its code."""
+
+    def reduction_named(self, code: str) -> str:
+        """Today's name of a reduction, or "" if the event has none with this code."""
+        return next((name for name, each in self.reduction_codes.items() if each == code), "")
 
     def reductions_of(self, tier: str) -> Mapping[str, int]:
         """The reduced prices that a category offers online by their names, the highest first."""
@@ -330,6 +340,13 @@ class Venues:
             raise problems.no_event(event_id)
         return event
 
+    async def newest(self, event_id: int) -> SeatMap:
+        """Like `require`, with all corrections up to now."""
+        revisions: dict[int, int] = dict(await self._postgres.fetch_all(_REVISIONS, [[event_id]]))
+        if (event := await self.seat_map(event_id, revisions.get(event_id, 0))) is None:
+            raise problems.no_event(event_id)
+        return event
+
     async def _read(self, event_id: int, event: Any) -> SeatMap:
         seats: dict[int, Place] = {}
         position = -1
@@ -340,7 +357,8 @@ class Venues:
         tiers = await self._postgres.fetch_all(_TIERS, [event_id])
         areas = await self._postgres.fetch_all(_AREAS, [event_id])
         limits: dict[str, int] = dict(await self._postgres.fetch_all(REDUCTION_LIMITS, [event_id]))
-        found = await trio.to_thread.run_sync(_seat_map, event, seats, tiers, areas, limits)
+        codes: dict[str, str] = dict(await self._postgres.fetch_all(REDUCTION_CODES, [event_id]))
+        found = await trio.to_thread.run_sync(_seat_map, event, seats, tiers, areas, limits, codes)
         self._seat_maps[event_id] = found
         return found
 
@@ -350,7 +368,12 @@ def _places_by_id(rows: list[Any]) -> dict[int, Place]:
 
 
 def _seat_map(
-    event: Any, seats: dict[int, Place], tiers: list[Any], areas: list[Any], limits: dict[str, int]
+    event: Any,
+    seats: dict[int, Place],
+    tiers: list[Any],
+    areas: list[Any],
+    limits: dict[str, int],
+    codes: dict[str, str],
 ) -> SeatMap:
     event_id, name, _, currency, stage_x, stage_y, places_per_buyer_max, venue_id, revision, is_sample, layout = event
     seat_ids, places = tuple(seats), tuple(seats.values())
@@ -364,15 +387,17 @@ def _seat_map(
         places=places,
         seat_ids=seat_ids,
         position_of={seat_id: position for position, seat_id in enumerate(seat_ids)},
-        tiers=tuple((code, name, price) for code, name, price, _ in tiers),
+        tiers=tuple((code, name, price) for code, name, price, *_ in tiers),
         areas=tuple(Area(*row) for row in areas),
-        prices={code: price for code, _, price, _ in tiers},
+        prices={code: price for code, _, price, *_ in tiers},
         revision=revision,
         has_sections=len({place.section for place in places}) > 1,
-        reductions={code: reduced for code, _, _, reduced in tiers if reduced},
+        reductions={code: reduced for code, *_, reduced in tiers if reduced},
         is_sample=is_sample,
         reduction_limits=limits,
         layout=layout,
+        tier_terms={code: (name, tax_rate) for code, name, _, tax_rate, _ in tiers},
+        reduction_codes=codes,
     )
 
 

@@ -75,6 +75,12 @@ def unsettled_money(conninfo: str, records: Records) -> list[str]:
         return list(_money(connection, records))
 
 
+def lost_strokes(conninfo: str, records: Records) -> list[str]:
+    """The recount of strokes alone."""
+    with psycopg.connect(conninfo, autocommit=True) as connection:
+        return list(_strokes(connection, records))
+
+
 def _seats(connection: psycopg.Connection, records: Records) -> Iterator[str]:
     """Each order that a buyer saw confirmed owns its seats, unless the buyer asked for a refund."""
     owners = dict(connection.execute("SELECT id, booking_id::text FROM frontrow.seats WHERE booking_id IS NOT NULL"))

@@ -166,6 +166,7 @@ function wordsFor({ verdict: said, door, at, reason = "", valid_for }) {
   /** @type {Record<string, string>} */
   const reasons = {
     cancelled: say("This performance is cancelled"),
+    dropped: say("This ticket is no longer valid"),
     exchanged: say("This ticket was exchanged. Ask for the new one."),
     refunded: say("This ticket was given back"),
     unpaid: say("Reserved, but unpaid. Send the guest to the box office."),

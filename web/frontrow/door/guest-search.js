@@ -1,6 +1,6 @@
 // The search field at the door. The phone's own list answers at once, and the host is asked when the list has nothing.
 
-import { html, one, write } from "/assets/dom.js";
+import { html, one, refill, write } from "/assets/dom.js";
 import { say } from "../sale/words.js";
 
 /** @typedef {import("./ticket-list.js").Ticket} Ticket */
@@ -95,7 +95,9 @@ export class GuestSearch {
       const notes = [rehearsal, reduction, status].filter(Boolean).map((note) => html("small", {}, note));
       return html("li", {}, html("span", {}, html("b", {}, holder || say("No name")), ` ${label}`, ...notes), button);
     });
-    this.#found.replaceChildren(...(none ? [html("li", {}, none)] : [...groups, ...items]));
+    const typed = new Map([...this.#found.querySelectorAll("input")].map((count) => [count.dataset.party, count.value]));
+    refill(this.#found, ...(none ? [html("li", {}, none)] : [...groups, ...items]));
+    for (const count of this.#found.querySelectorAll("input")) count.value = typed.get(count.dataset.party) ?? "";
   }
 
   /** @param {Ticket[]} party */
@@ -106,12 +108,13 @@ export class GuestSearch {
     const n = codes.length;
     const whole = html("button", { type: "button", class: "button button-primary" }, say("Let all {n} in", { n }));
     whole.addEventListener("click", () => this.#check(first.code, { name, codes, wanted: n }));
-    const count = html("input", { type: "number", min: 1, max: n, required: true, "aria-label": say("Guests") });
+    const count = html("input", { type: "number", min: 1, max: n, required: true, "aria-label": say("Guests"), "data-party": first.party });
     count.placeholder = `1–${n}`;
     const part = html("form", {}, count, html("button", { class: "button" }, say("Let this many in")));
     part.addEventListener("submit", (event) => {
       event.preventDefault();
       this.#check(first.code, { name, codes, wanted: count.valueAsNumber });
+      count.value = "";
     });
     const about = html("span", {}, html("b", {}, name), say("{n} of {all} are in.", { n: all - n, all }));
     if (first.is_rehearsal) about.append(html("small", {}, say("Rehearsal: no real ticket")));

@@ -21,6 +21,7 @@ import { digitsOf, matchOf, spellingsOf } from "./name-search.js";
 /**
  * @typedef {object} Known
  * @property {Record<string, Admission>} used by code
+ * @property {Record<string, string>} [ended] why tickets are no longer valid, by code
  * @property {Untold[]} untold
  * @property {number} after the last change that is in `used`
  * @property {boolean} isKeeper whether this phone may decide without a network
@@ -33,6 +34,8 @@ const TOLD_MAX = 200;
 /** Release 0.1.1 stored no format, and other codes for the same tickets. */
 const FORMAT = 2;
 const DIGEST_BYTES = 12;
+/** A code with one of these reasons never becomes valid again. */
+const FINAL_REASONS = ["refunded", "exchanged"];
 const PREFIX = "frontrow:door:";
 
 /**
@@ -79,6 +82,7 @@ export class TicketList {
     if (kept?.format === FORMAT) {
       this.known = kept;
       this.#take(JSON.parse(storage.getItem(`${this.#name}:list`) ?? '{"tickets": []}'));
+      this.#removeEnded();
     } else if (kept !== null) {
       this.#keep({ ...this.known, untold: kept.untold });
     }
@@ -86,6 +90,7 @@ export class TicketList {
 
   /** @param {List} list as the host sends it */
   replace(list) {
+    const before = [...this.tickets.keys()];
     this.#take(list);
     try {
       this.#storage.setItem(`${this.#name}:list`, JSON.stringify(list));
@@ -96,6 +101,10 @@ export class TicketList {
       this.isStored = false;
       console.warn(error);
     }
+    const dropped = before.filter((code) => !this.get(code)).map((code) => [code, "dropped"]);
+    const ended = { ...Object.fromEntries(dropped), ...this.known.ended };
+    const lasting = Object.entries(ended).filter(([code, reason]) => FINAL_REASONS.includes(reason) || !this.get(code));
+    this.#end(Object.fromEntries(lasting));
   }
 
   /**
@@ -133,7 +142,8 @@ export class TicketList {
    * @returns {Decision}
    */
   decide(code, door, at, scan) {
-    const { used, untold, isKeeper, keeperDoor } = this.known;
+    const { used, ended = {}, untold, isKeeper, keeperDoor } = this.known;
+    if (Object.hasOwn(ended, code)) return { verdict: "invalid", reason: ended[code], door: "", at: null };
     const before = Object.hasOwn(used, code) ? used[code] : undefined;
     if (before !== undefined) return { verdict: "used", ...before };
     if (this.unpaid.has(code)) return { verdict: "invalid", reason: "unpaid", door: "", at: null };
@@ -148,8 +158,11 @@ export class TicketList {
    * @param {string} code
    * @param {Decision} decision
    */
-  note(code, { verdict, door, at }) {
-    if (verdict === "invalid") return void this.tickets.delete(code);
+  note(code, { verdict, door, at, reason = "" }) {
+    if (verdict === "invalid") {
+      if (this.tickets.has(code) || FINAL_REASONS.includes(reason)) this.#end({ ...this.known.ended, [code]: reason });
+      return;
+    }
     this.#keep({ ...this.known, used: { ...this.known.used, [code]: { door, at: at ?? Date.now() / 1000 } } });
   }
 
@@ -178,7 +191,7 @@ export class TicketList {
       if (state !== "withdrawn") used[place] = { door, at };
       else if (!own.has(place)) delete used[place];
     }
-    this.#keep({ used, untold, after, isKeeper: is_keeper, keeperDoor: keeper_door, format: FORMAT });
+    this.#keep({ ...this.known, used, untold, after, isKeeper: is_keeper, keeperDoor: keeper_door });
   }
 
   /**
@@ -220,6 +233,17 @@ export class TicketList {
       .filter(({ match }) => match > 0)
       .sort((one, other) => other.match - one.match)
       .map(({ ticket }) => ticket);
+  }
+
+  /** @param {Record<string, string>} ended */
+  #end(ended) {
+    this.#keep({ ...this.known, ended });
+    this.#removeEnded();
+  }
+
+  /** The stored list may be older than the host's answer to a scan. */
+  #removeEnded() {
+    for (const code of Object.keys(this.known.ended ?? {})) this.tickets.delete(code);
   }
 
   /** @param {Known} known */

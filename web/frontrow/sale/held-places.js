@@ -1,6 +1,6 @@
 // The held or bought places with their prices, and a choice of reductions for each.
 
-import { html, one, write } from "/assets/dom.js";
+import { html, one, refill, write } from "/assets/dom.js";
 import { money } from "./money.js";
 import { say } from "./words.js";
 
@@ -58,7 +58,7 @@ export class HeldPlaces {
       price: one(".figure", HTMLElement, item),
       select: item.querySelector("select"),
     }));
-    this.#list.replaceChildren(...items.map(({ item }) => item));
+    refill(this.#list, ...items.map(({ item }) => item));
   }
 
   /**

@@ -69,7 +69,10 @@ export class HousePainter {
     for (const section of sections) this.#drawFloor(section, view, pitch, marked);
     this.#drawAreas(view, marked);
     this.#marks.draw(view, part, pitch, marked.tier, isQuick);
-    for (const { text, x, y, size } of rowLabels(this.#plan, sections, view, this.#size)) word(context, text, x, y, { size, colour: this.#ink.soft, font: this.#ink.font });
+    for (const { text, x, y, size, isPinned } of rowLabels(this.#plan, sections, view, this.#size)) {
+      if (isPinned) this.#plate(text, x, y, size, false);
+      else word(context, text, x, y, { size, colour: this.#ink.soft, font: this.#ink.font });
+    }
     this.#nameSections(sections, view, pitch);
     if (marked.seat >= 0) this.#marks.ring(marked.seat, view);
   }

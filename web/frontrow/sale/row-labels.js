@@ -5,7 +5,8 @@ import { ROWS_PX, toPlan } from "./view.js";
 /** @typedef {import("./plan.js").Plan} Plan */
 /** @typedef {import("./plan.js").Section} Section */
 /** @typedef {import("./view.js").View} View */
-/** @typedef {{text: string, x: number, y: number, size: number, width: number}} Label its middle, in CSS pixels */
+/** @typedef {{text: string, x: number, y: number, size: number, width: number, isPinned?: boolean}} Label its middle, in CSS pixels */
+/** @typedef {{width: number, height: number}} Canvas */
 
 /** A venue with more rows names them only from near. */
 const ROWS_FROM_AFAR_MAX = 120;
@@ -18,19 +19,19 @@ const GAP_PX = 3;
 
 /**
  * From afar, a name is left out where it would cover a seat or another name.
+ * From near, a row whose ends are both out of sight has its name pinned to the edge.
  * @param {Plan} plan
  * @param {Section[]} sections those in sight
  * @param {View} view
- * @param {{width: number}} canvas
+ * @param {Canvas} canvas
  * @returns {Label[]}
  */
 export function rowLabels(plan, sections, view, canvas) {
   const isNear = plan.pitch_m * view.scale >= ROWS_PX;
   if (!isNear && plan.rows.length > ROWS_FROM_AFAR_MAX) return [];
-  const ends = sections.flatMap(({ rows }) =>
-    rows.flatMap((row) => [-1, 1].map((way) => labelAt(plan, row, way, view))),
-  );
-  if (isNear) return ends;
+  const rows = sections.flatMap((section) => section.rows);
+  if (isNear) return rows.flatMap((row) => labelsInSight(plan, row, view, canvas));
+  const ends = rows.flatMap((row) => endsOf(plan, row, view));
   /** @type {Label[]} */
   const placed = [];
   for (const label of ends) {
@@ -45,15 +46,51 @@ export function rowLabels(plan, sections, view, canvas) {
 /**
  * @param {Plan} plan
  * @param {Section["rows"][number]} row
- * @param {number} way -1 for the row's first seat, 1 for its last one
+ * @param {View} view
+ * @param {Canvas} canvas
+ * @returns {Label[]}
+ */
+function labelsInSight(plan, row, view, canvas) {
+  const ends = endsOf(plan, row, view);
+  const isWhole = (/** @type {Label} */ label) => {
+    const { x, y } = within(label, canvas);
+    return x === label.x && y === label.y;
+  };
+  if (ends.some(isWhole)) return ends;
+  const seat = row.along.find((each) => {
+    const x = (plan.x[each] ?? 0) * view.scale + view.x;
+    const y = (plan.y[each] ?? 0) * view.scale + view.y;
+    return x >= 0 && x <= canvas.width && y >= 0 && y <= canvas.height;
+  });
+  if (seat === undefined) return [];
+  return [{ ...within(labelAt(plan, row, seat, -1, view), canvas), isPinned: true }];
+}
+
+/** The label, moved as little as it takes to be whole. @param {Label} label @param {Canvas} canvas */
+function within(label, canvas) {
+  const [across, down] = [label.width / 2 + GAP_PX, label.size / 2];
+  const x = Math.min(Math.max(label.x, across), canvas.width - across);
+  const y = Math.min(Math.max(label.y, down), canvas.height - down);
+  return { ...label, x, y };
+}
+
+/** @param {Plan} plan @param {Section["rows"][number]} row @param {View} view */
+function endsOf(plan, row, view) {
+  return [labelAt(plan, row, row.along.at(0) ?? 0, -1, view), labelAt(plan, row, row.along.at(-1) ?? 0, 1, view)];
+}
+
+/**
+ * @param {Plan} plan
+ * @param {Section["rows"][number]} row
+ * @param {number} seat
+ * @param {number} way -1 for the side of the row's first seat, 1 for that of its last one
  * @param {View} view
  * @returns {Label}
  */
-function labelAt(plan, row, way, view) {
+function labelAt(plan, row, seat, way, view) {
   const pitch = row.pitch_m * view.scale;
   const size = Math.min(Math.max(plan.pitch_m * view.scale * 0.5, SIZE_PX_MIN), SIZE_PX_MAX);
   const width = row.label.length * size * LETTER_WIDTH;
-  const seat = row.along.at(way < 0 ? 0 : -1) ?? 0;
   const angle = Math.atan2(plan.half.y[seat] ?? 0, plan.half.x[seat] ?? 0);
   const away = way * Math.max(pitch, (pitch + width) / 2 + GAP_PX);
   const x = (plan.x[seat] ?? 0) * view.scale + view.x + Math.cos(angle) * away;

@@ -4,6 +4,7 @@ import { html, one, setDisabled, write } from "/assets/dom.js";
 import { BuyerForm } from "./buyer-form.js";
 import { HeldPlaces } from "./held-places.js";
 import { clock, money } from "./money.js";
+import { FREE } from "./seats.js";
 import { say } from "./words.js";
 
 /** @typedef {import("./plan.js").Plan} Plan */
@@ -99,7 +100,10 @@ export class SalePanel {
 
   /** @param {number} position */
   choose(position) {
-    if (!["choosing", "over"].includes(this.#office.sale.step) || !this.#isOpen || this.#hasEnded) return;
+    if (!this.#isOpen || this.#hasEnded) return;
+    const isFree = this.#seats.states[position] === FREE && !this.#seats.own.has(position);
+    if (isFree && this.#office.sale.step === "done") this.#office.startAgain();
+    if (!["choosing", "over"].includes(this.#office.sale.step)) return;
     const refusal = this.#seats.toggle(position);
     const name = this.#plan.labelOf(position);
     const done = this.#seats.chosen.has(position) ? say("chosen.") : say("deselected.");

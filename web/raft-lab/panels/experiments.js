@@ -1,6 +1,6 @@
 // <raft-experiments>: guess first, then see. One experiment at a time; the cluster is healed before and after.
 
-import { html, setDisabled, write } from "/assets/dom.js";
+import { html, refill, setDisabled, write } from "/assets/dom.js";
 import { Problem } from "/assets/fetch.js";
 import { guesses, KEY } from "./guesses.js";
 import { act, tellFailure, until } from "../lab.js";
@@ -76,7 +76,8 @@ export class RaftExperiments extends HTMLElement {
     choices.dataset.asked = key;
     const before = chosenIn(choices);
     write(question, guess.question(model));
-    choices.replaceChildren(
+    refill(
+      choices,
       ...offered.map(({ value, text }) => html("label", { class: "preset" }, html("input", { type: "radio", name: `guess-${guess.name}`, value, checked: value === before }), html("span", {}, text))),
     );
     setDisabled(run, chosenIn(choices) === null);

@@ -1,7 +1,7 @@
 // The panel of the network: one link or all of them, cut, slow, lossy, doubling; and who is split from whom.
 
 import { FaultBar } from "/assets/components/fault-bar.js";
-import { html, one, write } from "/assets/dom.js";
+import { html, one, refill, write } from "/assets/dom.js";
 import { ACTIONS, act, whileBusy } from "../lab.js";
 import { networkWords } from "../words.js";
 
@@ -68,14 +68,17 @@ export class NetworkPanel {
       select.replaceChildren(html("option", { value: ALL }, "all nodes"), ...ids.map((id) => html("option", { value: id }, `n${id}`)));
       select.value = ids.map(String).includes(before) || before === ALL ? before : String(fallback ?? ALL);
     }
-    one("#split-groups", HTMLElement).replaceChildren(
+    const groups = one("#split-groups", HTMLElement);
+    const chosen = new Map([...groups.querySelectorAll("input")].filter(({ checked }) => checked).map(({ name, value }) => [name, value]));
+    refill(
+      groups,
       ...ids.map((id, place) =>
         html(
           "div",
           { role: "radiogroup", "aria-label": `Group of n${id}`, class: "group-row" },
           html("span", {}, `n${id}`),
           ...GROUPS.map((group) =>
-            html("label", { class: "preset" }, html("input", { type: "radio", name: `group-${id}`, value: group, checked: group === (place < 2 ? "A" : "B") }), html("span", {}, group)),
+            html("label", { class: "preset" }, html("input", { type: "radio", name: `group-${id}`, value: group, checked: group === (chosen.get(`group-${id}`) ?? (place < 2 ? "A" : "B")) }), html("span", {}, group)),
           ),
         ),
       ),

@@ -1,7 +1,7 @@
 // The panel of the nodes: who is who, and what may be done to the one that is chosen.
 
 import { FaultBar } from "/assets/components/fault-bar.js";
-import { html, one, write } from "/assets/dom.js";
+import { html, one, refill, write } from "/assets/dom.js";
 import { may } from "../live/access.js";
 import { ACTIONS } from "../lab.js";
 import { nodeWords } from "../words.js";
@@ -90,7 +90,7 @@ export class NodePanel {
       const name = html("label", { class: "pick" }, radio, html("span", {}, id === "leader" ? "leader" : `n${id}`));
       this.#rows.set(id, { row: html("tr", {}, html("th", { scope: "row" }, name), ...cells), cells, radio });
     }
-    this.#body.replaceChildren(...[...this.#rows.values()].map(({ row }) => row));
+    refill(this.#body, ...[...this.#rows.values()].map(({ row }) => row));
     if (!this.#rows.has(this.#target)) this.#chosen("leader");
   }
 

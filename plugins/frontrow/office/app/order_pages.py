@@ -20,6 +20,7 @@ from plugins.frontrow.office.cancellations import STATES_WITH_MONEY
 from plugins.frontrow.office.locked import ORDER, locked
 from plugins.frontrow.office.order_search import FoundOrder, find_order, find_orders
 from plugins.frontrow.orders.details import correct_buyer
+from plugins.frontrow.orders.purchase_voucher import voucher_of
 from plugins.frontrow.texts import LANGUAGE_NAMES
 
 _OPEN_STATES: Final = ("held", "unpaid", *STATES_WITH_MONEY)
@@ -104,9 +105,10 @@ class OrderPages:
             return await self._page.refuse(order_id, form.errors["why"])
         if wants_question(form) and found.state not in _OPEN_STATES:
             return await self._page.refuse(order_id, say("This order has ended meanwhile. Nothing more was refunded."))
+        passed_on = await self._voucher_passed_on(found)
         amount = await self._whole_refund(found)
-        if not is_agreed(form, amount):
-            return await self._ask_to_end(found, amount)
+        if not is_agreed(form, amount + passed_on):
+            return await self._ask_to_end(found, amount, passed_on)
         await self._office().operators.end(found.id, reason, account().name)
         return self._page.saved(order_id)
 
@@ -117,9 +119,18 @@ class OrderPages:
         refunds = await self._office().operators.refunds_of(order.id)
         return order.price + sum(each.amount for each in refunds if (each.paid_by, each.state) == (WON_BACK, "done"))
 
-    async def _ask_to_end(self, order: FoundOrder, amount: int) -> ResponseReturnValue:
+    async def _voucher_passed_on(self, order: FoundOrder) -> int:
+        async with self._ctx.postgres.transaction() as connection:
+            voucher = await voucher_of(connection, order.id)
+        return voucher.passed_on_by_end(order.id)
+
+    async def _ask_to_end(self, order: FoundOrder, own: int, passed_on: int) -> ResponseReturnValue:
         places = ", ".join(line.description for line in order.lines)
+        amount = own + passed_on
         lines = await self._page.refund_lines(order, amount)
+        if passed_on:
+            text = "The voucher now pays {sum} more for the buyer’s other tickets. That refund is on their order."
+            lines.append(say(text, sum=money(passed_on, order.currency)))
         lines.append(say("These places go back on sale: {places}.", places=places))
         if not amount:
             return await self._page.ask(order, say("End this order?"), 0, lines, say("End the order"))

@@ -310,6 +310,7 @@ class PerformancePages:
             refund_counts=found.cancelled_at and await count_refunds(self._ctx.postgres, event_id),
             earlier_check_ins=await count_earlier(self._ctx.postgres, event_id),
             has_orders=await self._office().prices.has_orders(event_id),
+            has_imported=await has_imported_orders(self._ctx.postgres, event_id),
             untaxed=lacking_rates(tiers),
             new_places=await new_places(self._ctx.postgres, event_id) if found.state == "draft" else [],
             named_max=SEATS_NAMED_MAX,

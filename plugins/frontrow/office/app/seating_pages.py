@@ -8,6 +8,7 @@ from quart import redirect, render_template, request, url_for
 from quart.typing import ResponseReturnValue
 
 from host.api import PluginContext
+from plugins.frontrow.core.seating import Place
 from plugins.frontrow.office.app.edits import SHOWN_FIELD, Fields, Stored, merge
 from plugins.frontrow.office.app.forms import Form
 from plugins.frontrow.office.app.guard import Guard, account
@@ -222,6 +223,10 @@ def _listed(places: Sequence[str]) -> str:
     return say("{places} and {count} more", places=named, count=number(len(places) - NAMED_MAX))
 
 
+def _seat_name(place: Place, *, is_kept_back: bool) -> str:
+    return f"{name_of(place)} ({say('kept back')})" if is_kept_back else name_of(place)
+
+
 def _differences(changes: PlaceChanges, categories: Mapping[str, str]) -> list[Difference]:
     """`categories` has the name and price of the performance's categories, by their codes."""
     categories = {tier.code: tier.name for tier in changes.new_tiers} | dict(categories)
@@ -230,11 +235,13 @@ def _differences(changes: PlaceChanges, categories: Mapping[str, str]) -> list[D
     resized: list[str] = []
     moved: list[str] = [say("Stage")] if changes.moves_stage else []
     of_other_kind: list[str] = []
+    kept_back: list[str] = []
     for seat in changes.seats:
         if seat.before is None:
-            note = f" ({say('kept back')})" if seat.is_blocked else ""
-            added.setdefault(seat.after.tier, []).append(name_of(seat.after) + note)
+            added.setdefault(seat.after.tier, []).append(_seat_name(seat.after, is_kept_back=seat.is_blocked))
             continue
+        if seat.is_blocked:
+            kept_back.append(name_of(seat.after))
         if seat.is_renamed:
             renamed.append(f"{name_of(seat.before)} → {name_of(seat.after)}")
         if seat.is_moved:
@@ -251,12 +258,13 @@ def _differences(changes: PlaceChanges, categories: Mapping[str, str]) -> list[D
             moved.append(area.after.name)
         if area.is_resized:
             resized.append(f"{area.after.name}: {number(area.before.capacity)} → {number(area.after.capacity)}")
-    removed = [name_of(place) for place in changes.removed_seats.values()]
+    removed = [_seat_name(place, is_kept_back=seat in changes.kept_back) for seat, place in changes.removed_seats.items()]
     removed += [area.name for area in changes.removed_areas]
     found = [Difference(say("New in {category}", category=categories[code]), new) for code, new in added.items()]
     found += [
         Difference(say("Renamed"), renamed),
         Difference(say("Removed"), removed),
+        Difference(say("Kept back from now on"), kept_back),
         Difference(say("Another number of places"), resized),
         Difference(say("Another kind of seat"), of_other_kind),
         Difference(say("Moved on the map"), moved),

@@ -41,7 +41,7 @@ async def take_series(edit: PerformanceEdit, form: Form, *, has_choice: bool) ->
         return await _chosen(edit, form, choice, name)
     if name and name != stored.series:
         await _rename(edit, form, name)
-    return name
+    return name or stored.series
 
 
 async def _named(edit: PerformanceEdit, form: Form, name: str) -> str:

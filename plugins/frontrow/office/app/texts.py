@@ -77,6 +77,7 @@ def reason_of(reason: str) -> str:
         "the sale has ended": say("The money came after the end of the sale."),
         "exchanged for cheaper seats": say("Exchanged for cheaper seats."),
         "exchanged for other tickets": say("Exchanged for other tickets."),
+        "the voucher now pays more": say("The voucher now pays more for these tickets."),
         "refunded at Stripe": say("Refunded in Stripe’s dashboard."),
         "by the box office": say("by the box office"),
         "the rehearsal is over": say("The rehearsal is over."),

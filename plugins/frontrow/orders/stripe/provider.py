@@ -239,6 +239,8 @@ def _item(name: str, amount: int, currency: str, method: str) -> dict[str, str |
     """What a payment page sells. Stripe's receipts and dashboard show the description."""
     return {
         "mode": "payment",
+        # Managed Payments is for digital goods. Some accounts have it on by default, and then refuse tickets.
+        "managed_payments[enabled]": "false",
         "line_items[0][quantity]": 1,
         "line_items[0][price_data][currency]": currency.lower(),
         "line_items[0][price_data][unit_amount]": amount,

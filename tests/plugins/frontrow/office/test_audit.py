@@ -113,6 +113,7 @@ BREAKERS = {
         INSERT INTO frontrow.performances (event_id, cancelled_at)
         SELECT DISTINCT event_id, now() - interval '1 hour' FROM frontrow.orders""",
     "invoices_add_up": "DELETE FROM frontrow.invoices WHERE kind = 'credit_note'",
+    "places_add_up": "UPDATE frontrow.sold_places SET tax_rate = tax_rate + 1",
     "numbers_have_no_gaps": """
         INSERT INTO frontrow.invoices (number, kind, year, nth, order_id, issued_at, total, content)
         SELECT 'gap', kind, year, 99, order_id, issued_at, 0, content FROM frontrow.invoices LIMIT 1""",

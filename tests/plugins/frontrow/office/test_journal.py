@@ -20,7 +20,7 @@ def at(ms):
 
 def test_payment_is_split_by_its_taxes():
     kept = [Part(5000, Decimal("5.5")), Part(1500, Decimal("20.000")), Part(1000, Decimal(20))]
-    found = list(entries_of("a", 7500, 0, STEPS, kept, []))
+    found = list(entries_of("a", 7500, 0, STEPS, kept, kept, []))
     assert found == [Entry(at(3000), "a", 5000, Decimal("5.5")), Entry(at(3000), "a", 2500, Decimal(20))]
     assert [(entry.tax, entry.net) for entry in found] == [(261, 4739), (417, 2083)]
 
@@ -28,12 +28,12 @@ def test_payment_is_split_by_its_taxes():
 def test_part_and_rest_are_refunded_on_their_own_days():
     part = Part(1500, Decimal(20), at(9000))
     steps = f"{STEPS}refunding@12000 refunded@13000 "
-    found = list(entries_of("a", 6500, 6500, steps, [Part(5000, Decimal(20))], [part]))
+    found = list(entries_of("a", 6500, 6500, steps, [Part(6500, Decimal(20))], [Part(5000, Decimal(20))], [part]))
     assert [(entry.at, entry.gross) for entry in found] == [(at(3000), 6500), (at(9000), -1500), (at(13000), -5000)]
 
 
 def test_free_and_unpaid_orders_have_no_entries():
-    assert list(entries_of("a", 0, 0, STEPS, [Part(0, Decimal(0))], [])) == []
+    assert list(entries_of("a", 0, 0, STEPS, [Part(0, Decimal(0))], [], [])) == []
 
 
 @given(kept=some.lists(some.tuples(AMOUNTS, RATES), max_size=5), gone=some.lists(some.tuples(AMOUNTS, RATES)), all_=...)
@@ -41,7 +41,8 @@ def test_entries_add_up(kept: list, gone: list, all_: bool):
     parts = [Part(amount, rate, at(5000)) for amount, rate in gone]
     given_back, price = sum(part.amount for part in parts), sum(amount for amount, _ in kept)
     captured, refunded = given_back + price, given_back + price * all_
-    found = list(entries_of("a", captured, refunded, STEPS, [Part(*each) for each in kept], parts))
+    staying = [Part(*each) for each in kept]
+    found = list(entries_of("a", captured, refunded, STEPS, staying + parts, staying, parts))
     assert sum(entry.gross for entry in found) == captured - refunded
     assert all(entry.net + entry.tax == entry.gross for entry in found)
 

@@ -44,6 +44,12 @@ async def test_a_renamed_series_keeps_its_performances_and_vouchers(organiser, n
     assert f"FRIENDS 10 % {name} 0" in await organiser.see("/vouchers")
 
 
+async def test_an_emptied_name_leaves_the_performance_in_its_chosen_series(organiser, nights):
+    before = await series_of(organiser, nights[0])
+    assert has_acted(await save(organiser, nights[0], series=""))
+    assert await series_of(organiser, nights[0]) == before
+
+
 async def test_leaving_a_series_with_vouchers_is_reported(organiser, nights):
     spring = await series_of(organiser, nights[2])
     await save(organiser, nights[0], series_id=spring[0])

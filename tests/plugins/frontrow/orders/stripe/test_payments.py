@@ -307,3 +307,10 @@ async def test_buyer_corrects_an_address_and_pays_on_a_page_that_names_the_date(
     await shop.until_resumed(order, "confirmed")
     await pay_as("late@example.org")
     assert await shop.front_row.tickets.tickets.contact(order["id"]) == ("Zoë", "zoe@example.org", "de")
+
+
+async def test_payment_page_turns_managed_payments_off(shop, stripe):
+    session = await go_to_pay(shop, await shop.order(0))
+    assert session in stripe.sessions
+    forms = [request.form for request in stripe.requests if request.call == "session"]
+    assert {form["managed_payments[enabled]"] for form in forms} == {"false"}

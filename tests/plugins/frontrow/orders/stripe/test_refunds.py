@@ -72,7 +72,7 @@ async def test_error_delays_a_refund_and_never_doubles_it(shop, stripe, status, 
     order = await bought(shop, stripe, 0, 1, 2)
     stripe.fail("refund", status, is_after_effect=is_after_effect)
     await shop.front_row.office.order_changes.give_back(order["id"], [shop.seats[0]], 0, "ill", "ada")
-    if status:
+    if status == 500:
         assert await standing(shop, order) == ("confirmed", 0, [(5000, "requested")])
     await let_time_pass(shop)
     assert await standing(shop, order) == ("confirmed", 5000, [(5000, "done")])

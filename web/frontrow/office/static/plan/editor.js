@@ -6,7 +6,7 @@ import { csvOf, draftOfCsv } from "./csv.js";
 import { EditorState } from "./editor-state.js";
 import { draftOf, planOf } from "./draft.js";
 import { CanvasInput } from "./canvas-input.js";
-import { drawnRows } from "./layout.js";
+import { clearOf, drawnRows } from "./layout.js";
 import { faultOf, isMarked, mark, readNumber, reveal } from "./marks.js";
 import { strayLabels } from "./numbering.js";
 import { Panel, part } from "./panel.js";
@@ -208,7 +208,11 @@ function addRows() {
   if (options === null || seats === null) return [...part("panel-rows").querySelectorAll("input")].find(isMarked)?.focus();
   const half = ((seats - 1) * options.seat_m) / 2;
   const { x, y } = hand.middle;
-  desk.addRows(drawnRows({ start: { x: x - half, y }, end: { x: x + half, y }, stage: desk.draft.stage, ...options }), options);
+  const hall = { stage: desk.draft.stage, ...options };
+  const inMiddle = drawnRows({ start: { x: x - half, y }, end: { x: x + half, y }, ...hall });
+  const rows = clearOf(inMiddle, desk.draft.seats, hall);
+  desk.addRows(rows, options);
+  if (rows !== inMiddle) hand.fit();
 }
 
 function addArea() {

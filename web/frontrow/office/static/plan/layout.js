@@ -24,6 +24,25 @@ export function drawnRows({ start, end, stage, seat_m, rows, row_m, bend }) {
 }
 
 /**
+ * New rows, moved behind the seats that they would cover. Rows that cover none stay where they are.
+ * @param {Point[][]} rows
+ * @param {Point[]} seats
+ * @param {{stage: Point, seat_m: number, row_m: number}} hall
+ * @returns {Point[][]}
+ */
+export function clearOf(rows, seats, { stage, seat_m, row_m }) {
+  const points = rows.flat();
+  const away = middleOf(points).y < stage.y ? -1 : 1;
+  const [left, right] = rangeOf(points.map(({ x }) => x));
+  const [front, back] = rangeOf(points.map(({ y }) => y * away));
+  const room = 0.9 * Math.min(seat_m, row_m);
+  const depths = seats.filter(({ x }) => x > left - room && x < right + room).map(({ y }) => y * away);
+  if (!depths.some((depth) => depth > front - room && depth < back + room)) return rows;
+  const shift = (rangeOf(depths)[1] + row_m - front) * away;
+  return rows.map((row) => row.map(({ x, y }) => ({ x, y: y + shift })));
+}
+
+/**
  * The seats of a row from one end to the other, as the audience sees them from left to right when it looks at the stage.
  * The given order stays unless it goes to and fro: a row may be a circle.
  * @template {Point} Seat
@@ -120,9 +139,17 @@ export function openAisles(row, after, wide) {
 
 /** @param {Point[]} points */
 export function middleOf(points) {
-  const [xs, ys] = [points.map(({ x }) => x), points.map(({ y }) => y)];
-  const half = (/** @type {number[]} */ all) => (all.reduce((a, b) => Math.min(a, b), Infinity) + all.reduce((a, b) => Math.max(a, b), -Infinity)) / 2;
-  return points.length ? { x: half(xs), y: half(ys) } : { x: 0, y: 0 };
+  const [left, right] = rangeOf(points.map(({ x }) => x));
+  const [top, bottom] = rangeOf(points.map(({ y }) => y));
+  return points.length ? { x: (left + right) / 2, y: (top + bottom) / 2 } : { x: 0, y: 0 };
+}
+
+/**
+ * @param {number[]} numbers
+ * @returns {[number, number]} the least and the greatest
+ */
+function rangeOf(numbers) {
+  return [numbers.reduce((a, b) => Math.min(a, b), Infinity), numbers.reduce((a, b) => Math.max(a, b), -Infinity)];
 }
 
 /**

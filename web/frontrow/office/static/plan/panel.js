@@ -1,6 +1,6 @@
 // The fields beside the plan: they show what is selected, and change it.
 
-import { button, html } from "/assets/dom.js";
+import { button, html, refill } from "/assets/dom.js";
 import { codeFor } from "./draft.js";
 import { bendOf } from "./layout.js";
 import { isMarked, mark, readNumber } from "./marks.js";
@@ -8,6 +8,7 @@ import { amountOf } from "./typed.js";
 
 /** @typedef {import("./editor-state.js").EditorState} EditorState */
 /** @typedef {import("./draft.js").Tier} Tier */
+/** @typedef {{item: HTMLLIElement, name: HTMLInputElement, price: HTMLInputElement, remove: HTMLButtonElement}} TierRow */
 
 /**
  * @template {HTMLElement} [Kind=HTMLInputElement]
@@ -18,6 +19,9 @@ export function part(id) {
   if (!found) throw new Error(`there is no #${id}`);
   return /** @type {Kind} */ (/** @type {unknown} */ (found));
 }
+
+/** @type {EventTarget | null} The field with a text that it has not reported as a change yet. */
+let typedIn = null;
 
 export class Panel {
   #desk;
@@ -32,6 +36,8 @@ export class Panel {
   #refusedNames = new WeakMap();
   /** @type {WeakMap<Tier, string>} the typed prices that were refused */
   #refusedPrices = new WeakMap();
+  /** @type {WeakMap<Tier, TierRow>} A category keeps its fields, because the cursor may be in one of them. */
+  #rows = new WeakMap();
 
   /**
    * @param {EditorState} desk
@@ -41,6 +47,8 @@ export class Panel {
     this.#desk = desk;
     this.#words = words;
     const onChange = (/** @type {string} */ id, /** @type {(value: string) => void} */ change) => part(id).addEventListener("change", () => change(part(id).value.trim()));
+    addEventListener("input", ({ target }) => (typedIn = target), true);
+    for (const end of ["change", "focusout"]) addEventListener(end, () => (typedIn = null), true);
     // Somebody may have typed a name before this module arrived.
     desk.draft.name ||= part("plan-name").value.trim();
     onChange("plan-name", () => this.takeName());
@@ -79,7 +87,7 @@ export class Panel {
 
   show() {
     const { draft, selected, area, rows, isSaved } = this.#desk;
-    part("plan-name").value = draft.name;
+    fill("plan-name", draft.name);
     if (selected !== this.#shownSelection) for (const id of ["seat-section", "area-name", "area-capacity"]) mark(part(id), "");
     this.#shownSelection = selected;
     if (draft !== this.#shownDraft) mark(part("plan-currency"), "");
@@ -125,37 +133,53 @@ export class Panel {
       const { value } = /** @type {HTMLSelectElement} */ (list);
       list.replaceChildren(...draft.tiers.map((tier) => new Option(tier.name, tier.code, false, tier.code === value)));
     }
-    part("plan-tiers").replaceChildren(...draft.tiers.map((tier) => this.#rowOf(tier, used.has(tier.code))));
+    const items = draft.tiers.map((tier) => this.#showTier(tier, used.has(tier.code)));
+    const list = part("plan-tiers");
+    const isSame = items.length === list.children.length && items.every((item, at) => item === list.children[at]);
+    if (!isSame) refill(list, ...items);
   }
 
   /**
    * @param {Tier} tier
    * @param {boolean} isUsed
    */
-  #rowOf(tier, isUsed) {
-    const name = html("input", { "aria-label": `${this.#words["category"]}: ${tier.name}`, maxlength: 80 });
-    const price = html("input", { "aria-label": `${this.#words["price"]}: ${tier.name}`, inputmode: "decimal" });
-    name.value = this.#refusedNames.get(tier) ?? tier.name;
-    price.value = this.#refusedPrices.get(tier) ?? (tier.price / 10 ** this.#decimals).toFixed(this.#decimals);
-    const showFaults = () => {
-      const nameFault = this.#words[name.value.trim() ? "nameTaken" : "empty"] ?? "";
-      const priceFault = this.#words["noAmount"]?.replace("{currency}", this.#desk.draft.currency) ?? "";
-      mark(name, this.#refusedNames.has(tier) ? nameFault : "");
-      mark(price, this.#refusedPrices.has(tier) ? priceFault : "");
-    };
+  #showTier(tier, isUsed) {
+    const row = this.#rows.get(tier) ?? this.#newRow(tier);
+    const { item, name, price, remove } = row;
+    name.ariaLabel = `${this.#words["category"]}: ${tier.name}`;
+    price.ariaLabel = `${this.#words["price"]}: ${tier.name}`;
+    remove.ariaLabel = `${this.#words["remove"]}: ${tier.name}`;
+    remove.disabled = isUsed || this.#desk.draft.tiers.length === 1;
+    put(name, this.#refusedNames.get(tier) ?? tier.name);
+    put(price, this.#refusedPrices.get(tier) ?? (tier.price / 10 ** this.#decimals).toFixed(this.#decimals));
+    this.#showFaults(tier, row);
+    return item;
+  }
+
+  /** @param {Tier} tier */
+  #newRow(tier) {
+    const name = html("input", { maxlength: 80 });
+    const price = html("input", { inputmode: "decimal" });
+    const remove = button("×", () => this.#desk.change(() => (this.#desk.draft.tiers = this.#desk.draft.tiers.filter((each) => each !== tier))));
+    const row = { item: html("li", {}, name, price, remove), name, price, remove };
     name.addEventListener("change", () => {
       this.#desk.change(() => this.#takeTierName(tier, name.value.trim()));
-      showFaults();
+      this.#showFaults(tier, row);
     });
     price.addEventListener("change", () => {
       this.#desk.change(() => this.#takePrice(tier, price.value));
-      showFaults();
+      this.#showFaults(tier, row);
     });
-    const remove = () => this.#desk.change(() => (this.#desk.draft.tiers = this.#desk.draft.tiers.filter((each) => each !== tier)));
-    const disabled = isUsed || this.#desk.draft.tiers.length === 1;
-    const row = html("li", {}, name, price, button("×", remove, { disabled, "aria-label": `${this.#words["remove"]}: ${tier.name}` }));
-    showFaults();
+    this.#rows.set(tier, row);
     return row;
+  }
+
+  /** @param {Tier} tier @param {TierRow} row */
+  #showFaults(tier, { name, price }) {
+    const nameFault = this.#words[name.value.trim() ? "nameTaken" : "empty"] ?? "";
+    const priceFault = this.#words["noAmount"]?.replace("{currency}", this.#desk.draft.currency) ?? "";
+    mark(name, this.#refusedNames.has(tier) ? nameFault : "");
+    mark(price, this.#refusedPrices.has(tier) ? priceFault : "");
   }
 
   /** @returns {number} */
@@ -198,5 +222,14 @@ export class Panel {
  * @param {string} value
  */
 function fill(id, value) {
-  if (!isMarked(part(id))) part(id).value = value;
+  if (!isMarked(part(id))) put(part(id), value);
+}
+
+/**
+ * Shows a value in a field, unless somebody is typing there.
+ * @param {HTMLInputElement} field
+ * @param {string} value
+ */
+function put(field, value) {
+  if (field !== typedIn && field.value !== value) field.value = value;
 }
