@@ -69,7 +69,9 @@ def test_editor_saves_what_was_typed_or_nothing(open_page: Open, host_url: str) 
     assert [seat["number"] for seat in plan["sections"][0]["rows"][0]["seats"]] == ["1", "3", "4", "5"]
 
 
-def test_price_that_is_typed_straight_after_a_name_is_saved_and_rows_do_not_stack(open_page: Open, host_url: str) -> None:
+def test_price_that_is_typed_straight_after_a_name_is_saved_and_rows_do_not_stack(
+    open_page: Open, host_url: str
+) -> None:
     page = open_page(f"{OFFICE}/sign-in").page
     sign_in(page)
     page.goto(f"{OFFICE}/plans/new")

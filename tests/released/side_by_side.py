@@ -80,7 +80,9 @@ class _Balancer(Site):
 
     def _new_client(self) -> httpx.AsyncClient:
         transport = _Judging(self)
-        return httpx.AsyncClient(base_url="http://127.0.0.1", headers=ADMIN, transport=transport, timeout=CLIENT_TIMEOUT_S)
+        return httpx.AsyncClient(
+            base_url="http://127.0.0.1", headers=ADMIN, transport=transport, timeout=CLIENT_TIMEOUT_S
+        )
 
 
 class _Judging(httpx.AsyncBaseTransport):
@@ -260,7 +262,9 @@ async def _buyers_and_clerks(site: _Balancer, records: recounts.Records, lot: Ra
     form_token = await open_office(site)
     for clerk, most in ((GroupClerk, None), (_ImportingClerk, 10)):
         event = await sale.open_event(site, most)
-        visitors.append(clerk(site, site.tally, Random(lot.random()), [(event.id, event.names, event.area)], form_token))
+        visitors.append(
+            clerk(site, site.tally, Random(lot.random()), [(event.id, event.names, event.area)], form_token)
+        )
     return visitors
 
 

@@ -258,7 +258,9 @@ def _differences(changes: PlaceChanges, categories: Mapping[str, str]) -> list[D
             moved.append(area.after.name)
         if area.is_resized:
             resized.append(f"{area.after.name}: {number(area.before.capacity)} → {number(area.after.capacity)}")
-    removed = [_seat_name(place, is_kept_back=seat in changes.kept_back) for seat, place in changes.removed_seats.items()]
+    removed = [
+        _seat_name(place, is_kept_back=seat in changes.kept_back) for seat, place in changes.removed_seats.items()
+    ]
     removed += [area.name for area in changes.removed_areas]
     found = [Difference(say("New in {category}", category=categories[code]), new) for code, new in added.items()]
     found += [

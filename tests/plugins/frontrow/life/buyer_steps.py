@@ -159,7 +159,7 @@ def place_order(theatre: Theatre, pick: int, count: int, stands: bool, method: s
     """Hold places, order them, and press "Pay" until Stripe's page opens."""
     performance, number = programme_steps.on_sale(theatre, pick), next(theatre.numbers)
     places, currency, buyer = choose_places(performance, pick, count, stands), performance.currency, f"guest-{number}"
-    total = int(sum(each.price for each in places)) // currency.unit * currency.unit
+    total = sum(int(each.price) // currency.unit * currency.unit for each in places)
     told = f"order {describe(performance, places)} of {performance.name} for {total} {currency.code} by {method}"
     theatre.tell(told)
     # An own shop sends seats in the order of its buyer's clicks.

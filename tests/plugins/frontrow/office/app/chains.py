@@ -1,5 +1,6 @@
 """A party of guests, and the office's forms that sell, exchange and refund its places, and edit the prices."""
 
+import json
 import random
 from collections import Counter
 from dataclasses import dataclass, field
@@ -8,6 +9,7 @@ from decimal import Decimal
 from bs4 import BeautifulSoup
 
 from plugins.frontrow.office.money import journal
+from plugins.frontrow.sale.venue_plan import VenuePlan
 from tests.plugins.frontrow.office.app.forms_kit import form_here, has_acted, open_form
 from tests.plugins.frontrow.office.app.kit import address, sell
 from tests.plugins.frontrow.office.app.reductions_kit import buy, reduce
@@ -68,9 +70,9 @@ class Evening:
     async def close_row_b(self):
         venues = self.shop.front_row.sale.venues
         event = await venues.require(self.shop.event_id)
-        plan = await venues.plan(event.venue_id)
-        del plan.sections[0].rows[1]
-        assert await venues.change_plan(event.venue_id, 0, plan)
+        plan = json.loads(await venues.plan_text(event.venue_id))
+        del plan["sections"][0]["rows"][1]
+        assert await venues.change_plan(event.venue_id, 0, VenuePlan.model_validate(plan))
         form = await open_form(self.organiser, f"/performances/{self.shop.event_id}/places", "[name=by]")
         assert has_acted(await form.send()), self.organiser.text
         del self.rows["B"]

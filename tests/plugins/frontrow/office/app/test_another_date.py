@@ -44,7 +44,7 @@ async def test_money_of_exchanged_tickets_goes_back_the_way_it_came(organiser, s
 
     path = address(second, other.seats[:1], shop, **{f"area-{shop.area}": 1})
     third = await exchange(organiser, path, method="refunded")
-    assert (await shop.ledger(first)).refunded == 4000
+    assert (await shop.ledger(first)).refunded == 4600, "the child has its reduction again"
     for each in (second, third):
         await organiser.send(f"/orders/{each}/refund")
     assert (await shop.ledger(first)).refunded == 7000

@@ -29,18 +29,19 @@ async def test_an_exchange_asks_for_its_refund_and_again_after_another_price_cut
     path = f"/orders/{order_id}"
     form = await open_form(organiser, path, "[name=exchange]")
     assert has_acted(await form.send(exchange="yes", **{f"new-{shop.seats[1]}": "A 3"})), "it refunds nothing"
-    await set_gold(organiser, shop, "35")
     form = await open_form(organiser, path, "[name=exchange]")
-    question = await asked(form, "Exchange and refund 15.00 EUR", exchange="yes", **{f"new-{shop.seats[0]}": "A 4"})
-    assert "Main A 1 → A 4" in organiser.text
+    question = await asked(form, "Exchange and refund 35.00 EUR", exchange="yes", **{f"new-{shop.seats[0]}": "B 4"})
+    assert "Main A 1 → B 4" in organiser.text
     assert CHANGED not in organiser.text
-    await set_gold(organiser, shop, "30")
-    question = await asked(question, "Exchange and refund 20.00 EUR")
+    await organiser.send(
+        f"/performances/{shop.event_id}/prices", **{"name-tin": "Tin", "price-tin": "10", "tax-tin": "0"}
+    )
+    question = await asked(question, "Exchange and refund 40.00 EUR")
     assert CHANGED in organiser.text
-    assert (await shop.owner(0), await shop.owner(3), await refunds(shop, order_id)) == (order_id, None, [])
+    assert (await shop.owner(0), await shop.owner(9), await refunds(shop, order_id)) == (order_id, None, [])
     for _ in range(2):
         assert has_acted(await question.send())
-    assert (await shop.owner(3), await refunds(shop, order_id)) == (order_id, [(2000, "to_hand_back")])
+    assert (await shop.owner(9), await refunds(shop, order_id)) == (order_id, [(4000, "to_hand_back")])
     assert await holds_all(shop)
 
 

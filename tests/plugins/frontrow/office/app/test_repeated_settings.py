@@ -16,7 +16,7 @@ COLUMNS = {
         "event_id starts_at doors_at ends_at cancelled_at archived_at refunds_until calendar_uid calendar_sequence",
     ),
     "tiers": ("code name price tax_rate has_tax_rate", "event_id"),
-    "reductions": ("tier name price per_order_max", "event_id"),
+    "reductions": ("tier name code price per_order_max", "event_id"),
     "areas": ("name tier x y capacity has_own_capacity", "id event_id sold"),
     "seats": ("position label is_blocked", "id event_id booking_id is_lent"),
     "rooms": ("opens_with_sale opens_at base since per_s", "event_id seed opened_at entrants_sha256 last_place"),

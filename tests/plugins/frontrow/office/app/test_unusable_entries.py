@@ -63,7 +63,15 @@ async def test_exchange_to_a_category_with_another_rate_leaves_the_invoice_corre
     for old, new in ((0, 8), (8, 9)):
         await office.order_changes.exchange(order, [shop.seats[old]], [shop.seats[new]], "ada")
         assert await invoices.with_other_rates(shop.event_id) == []
-    assert "earlier tax rate: 1" in await set_rate(organiser, shop, "gold", "20")
+    documents = [(each.kind, each.total, each.items[0].tax_rate) for each in await invoices.of_order(order)]
+    assert documents == [
+        ("invoice", 5000, 19),
+        ("credit_note", 3500, 19),
+        ("credit_note", 1500, 19),
+        ("invoice", 1500, 7),
+    ]
+    assert "earlier tax rate" not in await set_rate(organiser, shop, "gold", "20")
+    assert "earlier tax rate: 1" in await set_rate(organiser, shop, "tin", "5")
 
 
 async def test_reservation_that_loses_its_voucher_says_so(organiser, shop):

@@ -161,14 +161,14 @@ async def test_second_partial_refund_sends_only_its_own_amount(shop, stripe):
     assert [each["amount"] for each in stripe.refunds_of(order["payment_id"])] == [5000, 5000]
 
 
-async def test_partial_refund_is_rounded_up_to_an_amount_that_stripe_can_count(shop, stripe):
+async def test_each_place_costs_an_amount_that_stripe_can_refund(shop, stripe):
     postgres = shop.front_row.ctx.postgres
     await postgres.execute("UPDATE frontrow.events SET currency = 'KWD' WHERE id = %s", [shop.event_id])
     await postgres.execute("UPDATE frontrow.tiers SET price = 5005 WHERE event_id = %s", [shop.event_id])
     shop.front_row.sale.venues.forget(shop.event_id)
     order = await bought(shop, stripe, 0, 1)
     await shop.front_row.office.order_changes.give_back(order["id"], [shop.seats[0]], 0, "ill", "ada")
-    assert await standing(shop, order) == ("confirmed", 5010, [(5010, "done")])
+    assert await standing(shop, order) == ("confirmed", 5000, [(5000, "done")])
     assert (await shop.see(order))["price"] == 5000
     await check_money(shop, stripe)
 
@@ -199,3 +199,15 @@ async def test_refund_waits_for_the_balance(shop, stripe):
     stripe.refusals.clear()
     await let_time_pass(shop)
     await shop.until(order, "refunded")
+
+
+async def test_refund_of_an_earlier_releases_place_is_rounded_up(shop, stripe):
+    postgres = shop.front_row.ctx.postgres
+    await postgres.execute("UPDATE frontrow.events SET currency = 'KWD' WHERE id = %s", [shop.event_id])
+    shop.front_row.sale.venues.forget(shop.event_id)
+    order = await bought(shop, stripe, 0, 1)
+    uneven = "UPDATE frontrow.sold_places SET waived = CASE seat_id WHEN %s THEN 5 ELSE -5 END"
+    await postgres.execute(uneven, [shop.seats[0]])
+    await shop.front_row.office.order_changes.give_back(order["id"], [shop.seats[0]], 0, "ill", "ada")
+    assert await standing(shop, order) == ("confirmed", 5000, [(5000, "done")])
+    await check_money(shop, stripe)
