@@ -110,7 +110,10 @@ test("a phone without a network knows a refunded ticket, also after a reload", (
   list.hear(list.message, KEEPER);
   const reloaded = new TicketList(kept, 1);
   const decisions = tickets.map(([code]) => reloaded.decide(code, "Front", 1));
-  assert.deepEqual(decisions.map(({ verdict, reason }) => reason ?? verdict), ["refunded", "dropped", "admitted"]);
+  assert.deepEqual(
+    decisions.map(({ verdict, reason }) => reason ?? verdict),
+    ["refunded", "dropped", "admitted"],
+  );
 
   reloaded.replace({ tickets });
   assert.equal(reloaded.decide("unseen", "Front", 2).verdict, "admitted");

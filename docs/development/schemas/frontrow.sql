@@ -229,7 +229,7 @@ CREATE TABLE frontrow.exchanged_seats (
     CONSTRAINT exchanged_seats_booking_id_fkey FOREIGN KEY (booking_id) REFERENCES frontrow.bookings(id) ON DELETE CASCADE
 );
 
--- Migrations: 0046_exchanges.sql, 0066_full_prices.sql
+-- Migrations: 0046_exchanges.sql, 0066_full_prices.sql, 0068_sold_places.sql
 CREATE TABLE frontrow.exchanges (
     order_id uuid NOT NULL,
     source_id uuid NOT NULL,
@@ -237,8 +237,6 @@ CREATE TABLE frontrow.exchanges (
     tickets bigint[] NOT NULL,
     carried bigint NOT NULL,
     at_provider bigint NOT NULL,
-    has_voucher boolean,
-    voucher_amount bigint NOT NULL DEFAULT 0,
     CONSTRAINT exchanges_pkey PRIMARY KEY (order_id),
     CONSTRAINT exchanges_first_id_fkey FOREIGN KEY (first_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
     CONSTRAINT exchanges_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
@@ -395,23 +393,6 @@ CREATE INDEX operations_of_event ON frontrow.operations USING btree (event_id, i
 CREATE INDEX operations_of_order ON frontrow.operations USING btree ((detail ->> 'order'::text)) WHERE (detail ->> 'order'::text) IS NOT NULL;
 CREATE TRIGGER details_are_kept BEFORE UPDATE ON frontrow.operations FOR EACH ROW WHEN (new.detail <> (old.detail - 'reason'::text)) EXECUTE FUNCTION frontrow.refuse_change();
 CREATE TRIGGER operations_are_kept BEFORE DELETE OR UPDATE OF id, at, actor, action, event_id OR TRUNCATE ON frontrow.operations FOR EACH STATEMENT EXECUTE FUNCTION frontrow.refuse_change();
-
--- Migrations: 0018_order_lines.sql, 0029_reductions.sql, 0059_taxed_as.sql, 0066_full_prices.sql
-CREATE TABLE frontrow.order_lines (
-    order_id uuid NOT NULL,
-    seat_id bigint NOT NULL,
-    tier_name text NOT NULL,
-    price bigint NOT NULL,
-    tax_rate numeric(6,3) NOT NULL,
-    nth integer NOT NULL DEFAULT 0,
-    reduction text NOT NULL DEFAULT ''::text,
-    taxed_as text,
-    full_price bigint,
-    CONSTRAINT order_lines_pkey PRIMARY KEY (order_id, seat_id, nth),
-    CONSTRAINT order_lines_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
-    CONSTRAINT order_lines_full_price_check CHECK (full_price >= 0),
-    CONSTRAINT order_lines_price_check CHECK (price >= 0)
-);
 
 -- Migrations: 0004_orders.sql, 0012_whole_claims.sql, 0013_performances.sql, 0017_box_office.sql, 0027_refunds.sql,
 --   0029_reductions.sql, 0048_own_shop.sql, 0056_rehearsals.sql, 0058_order_of_a_hold.sql
@@ -606,13 +587,14 @@ CREATE TABLE frontrow.readers (
     CONSTRAINT readers_pkey PRIMARY KEY (name)
 );
 
--- Migrations: 0029_reductions.sql, 0041_limits_of_reductions.sql
+-- Migrations: 0029_reductions.sql, 0041_limits_of_reductions.sql, 0068_sold_places.sql
 CREATE TABLE frontrow.reductions (
     event_id bigint NOT NULL,
     tier text NOT NULL,
     name text NOT NULL,
     price bigint NOT NULL,
     per_order_max integer,
+    code text,
     CONSTRAINT reductions_pkey PRIMARY KEY (event_id, tier, name),
     CONSTRAINT reductions_event_id_tier_fkey FOREIGN KEY (event_id, tier) REFERENCES frontrow.tiers(event_id, code) ON DELETE CASCADE,
     CONSTRAINT reductions_name_check CHECK (name <> ''::text),
@@ -841,6 +823,27 @@ CREATE TABLE frontrow.simulated_payments (
 );
 CREATE INDEX simulated_payments_of_order ON frontrow.simulated_payments USING btree (order_id);
 
+-- Migrations: 0068_sold_places.sql
+CREATE TABLE frontrow.sold_places (
+    order_id uuid NOT NULL,
+    seat_id bigint NOT NULL,
+    nth integer NOT NULL,
+    changed_at timestamp with time zone,
+    ended_at timestamp with time zone NOT NULL DEFAULT 'infinity'::timestamp with time zone,
+    tier text NOT NULL,
+    tier_name text NOT NULL,
+    tax_rate numeric(6,3) NOT NULL,
+    full_price bigint NOT NULL,
+    reduction text NOT NULL DEFAULT ''::text,
+    reduction_code text NOT NULL DEFAULT ''::text,
+    has_voucher boolean NOT NULL DEFAULT false,
+    voucher bigint NOT NULL DEFAULT 0,
+    waived bigint NOT NULL DEFAULT 0,
+    CONSTRAINT sold_places_pkey PRIMARY KEY (order_id, seat_id, nth, ended_at),
+    CONSTRAINT sold_places_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
+    CONSTRAINT sold_places_money CHECK (full_price >= 0 AND voucher >= 0 AND (voucher + waived) <= full_price)
+);
+
 -- Migrations: 0022_stripe.sql, 0056_rehearsals.sql
 CREATE TABLE frontrow.stripe_sessions (
     order_id uuid NOT NULL,
@@ -918,6 +921,13 @@ CREATE TABLE frontrow.trials (
 );
 CREATE INDEX trials_newest_first ON frontrow.trials USING btree (started_at DESC, id DESC);
 
+-- Migrations: 0068_sold_places.sql
+CREATE TABLE frontrow.uneven_at_upgrade (
+    order_id uuid NOT NULL,
+    CONSTRAINT uneven_at_upgrade_pkey PRIMARY KEY (order_id),
+    CONSTRAINT uneven_at_upgrade_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE
+);
+
 -- Migrations: 0043_readers.sql, 0051_refused_events.sql
 CREATE TABLE frontrow.unread (
     reader text NOT NULL,
@@ -943,11 +953,12 @@ CREATE TABLE frontrow.venues (
     CONSTRAINT venues_seats_check CHECK (seats >= 0)
 );
 
--- Migrations: 0023_vouchers.sql
+-- Migrations: 0023_vouchers.sql, 0068_sold_places.sql
 CREATE TABLE frontrow.voucher_uses (
     order_id uuid NOT NULL,
     voucher_id bigint NOT NULL,
     discount bigint NOT NULL,
+    amount bigint NOT NULL DEFAULT 0,
     CONSTRAINT voucher_uses_pkey PRIMARY KEY (order_id),
     CONSTRAINT voucher_uses_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
     CONSTRAINT voucher_uses_voucher_id_fkey FOREIGN KEY (voucher_id) REFERENCES frontrow.vouchers(id) ON DELETE CASCADE,
@@ -981,6 +992,14 @@ CREATE TABLE frontrow.vouchers (
 
 CREATE SEQUENCE frontrow.admission_positions;
 
+-- Migrations: 0068_sold_places.sql
+-- Columns: order_id, seat_id, nth, tier, tier_name, tax_rate, full_price, reduction, reduction_code, has_voucher,
+--   voucher, waived, price
+CREATE VIEW frontrow.current_places AS
+SELECT order_id, seat_id, nth, tier, tier_name, tax_rate, full_price, reduction, reduction_code, has_voucher, voucher,
+       waived, full_price - voucher - waived AS price
+  FROM frontrow.sold_places WHERE ended_at = 'infinity';
+
 -- Migrations: 0054_doubtful_codes.sql, 0057_ticket_issues.sql
 -- Columns: digest, booking_id
 CREATE VIEW frontrow.doubtful_codes AS
@@ -992,7 +1011,7 @@ SELECT old.digest, old.booking_id
        SELECT FROM frontrow.valid_tickets AS ticket
         WHERE (ticket.booking_id, ticket.place_id, ticket.nth, ticket.issue) = (old.booking_id, old.place_id, old.nth, 0));
 
--- Migrations: 0057_ticket_issues.sql
+-- Migrations: 0057_ticket_issues.sql, 0068_sold_places.sql
 -- Columns: booking_id, event_id, place_id, nth, holder, reduction, issue, is_unpaid
 CREATE VIEW frontrow.guest_places AS
 WITH booking AS NOT MATERIALIZED (
@@ -1006,7 +1025,7 @@ SELECT booking.id AS booking_id, booking.event_id, sale.seat_id AS place_id, 0 A
        coalesce(line.reduction, '') AS reduction, coalesce(latest.issue, 0) AS issue, is_unpaid
   FROM booking
   JOIN frontrow.booking_seats AS sale ON sale.booking_id = booking.id AND sale.released_at IS NULL
-  LEFT JOIN frontrow.order_lines AS line ON (line.order_id, line.seat_id, line.nth) = (booking.id, sale.seat_id, 0)
+  LEFT JOIN frontrow.current_places AS line ON (line.order_id, line.seat_id, line.nth) = (booking.id, sale.seat_id, 0)
   LEFT JOIN frontrow.reissued_tickets AS latest
          ON (latest.booking_id, latest.place_id, latest.nth) = (booking.id, sale.seat_id, 0)
 UNION ALL
@@ -1015,7 +1034,7 @@ SELECT booking.id, booking.event_id, sale.area_id, place.nth, coalesce(nullif(ho
   FROM booking
   JOIN frontrow.booking_areas AS sale ON sale.booking_id = booking.id AND sale.released_at IS NULL
  CROSS JOIN LATERAL generate_series(1, sale.quantity + coalesce(cardinality(nths_given_back), 0)) AS place (nth)
-  LEFT JOIN frontrow.order_lines AS line ON (line.order_id, line.seat_id, line.nth) = (booking.id, 0, place.nth)
+  LEFT JOIN frontrow.current_places AS line ON (line.order_id, line.seat_id, line.nth) = (booking.id, 0, place.nth)
   LEFT JOIN frontrow.reissued_tickets AS latest
          ON (latest.booking_id, latest.place_id, latest.nth) = (booking.id, sale.area_id, place.nth)
  WHERE place.nth <> ALL (coalesce(nths_given_back, '{}'));
@@ -1029,6 +1048,11 @@ SELECT id, event_id, state, method, currency, price, captured, refunded, created
   FROM frontrow.orders AS known
  WHERE NOT frontrow.is_demo(id)
    AND (NOT is_rehearsal OR EXISTS (SELECT FROM frontrow.real_invoices WHERE order_id = known.id));
+
+-- Migrations: 0068_sold_places.sql
+-- Columns: order_id, tax_rate, price
+CREATE VIEW frontrow.paid_places AS
+SELECT order_id, tax_rate, full_price - voucher - waived AS price FROM frontrow.sold_places WHERE changed_at IS NULL;
 
 -- Migrations: 0056_rehearsals.sql
 -- Columns: number, order_id, position
@@ -1065,6 +1089,33 @@ SELECT known.id AS order_id FROM frontrow.simulated_payments AS paid
   JOIN frontrow.orders AS known ON known.id = paid.order_id AND known.payment_id = paid.id
 UNION ALL
 SELECT order_id FROM frontrow.stripe_modes WHERE NOT is_live;
+
+-- Migrations: 0068_sold_places.sql
+-- Columns: order_id, tax_rate, places, invoices, journal
+CREATE VIEW frontrow.uneven_orders AS
+WITH amounts (order_id, tax_rate, places, invoices, journal) AS (
+    SELECT order_id, tax_rate, (ended_at = 'infinity')::int * price, 0, (changed_at IS NULL)::int * price
+      FROM frontrow.sold_places, LATERAL (SELECT full_price - voucher - waived AS price) AS place
+    UNION ALL
+    -- An invoice of format 2 with the remark "refunded" has no credit note.
+    SELECT order_id, tax_rate, 0, (coalesce((content ->> 'refunded')::bigint, 0) = 0)::int * sign * amount,
+           (kind = 'invoice' AND content ? 'old_rates_in' OR number IN (
+                SELECT content ->> 'old_rates_in' FROM frontrow.invoices WHERE content ? 'old_rates_in'))::int * sign * amount
+      FROM frontrow.invoices, jsonb_to_recordset(content -> 'items') AS item (tax_rate numeric, amount bigint),
+           LATERAL (SELECT CASE kind WHEN 'invoice' THEN 1 ELSE -1 END AS sign) AS document
+    UNION ALL
+    SELECT order_id, item.tax_rate, 0, 0, -item.amount
+      FROM frontrow.refunds, jsonb_to_recordset(items) AS item (tax_rate numeric, amount bigint)
+     WHERE state <> 'replaced'
+), sums AS (
+    SELECT order_id, tax_rate, (state = 'confirmed')::int * sum(places)::bigint AS places,
+           sum(invoices)::bigint AS invoices, sum(journal)::bigint AS journal
+      FROM amounts JOIN frontrow.orders AS known ON known.id = order_id
+     WHERE state IN ('confirmed', 'refunded') AND steps LIKE '%confirmed@%' AND NOT frontrow.is_demo(id)
+       AND NOT EXISTS (SELECT FROM frontrow.invoices_due WHERE order_id = known.id)
+     GROUP BY order_id, state, tax_rate
+)
+SELECT * FROM sums WHERE places <> invoices OR places <> journal;
 
 -- Migrations: 0029_reductions.sql, 0050_tickets_on_account.sql, 0057_ticket_issues.sql
 -- Columns: booking_id, event_id, place_id, nth, holder, reduction, issue

@@ -95,7 +95,9 @@ export class GuestSearch {
       const notes = [rehearsal, reduction, status].filter(Boolean).map((note) => html("small", {}, note));
       return html("li", {}, html("span", {}, html("b", {}, holder || say("No name")), ` ${label}`, ...notes), button);
     });
-    const typed = new Map([...this.#found.querySelectorAll("input")].map((count) => [count.dataset.party, count.value]));
+    const typed = new Map(
+      [...this.#found.querySelectorAll("input")].map((count) => [count.dataset.party, count.value]),
+    );
     refill(this.#found, ...(none ? [html("li", {}, none)] : [...groups, ...items]));
     for (const count of this.#found.querySelectorAll("input")) count.value = typed.get(count.dataset.party) ?? "";
   }
@@ -108,7 +110,14 @@ export class GuestSearch {
     const n = codes.length;
     const whole = html("button", { type: "button", class: "button button-primary" }, say("Let all {n} in", { n }));
     whole.addEventListener("click", () => this.#check(first.code, { name, codes, wanted: n }));
-    const count = html("input", { type: "number", min: 1, max: n, required: true, "aria-label": say("Guests"), "data-party": first.party });
+    const count = html("input", {
+      type: "number",
+      min: 1,
+      max: n,
+      required: true,
+      "aria-label": say("Guests"),
+      "data-party": first.party,
+    });
     count.placeholder = `1–${n}`;
     const part = html("form", {}, count, html("button", { class: "button" }, say("Let this many in")));
     part.addEventListener("submit", (event) => {

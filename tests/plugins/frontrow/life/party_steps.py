@@ -128,7 +128,11 @@ def shift(theatre: Theatre, party: Party, pick: int) -> None:
         raise StepEnded
     typed = {f"new-{each.place_id}": date.seats[seat][0] for each, seat in zip(pair, seats, strict=True)}
     _change(theatre, order, "[name=exchange]", exchange="yes", **typed)
-    pair[0].place_id, pair[1].place_id = seats
+    for place, seat in zip(pair, seats, strict=True):
+        category = date.seats[seat][1]
+        if category != date.seats[place.place_id][1]:
+            place.tax_rate = date.tax_rates[category]
+        place.place_id = seat
 
 
 def give_one_back(theatre: Theatre, party: Party, pick: int) -> None:
