@@ -245,7 +245,8 @@ async def _sell(connection: Any, quote: Quote, hold: Hold, method: str) -> Order
 
 async def _take_back(connection: Any, quote: Quote, new: Order) -> int:
     """Credit the old tickets, and move their money to the new order. Returns what is left for the buyer."""
-    locked, staying = quote.locked, quote.change.staying
+    locked = quote.locked
+    staying = quote.change.staying
     carried = min(quote.paid, new.price)
     if staying:
         await remove_places(connection, locked, staying)

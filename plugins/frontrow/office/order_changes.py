@@ -266,7 +266,8 @@ async def _move(
 ) -> None:
     await carry_admissions(connection, order.event_id, order.id, pairs)
     await save_places(connection, order.id, list(kept.values()))
-    freed, taken = pairs.keys() - pairs.values(), pairs.values() - pairs.keys()
+    freed = pairs.keys() - pairs.values()
+    taken = pairs.values() - pairs.keys()
     for sql in (*_FREE_SEATS, *_TAKE_SEATS):
         await connection.execute(sql, {"order": order.id, "old": sorted(freed), "new": sorted(taken)})
     came_from = {new.seat_id: old.seat_id for old, new in kept.items()}
