@@ -113,8 +113,7 @@ class Clerk:
         content = self.client.get(f"{OFFICE}/money.xlsx?from=2020-01-01&to=2099-01-01").content
         found = {}
         for sheet in openpyxl.load_workbook(BytesIO(content)):
-            # The journal of 0.4.0 names the places of a payment in another order.
-            found[sheet.title] = Counter(row[:3] + row[4:] if sheet.title == "Journal" else row for row in sheet.values)
+            found[sheet.title] = Counter(sheet.values)
         for event in events:
             page = BeautifulSoup(self.client.get(f"{OFFICE}/performances/{event}/money").text, "html.parser")
             found[event] = Counter(re.findall(r"\d+\.\d\d", " ".join(cell.text for cell in page.select("td"))))

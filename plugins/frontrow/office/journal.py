@@ -24,7 +24,8 @@ _PAID: Final = ("captured", "confirmed", "refunding")
 class Part:
     """Money of an order with one tax rate. `at`: when it was refunded; None when it was not.
 
-    `failed_at`: when that refund came back.
+    `failed_at`: when that refund came back. `has_left` is False for a refund of places that the order still lists,
+    and for one that another refund has replaced.
     """
 
     amount: int
@@ -34,6 +35,7 @@ class Part:
     document: str = ""
     failed_at: datetime | None = None
     by_hand: bool = False
+    has_left: bool = True
     is_moved: bool = False
     paid_by: str = ""
 
@@ -102,8 +104,9 @@ def entries_of(
     paid = dict(by_tax(captured, sold))
     # A reservation may have released places between its invoice and its payment.
     paid_for = _as_parts(invoiced) if total_of(invoiced) == captured else []
+    ever_had = [*kept, *(part for part in given_back if part.has_left)]
     for (tax_rate, amount), moved in zip(paid.items(), shares(carried, list(paid.values())), strict=True):
-        places = _places(paid_for, tax_rate) or _places(kept, tax_rate)
+        places = _places(paid_for, tax_rate) or _places(ever_had, tax_rate)
         for gross, is_moved in ((moved, True), (amount - moved, False)):
             if gross:
                 yield Entry(paid_at, order_id, gross, tax_rate, places, is_moved=is_moved)
@@ -126,7 +129,8 @@ def parts_of(refund: Refund) -> list[Part]:
     parts = _as_parts(refund.items)
     if refund.is_whole:
         parts = [Part(amount, rate, places=_places(parts, rate)) for rate, amount in by_tax(refund.amount, parts)]
-    facts = refund.credit_note, refund.failed_at, refund.by_hand, bool(refund.moved_to), refund.paid_by
+    has_left = not refund.is_whole and refund.state != "replaced"
+    facts = refund.credit_note, refund.failed_at, refund.by_hand, has_left, bool(refund.moved_to), refund.paid_by
     return [Part(part.amount, part.tax_rate, refund.done_at, part.places, *facts) for part in parts]
 
 
