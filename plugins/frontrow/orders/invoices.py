@@ -48,10 +48,10 @@ SELECT known.id::text, jsonb_build_object(
        'event', event.name, 'starts_at', performance.starts_at, 'time_zone', coalesce(performance.time_zone, 'UTC'),
        'is_rehearsal', known.is_rehearsal
                        AND 0 = (SELECT count(*) FROM frontrow.real_invoices WHERE order_id = known.id),
-       'currency', known.currency, 'voucher', coalesce((
-           SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
-            WHERE order_id = {ORDERS_OF.format("known.id")}
-              AND (SELECT bool_or(has_voucher) FROM frontrow.current_places WHERE order_id = known.id)), ''))
+       'currency', known.currency, 'voucher', coalesce(
+           CASE WHEN (SELECT bool_or(has_voucher) FROM frontrow.current_places WHERE order_id = known.id) THEN (
+               SELECT code FROM frontrow.voucher_uses JOIN frontrow.vouchers ON vouchers.id = voucher_id
+                WHERE order_id = {ORDERS_OF.format("known.id")}) END, ''))
   FROM frontrow.organiser AS seller, frontrow.orders AS known
   JOIN frontrow.events AS event ON event.id = known.event_id
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
