@@ -8,7 +8,7 @@ import trio
 
 from host.api import HttpProblem, ServiceUnavailable
 from plugins.frontrow.orders.disputes import disputes_of
-from plugins.frontrow.orders.payments import Refused
+from plugins.frontrow.orders.payments import ProviderError
 from plugins.frontrow.orders.store import NoOrder
 from plugins.frontrow.orders.stripe.currencies import from_stripe, to_stripe
 from plugins.frontrow.service import Plugin
@@ -123,7 +123,8 @@ async def test_two_partial_refunds_at_once_do_not_add_up(shop, stripe):
     payment_id, provider = (await bought(shop, stripe, 0))["payment_id"], shop.front_row.orders.checkout.provider
 
     async def refund_until(total):
-        with suppress(Refused):
+        # If both have read the same refunds, they share a key, and Stripe turns the second request away.
+        with suppress(ProviderError):
             await provider.refund(payment_id, total)
 
     async with trio.open_nursery() as nursery:
