@@ -8,12 +8,15 @@ from tests.plugins.frontrow.office.app.forms_kit import form_here, has_acted
 from tests.plugins.frontrow.office.app.kit import address, exchange, holds_all, sell
 from tests.plugins.frontrow.office.app.reductions_kit import buy, lines, reduce
 from tests.plugins.frontrow.office.app.test_one_price import VOUCHERS, another_evening, confirm, move, set_prices
+from tests.waiting import eventually
 
 pytestmark = pytest.mark.usefixtures("real_money")
 
 RECORDS = """
 SELECT tax_rate::int, changed_at IS NULL, ended_at = 'infinity' FROM frontrow.sold_places ORDER BY ended_at
 """
+LOCK = "SELECT FROM frontrow.orders WHERE id = %s FOR NO KEY UPDATE"
+IS_WAITING = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
 KEPT = "SELECT sum(price) FROM frontrow.orders WHERE state = 'confirmed'"
 
 
@@ -58,6 +61,21 @@ async def test_orders_of_one_purchase_change_at_once(organiser, shop):
     assert await shop.value(KEPT) == 2 * 5000 - 9000
     assert not (await shop.front_row.office.operators.reconcile(None)).differences
     assert await holds_all(shop)
+
+
+async def test_change_waits_for_a_later_order_before_it_locks_the_first_one(organiser, shop):
+    """Otherwise it would deadlock with a change of the later order, which locks the first one next."""
+    postgres = shop.front_row.ctx.postgres
+    await postgres.execute(VOUCHERS)
+    first = (await buy(shop, await shop.hold(0, 1, 2), voucher="F90"))["id"]
+    later = await exchange(organiser, address(first, [shop.seats[2]], shop, 3))
+    give_back = shop.front_row.office.order_changes.give_back
+    async with trio.open_nursery() as nursery, postgres.transaction() as connection:
+        await connection.execute(LOCK, [later])
+        nursery.start_soon(give_back, first, [shop.seats[0]], 0, "ill", "Ada")
+        await eventually(lambda: shop.value(IS_WAITING))
+        await connection.execute(f"{LOCK} NOWAIT", [first])
+    assert await shop.value(KEPT) == 2 * 5000 - 9000
 
 
 async def test_waived_difference_shrinks_before_money_moves(organiser, shop):
