@@ -108,6 +108,7 @@ from host.descriptors import Card as Card
 from host.descriptors import Command as Command
 from host.descriptors import Figure as Figure
 from host.descriptors import HealthCheck as HealthCheck
+from host.descriptors import LastingFact as LastingFact
 from host.descriptors import Message as Message
 from host.descriptors import Metric as Metric
 from host.descriptors import Mount as Mount

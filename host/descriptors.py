@@ -10,7 +10,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
 
 from pydantic import BaseModel
 
@@ -59,6 +59,50 @@ class RedisRights:
             raise ValueError(f'commands are one string in lower case, such as "get set"; found {self.commands!r}')
         if not {*self.vital} <= {self.pattern, *(f"+{command}" for command in self.commands.split())}:
             raise ValueError(f'vital names the pattern or commands, such as ("+get",); found {self.vital!r}')
+
+
+@dataclass(frozen=True, slots=True)
+class LastingFact:
+    """A kind of fact that [the restore of a dump](docs/operating/backups.md#what-stays-true) must not take back.
+
+    `quartet restore --replace` runs `find` on the database that it replaces, if the dump is of the same site. The
+    plugin's next start runs `apply` after its migrations, and before its tasks and routes. If a statement fails, the
+    plugin does not start. Since plugin API 1.9.
+
+    ```python
+    LastingFact(
+        "revoked tokens",
+        find="SELECT id FROM tide.tokens WHERE is_revoked",
+        apply=(
+            "UPDATE tide.tokens SET is_revoked = true FROM facts WHERE id = (fact ->> 'id')::uuid AND NOT is_revoked"
+            " RETURNING 'the token ' || name || ' stays revoked'",
+        ),
+    )
+    ```
+
+    Only add to what the dump knows. The dump may be newer than the replaced database, a fact may come twice, and
+    an earlier version of the plugin may have found it. A restore also takes sequences back, so a serial number alone
+    may name another row.
+    """
+
+    name: str
+    """A plural noun for the operator. It is stored with the facts, so keep it."""
+    find: str = ""
+    """A query for the facts. Select explicit records: that a row is missing proves nothing."""
+    apply: tuple[str, ...] = ()
+    """Statements that run in one transaction. The table `facts` has each found row as JSON, in its column `fact`.
+    The host logs each row that a statement returns, so return a sentence for each change.
+    """
+    waits: str = ""
+    """An SQL condition on `fact`, checked after `apply`. These facts are kept for the next restore, and all others are
+    deleted. Use it for the rows that this dump lacks, because the operator may try another dump.
+    """
+    if_unknown: tuple[str, ...] = ()
+    """Statements for a restore that has found no database of the same site, unless the operator has said `--moved`."""
+
+    def __post_init__(self) -> None:
+        if any(isinstance(cast(object, statements), str) for statements in (self.apply, self.if_unknown)):
+            raise TypeError("apply and if_unknown are tuples of statements; a single one needs a comma after it")
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,7 +181,16 @@ class PluginInfo:
     counts as a change of the plugin's section. Since plugin API 1.8.
     """
 
+    lasting_facts: tuple[LastingFact, ...] = ()
+    """What must stay true after the restore of an older dump, as a tuple of `LastingFact`. Since plugin API 1.9."""
+
     def __post_init__(self) -> None:
+        if isinstance(cast(object, self.lasting_facts), LastingFact):
+            raise TypeError("lasting_facts is a tuple of LastingFact; a single one needs a comma after it")
+        if len({kind.name for kind in self.lasting_facts}) < len(self.lasting_facts):
+            raise ValueError("two of lasting_facts have the same name")
+        if self.lasting_facts and self.migrations is None:
+            raise ValueError("lasting_facts needs migrations, because a restore knows a plugin by them")
         rights: object = self.redis_rights
         if not isinstance(rights, tuple | list) or not all(isinstance(each, RedisRights) for each in rights):
             raise TypeError("redis_rights is a tuple of RedisRights; a single one needs a comma after it")

@@ -49,8 +49,16 @@ class Database:
         return words, {"PGPASSWORD": str(password)} if password else {}
 
 
+def valid_settings(arguments: Namespace) -> Settings:
+    """Raises `ConfigError` if the host's part of the configuration cannot be used."""
+    settings, problems = settings_from(arguments)
+    if problems:
+        raise ConfigError(problems)
+    return settings
+
+
 def use_database(
-    arguments: Namespace,
+    settings: Settings,
     use: Callable[[Database], int],
     *,
     make: bool = False,
@@ -67,12 +75,9 @@ def use_database(
     PostgreSQL's tools change settings, which would stay behind for the pooler's other clients.
 
     Raises:
-        ConfigError: the host's part of the configuration cannot be used, or it lacks the folder's usual database.
+        ConfigError: the configuration lacks the folder's usual database.
         HostError: there is no such database, its server does not start, or it has no session to give.
     """
-    settings, problems = settings_from(arguments)
-    if problems:
-        raise ConfigError(problems)
     configure_logging(settings.log.format, "warning")
     terminal = terminal or Terminal()
     check_choice_of_postgres(settings, terminal, may_move=make)

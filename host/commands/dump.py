@@ -11,7 +11,7 @@ from pathlib import Path
 from host.base.durable import sync_file, sync_folder
 from host.base.errors import HostError
 from host.commands import Exit
-from host.commands.database import Database, use_database
+from host.commands.database import Database, use_database, valid_settings
 from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
 from host.runtime.upgrade_dump import PG_DUMP_OPTIONS
@@ -32,7 +32,9 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if str(file) == "-":
         if sys.stdout.isatty():
             raise HostError("a dump is not text for a terminal: name a file, or send it to another program")
-        return use_database(arguments, lambda database: _dump(database, sys.stdout.fileno()), terminal=terminal)
+        return use_database(
+            valid_settings(arguments), lambda database: _dump(database, sys.stdout.fileno()), terminal=terminal
+        )
     if os.path.exists(file) and not arguments.replace:
         raise HostError(f"{file} exists: name another file, or say --replace")
 
@@ -43,13 +45,13 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
                     _dump(database, stream.fileno())
                 terminal.note(f"{file}: the dump is written to this pipe or device")
             else:
-                _dump_whole(database, Path(os.path.realpath(file)))
+                dump_whole(database, Path(os.path.realpath(file)))
                 terminal.note(f"{file}: {file.stat().st_size / 1e6:.1f} MB")
         except OSError as error:
             raise HostError(f"cannot write {file}: {error.strerror}") from error
         return Exit.OK
 
-    return use_database(arguments, dump, terminal=terminal)
+    return use_database(valid_settings(arguments), dump, terminal=terminal)
 
 
 def _is_stream(file: Path) -> bool:
@@ -60,7 +62,7 @@ def _is_stream(file: Path) -> bool:
         return False
 
 
-def _dump_whole(database: Database, file: Path) -> None:
+def dump_whole(database: Database, file: Path) -> None:
     """Write the dump under another name, and rename it once it is complete. `file` must not be a link."""
     handle, unfinished = tempfile.mkstemp(prefix=f"{file.name}.", suffix=".part", dir=file.parent)
     try:

@@ -30,6 +30,7 @@ from host.runtime.plugin_services import Lender
 from host.runtime.upgrade_dump import dump_before_command
 from host.services.embedded import Endpoint, TakenByAnotherHost, run_embedded_postgres, run_embedded_redis
 from host.services.embedded.cluster import has_database
+from host.services.lasting_facts import apply_lasting_facts
 from host.services.logs import configure_logging
 from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
@@ -135,6 +136,7 @@ async def _run_command(
         if lent.postgres is not None and plugin.info.migrations is not None:
             watch_s = 0 if settings.postgres.url.is_embedded else WATCH_S
             await migrate(lent.postgres, plugin.name, plugin.info.migrations, plugin.info.breaking_migrations, watch_s)
+            await apply_lasting_facts(lent.postgres, plugin.name, plugin.info.lasting_facts)
         folder = ensure_private_directory(data_dir / plugin.name)
         ctx = PluginContext(
             name=plugin.name,

@@ -8,7 +8,7 @@ from argparse import ArgumentParser, Namespace
 from typing import Final
 
 from host.commands import Exit
-from host.commands.database import Database, use_database
+from host.commands.database import Database, use_database, valid_settings
 from host.commands.options import add_config_options
 from host.commands.terminal import Terminal
 from host.services.postgres.queries import Statement
@@ -52,7 +52,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     # Ctrl-C is for psql, which cancels a statement by it; a handler, unlike SIG_IGN, is not passed on to psql.
     signal.signal(signal.SIGINT, lambda *_: None)
     needs_session = any(_needs_session(sql, arguments.options) for sql in arguments.sql or [None])
-    return use_database(arguments, talk, needs_session=needs_session, terminal=terminal)
+    return use_database(valid_settings(arguments), talk, needs_session=needs_session, terminal=terminal)
 
 
 def _needs_session(sql: str | None, options: list[str]) -> bool:

@@ -1,34 +1,39 @@
-"""`quartet restore`: replaces the plugins' data with a dump, in one transaction."""
+"""`quartet restore`: replaces the plugins' data with a dump. The same transaction stores the facts that must last."""
 
 import contextlib
 import os
 import re
 import subprocess
+import sys
+import tempfile
+import time
 from argparse import ArgumentParser, Namespace
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
-from typing import IO, Final
+from typing import IO, Any, Final
 
 import psycopg
 from psycopg import sql
 
+from host.base.data_dir import ensure_directory, reason
 from host.base.errors import HostError
 from host.commands import Exit
-from host.commands.database import Database, use_database
+from host.commands.database import Database, use_database, valid_settings
+from host.commands.dump import dump_whole
 from host.commands.options import add_config_options
 from host.commands.portable_script import portable
+from host.commands.replaced_facts import NO_TIMEOUTS, Findings, find_facts, migrations_in, migrations_in_dump
 from host.commands.terminal import Terminal
+from host.config.settings import Settings
 from host.services.embedded.binaries import find_postgres
 from host.services.embedded.owner import server_user
 
-EXAMPLE = "quartet restore quartet.dump\nquartet restore quartet.dump --replace"
+EXAMPLE = "quartet restore quartet.dump --replace\nquartet restore quartet.dump --moved"
 
 # The host's own schema, and one of each plugin.
 _SCHEMAS: Final = "SELECT DISTINCT plugin FROM quartet.migrations UNION SELECT 'quartet' ORDER BY 1"
-# The role's limits are meant for short transactions. Servers before version 17 have no transaction_timeout.
-_NO_TIMEOUTS: Final = b"""
-    SET statement_timeout = 0; SET lock_timeout = 0; SET idle_in_transaction_session_timeout = 0;
-    SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'transaction_timeout';
-"""
 # The tables of users. A table that is dropped and made again gets another oid.
 _TABLES: Final = """
     SELECT c.oid, format('%I.%I', n.nspname, c.relname) FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
@@ -37,6 +42,7 @@ _TABLES: Final = """
 _OTHER_SESSIONS: Final = """
     SELECT count(*) FROM pg_stat_activity
      WHERE datname = current_database() AND usename IS NOT NULL AND pid <> pg_backend_pid()"""
+_SESSIONS_END_S: Final = 2.0
 
 # Lines of `pg_restore --list`. Every site has this table, in which the host records its plugins' migrations.
 _OWN_TABLE: Final = re.compile(rb"^\d+; \d+ \d+ TABLE quartet migrations ", re.MULTILINE)
@@ -46,8 +52,16 @@ _OWN_ROWS: Final = re.compile(rb"^\d+; \d+ \d+ TABLE DATA quartet migrations ", 
 def add_arguments(parser: ArgumentParser) -> None:
     parser.add_argument("file", type=Path, help="a file that quartet dump or pg_dump -Fc wrote")
     parser.add_argument(
-        "--replace", action="store_true", help="delete the plugins' data, and the tables that the dump has"
+        "--replace",
+        action="store_true",
+        help="delete the plugins' data, and the tables that the dump has, after dumping them into the data folder",
     )
+    parser.add_argument(
+        "--moved",
+        action="store_true",
+        help="the site has not run since the dump: carry nothing over, and go on with the same invoice numbers",
+    )
+    parser.add_argument("--yes", action="store_true", help="go on even if the replaced data cannot be saved or read")
     add_config_options(parser)
 
 
@@ -73,55 +87,130 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     if not is_of_site and arguments.replace:
         raise HostError(f"{foreign}. Nothing was changed: name a file that quartet dump wrote")
 
+    settings = valid_settings(arguments)
+    confirm = partial(_confirm, terminal, is_confirmed=arguments.yes)
+
     def restore(database: Database) -> int:
         # Without --replace, this deletes nothing. A site whose plugins have no migrations has such dumps.
         if not is_of_site:
             terminal.note(f"note: {foreign}")
         schemas = _deletable(database, replace=arguments.replace)
-        before = _tables(database)
-        _restore(database, file, schemas)
+        if schemas:
+            _save_replaced(database, settings.data.dir.absolute(), confirm, terminal)
+        with tempfile.TemporaryFile() as spool:
+            findings = Findings(spool)
+            if is_of_site and not arguments.moved:
+                _find(database, file, settings, findings, has_data=bool(schemas))
+            for problem in findings.problems:
+                confirm(problem)
+            # A host may have started meanwhile.
+            schemas = _deletable(database, replace=arguments.replace)
+            before = _tables(database)
+            _restore(database, file, schemas, findings)
         terminal.note(f"{file} is restored")
-        if is_of_site:
-            terminal.note("Keys, links and accounts that you revoked after the backup work again. Revoke them again.")
+        _report(findings, terminal)
         if kept := sorted(name for oid, name in _tables(database).items() if oid in before):
             terminal.note(f"These tables stay, because neither the dump nor a plugin has them: {', '.join(kept)}")
         return Exit.OK
 
-    return use_database(arguments, restore, make=True, beside_host=False, terminal=terminal)
+    return use_database(settings, restore, make=True, beside_host=False, terminal=terminal)
+
+
+def _save_replaced(database: Database, folder: Path, confirm: Callable[[str], None], terminal: Terminal) -> None:
+    try:
+        ensure_directory(folder)
+        # A restore that was killed has left these.
+        for unfinished in folder.glob("before-restore-*.part"):
+            unfinished.unlink()
+        while (file := folder / f"before-restore-{datetime.now(UTC):%Y%m%dT%H%M%SZ}.dump").exists():
+            time.sleep(1)
+        dump_whole(database, file)
+    except (HostError, OSError) as error:
+        cause = reason(error) if isinstance(error, OSError) else error
+        confirm(f"the replaced database cannot be saved in {folder}: {cause}")
+    else:
+        terminal.note(f"The replaced database is saved as {file}")
+
+
+def _find(database: Database, file: Path, settings: Settings, findings: Findings, *, has_data: bool) -> None:
+    """Take the facts from a database of the dump's site. Without one, nobody knows what happened after the dump."""
+    dumped = migrations_in_dump(database, file)
+    if has_data:
+        with _connected(database) as connection:
+            if dumped & migrations_in(connection):
+                find_facts(connection, settings, findings)
+    known = {plugin for plugin, _ in findings.restores}
+    findings.restores |= {(row.plugin, False) for row in dumped if row.plugin not in known}
+
+
+def _confirm(terminal: Terminal, problem: str, *, is_confirmed: bool) -> None:
+    """Raises `HostError` unless the operator wants to go on."""
+    if not is_confirmed and not sys.stdin.isatty():
+        raise HostError(f"{problem}. Nothing was changed: remove the cause, or say --yes to restore all the same")
+    terminal.note(f"warning: {problem}")
+    if not is_confirmed:
+        terminal.note("Restore all the same? [y/N]")
+        if sys.stdin.readline().strip().lower() not in ("y", "yes"):
+            raise HostError("nothing was changed")
+
+
+def _report(findings: Findings, terminal: Terminal) -> None:
+    if findings.names:
+        terminal.note(f"The next start carries these over, and logs each change: {', '.join(findings.names)}")
+    if findings.not_installed:
+        names = ", ".join(findings.not_installed)
+        terminal.note(f"Nothing is carried over for these plugins, because they are not installed: {names}")
+    if findings.restores and not any(has_facts for _, has_facts in findings.restores):
+        terminal.note(
+            "Nothing here knows what this site did after the dump. So nothing is carried over, and any invoices begin "
+            "a new series. If the site has not run since the dump, restore it again with --replace --moved"
+        )
+
+
+@contextlib.contextmanager
+def _connected(database: Database) -> Iterator[psycopg.Connection[Any]]:
+    try:
+        with psycopg.connect(database.url, client_encoding="UTF8", autocommit=True) as connection:
+            yield connection
+    except psycopg.Error as error:
+        raise HostError(f"the database does not answer: {error}") from error
 
 
 def _deletable(database: Database, *, replace: bool) -> list[str]:
     """The schemas that the restore deletes. Raises `HostError` when it may not, or when somebody uses them."""
-    try:
-        with psycopg.connect(database.url, client_encoding="UTF8") as connection:
-            has_data = connection.execute("SELECT to_regclass('quartet.migrations') IS NOT NULL").fetchone() == (True,)
-            schemas = [str(row[0]) for row in connection.execute(_SCHEMAS)] if has_data else []
-            sessions = connection.execute(_OTHER_SESSIONS).fetchone()
-    except psycopg.Error as error:
-        raise HostError(f"the database does not answer: {error}") from error
+    with _connected(database) as connection:
+        has_data = connection.execute("SELECT to_regclass('quartet.migrations') IS NOT NULL").fetchone() == (True,)
+        schemas = [str(row[0]) for row in connection.execute(_SCHEMAS)] if has_data else []
+        sessions = _other_sessions(connection)
     if schemas and not replace:
         raise HostError(
-            f"the database has data already ({', '.join(schemas)}): "
-            f"keep them with quartet dump, then say --replace to delete them"
+            f"the database has data already ({', '.join(schemas)}): say --replace to save them and delete them"
         )
-    if sessions is not None and sessions[0]:
+    if sessions:
         raise HostError(
-            f"{sessions[0]} other sessions use the database: stop the hosts that run on it first. "
+            f"{sessions} other sessions use the database: stop the hosts that run on it first. "
             "A pooler keeps its sessions open: end them with RECONNECT on its console, or with pg_terminate_backend"
         )
     return schemas
 
 
+def _other_sessions(connection: psycopg.Connection[Any]) -> int:
+    """The server needs a moment to end the sessions that this command has just closed."""
+    deadline = time.monotonic() + _SESSIONS_END_S
+    while True:
+        ((count,),) = connection.execute(_OTHER_SESSIONS)
+        if not count or time.monotonic() > deadline:
+            return int(count)
+        time.sleep(0.05)
+
+
 def _tables(database: Database) -> dict[int, str]:
     """The names of all tables, by oid."""
-    try:
-        with psycopg.connect(database.url, client_encoding="UTF8") as connection:
-            return dict(connection.execute(_TABLES).fetchall())
-    except psycopg.Error as error:
-        raise HostError(f"the database does not answer: {error}") from error
+    with _connected(database) as connection:
+        return dict(connection.execute(_TABLES).fetchall())
 
 
-def _restore(database: Database, file: Path, schemas: list[str]) -> None:
+def _restore(database: Database, file: Path, schemas: list[str], findings: Findings) -> None:
     """Delete the schemas and restore the file in one transaction, committed only once pg_restore has read it whole."""
     psql, environment = database.command(
         "psql", "--no-psqlrc", "--quiet", "--set=ON_ERROR_STOP=1", "--output=/dev/null"
@@ -136,7 +225,7 @@ def _restore(database: Database, file: Path, schemas: list[str]) -> None:
         assert reading.stdout is not None
         assert writing.stdin is not None
         try:
-            _feed(reading, reading.stdout, writing.stdin, schemas)
+            _feed(reading, reading.stdout, writing.stdin, schemas, findings)
             writing.stdin.close()
         except BrokenPipeError:
             # psql has ended and said why. What is still in the buffer goes nowhere.
@@ -147,8 +236,10 @@ def _restore(database: Database, file: Path, schemas: list[str]) -> None:
         raise HostError(f"{file} was not restored, and nothing was changed")
 
 
-def _feed(reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes], schemas: list[str]) -> None:
-    psql.write(_NO_TIMEOUTS + b"SET client_min_messages = error;\nBEGIN;\n")
+def _feed(
+    reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes], schemas: list[str], findings: Findings
+) -> None:
+    psql.write(NO_TIMEOUTS + b"SET client_min_messages = error;\nBEGIN;\n")
     for schema in schemas:
         psql.write(f"DROP SCHEMA IF EXISTS {sql.Identifier(schema).as_string(None)} CASCADE;\n".encode())
     if "public" in schemas:
@@ -156,5 +247,6 @@ def _feed(reading: "subprocess.Popen[bytes]", script: IO[bytes], psql: IO[bytes]
         psql.write(b"CREATE SCHEMA public;\n")
     psql.writelines(portable(script, cleans=bool(schemas)))
     if reading.wait() == 0:
+        findings.write_script(psql)
         # The script has set the level again, and ANALYZE warns of the tables that only a superuser may analyse.
         psql.write(b"COMMIT;\nSET client_min_messages = error;\nANALYZE;\n")

@@ -232,6 +232,7 @@ class PluginRun:
         )
 
     async def _migrate(self, lent: Lent, folder: Path) -> None:
+        from host.services.lasting_facts import apply_lasting_facts
         from host.services.migrations import migrate
         from host.services.old_hosts import SESSION_NAME, WATCH_S
         from host.services.postgres.client import renamed
@@ -249,6 +250,7 @@ class PluginRun:
         breaking, watch_s = self.plugin.info.breaking_migrations, 0 if self._services.is_postgres_embedded else WATCH_S
         if applied := await migrate(lent.postgres, self.plugin.name, folder, breaking, watch_s):
             self._log.info("migrated", count=len(applied), migration=applied[-1])
+        await apply_lasting_facts(lent.postgres, self.plugin.name, self.plugin.info.lasting_facts)
 
     async def _migrate_now_or_later(self, nursery: trio.Nursery, folder: Path, state: Any) -> None:
         try:

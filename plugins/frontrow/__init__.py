@@ -46,6 +46,7 @@ from plugins.frontrow.orders.stripe import webhooks as stripe_webhooks
 from plugins.frontrow.outbox import webhook_routes
 from plugins.frontrow.outbox.service import check_kafka
 from plugins.frontrow.pages import BUYERS_PATHS, SalePages
+from plugins.frontrow.restoring import LASTING_FACTS
 from plugins.frontrow.review import review_settings
 from plugins.frontrow.sale import booking_routes, event_routes, shop_routes, waiting_room_routes
 from plugins.frontrow.service import Plugin, open_front_row
@@ -69,7 +70,7 @@ def quartet_info() -> PluginInfo:
     """FrontRow's description and dependencies."""
     return PluginInfo(
         summary="Seat booking that never sells a seat twice, proved by a stampede.",
-        requires_api="1.8",
+        requires_api="1.9",
         services=frozenset({"postgres", "redis", "http"}),
         redis_rights=(
             # The pattern is not vital: a narrower one, with the installation's namespace, fails the trial and works.
@@ -84,7 +85,8 @@ def quartet_info() -> PluginInfo:
         config=Settings,
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
-        breaking_migrations=("0066_full_prices.sql", "0068_sold_places.sql"),
+        breaking_migrations=("0066_full_prices.sql", "0068_sold_places.sql", "0069_restores.sql"),
+        lasting_facts=LASTING_FACTS,
         workers="every",
         hookspecs=Hooks,
     )

@@ -276,6 +276,19 @@ async def change_places(
     await connection.execute(_CHANGE_PLACES, values)
 
 
+# After the restore of a dump.
+
+_RESTORED_COLUMNS: Final = (
+    *("state", "steps", "reason", "pay_by", "try_at", "tries", "changed_at", "is_rehearsal"),
+    *("seats", "quantity", "nths_given_back", "price", "method", "payment_id", "authorised", "captured", "refunded"),
+    *("buyer", "buyer_name", "buyer_email", "buyer_address", "language", "holders", "erased_at", "return_url"),
+)
+PUT_RESTORED_ORDERS: Final = f"""
+INSERT INTO frontrow.orders {{}}
+    ON CONFLICT (id) DO UPDATE SET {", ".join(f"{name} = excluded.{name}" for name in _RESTORED_COLUMNS)}
+"""
+"""Stores the whole rows that the query `{}` gives. They have taken their steps in the database before the restore."""
+
 # Whether an order's money is real.
 
 _MARK_UNPAID: Final = """

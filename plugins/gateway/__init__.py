@@ -42,10 +42,12 @@ from plugins.gateway.api.model_service import ModelService
 from plugins.gateway.api.operations import MCP_OPERATION, RERANK_V2, V1
 from plugins.gateway.api.sdk_paths import with_sdk_paths
 from plugins.gateway.batch.routes import BATCH_OPERATIONS, BATCHES, FILE_OPERATIONS, FILES, FORM_BYTES_MAX
+from plugins.gateway.budgets.lasting_spend import SPEND
 from plugins.gateway.config.settings import Settings
 from plugins.gateway.demo.routes import DEMO, PROOF, DemoRoutes
 from plugins.gateway.extension import Hooks, Models
 from plugins.gateway.figures import routes as figures
+from plugins.gateway.keys.lasting_revocations import REVOCATIONS
 from plugins.gateway.keys.people import with_people
 from plugins.gateway.litellm.requests import health_mounts
 from plugins.gateway.providers.price_updates import LIST_BYTES_MAX
@@ -81,7 +83,7 @@ def quartet_info() -> PluginInfo:
     """The gateway's description and dependencies. It uses Postgres and Redis as configured."""
     return PluginInfo(
         summary="An LLM gateway that keeps answering: any OpenAI client on /v1.",
-        requires_api="1.8",
+        requires_api="1.9",
         services_of=_services,
         review=review_settings,
         reads_files=lambda config: bool(config.price_updates.file),
@@ -98,6 +100,7 @@ def quartet_info() -> PluginInfo:
         hookspecs=Hooks,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0032_without_old_hosts.sql",),
+        lasting_facts=(*REVOCATIONS, *SPEND),
         workers="every",
         workers_config={"use_postgres": True, "use_redis": True},
         starts_without_postgres=lambda gateway: gateway.starts_without_postgres,

@@ -38,6 +38,7 @@ from plugins.liveboard.for_plugins.boards import BoardService
 from plugins.liveboard.rooms.belongings import OwnedBoards
 from plugins.liveboard.service import Liveboard
 from plugins.liveboard.settings import Settings, review_settings
+from plugins.liveboard.storage.lasting_links import RENEWED_LINKS
 from plugins.liveboard.storage.owners import Owners
 
 BODY_BYTES_MAX: Final = 16 * 1024
@@ -73,7 +74,7 @@ def quartet_info() -> PluginInfo:
     """Liveboard's description and dependencies."""
     return PluginInfo(
         summary="A shared whiteboard on which every screen ends with the same picture.",
-        requires_api="1.8",
+        requires_api="1.9",
         services=frozenset({"postgres", "redis"}),
         redis_rights=(
             RedisRights(
@@ -86,6 +87,7 @@ def quartet_info() -> PluginInfo:
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0014_owners_sites.sql",),
+        lasting_facts=(RENEWED_LINKS,),
         workers="every",
     )
 

@@ -62,9 +62,10 @@ def post(client, path, body, **options):
     return answer.json()
 
 
-def put_on_sale(client):
-    """An event on a host of an earlier release, which takes no tax rate here, and an iterator over its seats."""
-    event = post(client, f"{API}/events", {"name": "Show", "venue_id": post(client, f"{API}/venues", PLAN)["id"]})["id"]
+def put_on_sale(client, **more):
+    """An event on a host of an earlier release, which needs no tax rate here, and an iterator over its seats."""
+    venue = post(client, f"{API}/venues", PLAN)["id"]
+    event = post(client, f"{API}/events", {"name": "Show", "venue_id": venue, **more})["id"]
     return event, (seat["id"] for seat in client.get(f"{API}/events/{event}/seats").json()["seats"])
 
 
@@ -198,3 +199,58 @@ def test_what_an_old_host_wrote_on_the_schema_of_0_1_2_is_repaired(hosts, postgr
     assert spent == dict.fromkeys(("day", "week", "month", "total"), billed)
     boards = rows(postgres_url, "SELECT owned_by, image_bytes FROM liveboard.rooms WHERE id = %s", board["room"])
     assert boards == [("edit", len(PIXEL) + 4096)]
+
+
+def ask(client, key):
+    return client.post("/v1/chat/completions", json=CHAT, headers={"x-api-key": key}).status_code
+
+
+def state_of(client, order):
+    return client.get(f"{API}/orders/{order}").json()["state"]
+
+
+@pytest.mark.parametrize("restorer", [CHECKOUT, LAST])
+def test_rollback_from_the_last_releases_dump_works_and_so_does_the_next_upgrade(hosts, postgres_url, restorer):
+    host = hosts("host")
+    with serving(host, LAST) as old:
+        event, seats = put_on_sale(old, tax_rate=7)
+        first, second, both = (buy(old, event, next(seats)) for _ in range(3))
+        key = post(old, "/api/gateway/keys", {"name": "leaked"})["key"]
+        assert host.run(LAST, "dump", "old.dump").returncode == 0
+    before = rows(postgres_url, "SELECT * FROM quartet.migrations ORDER BY 1, 2")
+    with serving(host, CHECKOUT) as new:
+        for order in (first, both):
+            refund(new, order)
+        new.delete("/api/gateway/keys/leaked").raise_for_status()
+
+    restored = host.run(restorer, "restore", "old.dump", "--replace")
+    assert restored.returncode == 0, restored.stdout
+    assert rows(postgres_url, "SELECT * FROM quartet.migrations ORDER BY 1, 2") == before
+    with serving(host, LAST) as old:
+        assert (old.get("/readyz").status_code, state_of(old, first), ask(old, key)) == (200, "confirmed", 200)
+        # These credit notes get the numbers of the lost ones.
+        for order in (second, both):
+            refund(old, order)
+
+    with serving(host, CHECKOUT) as new:
+        expected = ("refunded", 401) if restorer == CHECKOUT else ("confirmed", 200)
+        assert (state_of(new, first), ask(new, key)) == expected
+        assert post(new, f"{API}/invariants", {})["verdict"] == "holds"
+    assert rows(postgres_url, "SELECT max(refunded) FROM frontrow.orders") == [(3000,)]
+
+
+def test_restore_takes_facts_from_a_database_that_only_the_last_release_has_run_on(hosts):
+    host = hosts("host")
+    with serving(host, LAST) as old:
+        event, seats = put_on_sale(old, tax_rate=7)
+        order = buy(old, event, next(seats))
+        key = post(old, "/api/gateway/keys", {"name": "app", "budget_usd": 5})["key"]
+        assert host.run(LAST, "dump", "old.dump").returncode == 0
+        refund(old, order)
+        assert ask(old, key) == 200
+    restored = host.run(CHECKOUT, "restore", "old.dump", "--replace")
+    assert restored.returncode == 0, restored.stdout
+    with serving(host, CHECKOUT) as new:
+        assert state_of(new, order) == "refunded"
+        assert new.get("/api/gateway/keys").json()["keys"][0]["spent_usd"] > 0
+        assert post(new, f"{API}/invariants", {})["verdict"] == "holds"

@@ -15,6 +15,7 @@ from host.base.data_dir import reason
 from host.base.durable import sync_folder
 from host.base.errors import HostError, ServiceError, ServiceUnavailable
 from host.config.settings import Settings
+from host.descriptors import LastingFact
 from host.sign_in.admin.passes import Pass
 
 if TYPE_CHECKING:
@@ -32,6 +33,13 @@ WITH expired AS (DELETE FROM quartet_admin.ended_passes WHERE ends_at < now() - 
 INSERT INTO quartet_admin.ended_passes VALUES (%s, to_timestamp(%s)) ON CONFLICT DO NOTHING
 """
 _SELECT: Final = "SELECT EXISTS (SELECT FROM quartet_admin.ended_passes WHERE id = %s)"
+_ADD_FACTS: Final = """
+INSERT INTO quartet_admin.ended_passes SELECT fact ->> 'id', (fact ->> 'ends_at')::timestamptz FROM facts
+    ON CONFLICT DO NOTHING
+"""
+SCHEMA: Final = "quartet_admin"
+MIGRATIONS: Final = Path(__file__).with_name("migrations")
+LASTING_FACTS: Final = (LastingFact("used admin links", "TABLE quartet_admin.ended_passes", (_ADD_FACTS,)),)
 
 
 class EndedPasses:
@@ -41,6 +49,7 @@ class EndedPasses:
         self._folder = data_dir / "admin-ended"
         self._postgres = postgres
         self._asked: TTLCache[Pass, None] = TTLCache(_ASKED_MAX, ASK_AGAIN_S, timer=trio.current_time)
+        self._has_table = False
 
     async def add(self, ended: Pass) -> bool:
         """End a pass. Of all calls with one pass, at most one returns True.
@@ -51,10 +60,8 @@ class EndedPasses:
         is_first = await trio.to_thread.run_sync(self._add_file, ended)
         if self._postgres is None:
             return is_first
-        from host.services.migrations import migrate
-
         with trio.move_on_after(_WRITE_S):
-            await migrate(self._postgres, "quartet_admin", Path(__file__).with_name("migrations"), breaking=())
+            await self._prepare_table(self._postgres)
             inserted = await self._postgres.execute(_INSERT, ended)
             return is_first and inserted == 1
         raise ServiceUnavailable(f"Postgres gave no answer within {_WRITE_S:g} s")
@@ -65,7 +72,7 @@ class EndedPasses:
             return True
         if self._postgres is None or wanted in self._asked:
             return False
-        has_ended = await _is_in_table(self._postgres, wanted)
+        has_ended = await self._is_in_table(self._postgres, wanted)
         if has_ended:
             # With the file, the pass stays ended through an outage.
             with suppress(HostError):
@@ -78,6 +85,22 @@ class EndedPasses:
         """Close the connection to Postgres."""
         if self._postgres is not None:
             await self._postgres.aclose()
+
+    async def _is_in_table(self, postgres: Postgres, wanted: Pass) -> bool:
+        """False also while the server is away."""
+        with suppress(ServiceError), trio.move_on_after(_READ_S):
+            await self._prepare_table(postgres)
+            return bool(await postgres.fetch_value(_SELECT, [wanted.id]))
+        return False
+
+    async def _prepare_table(self, postgres: Postgres) -> None:
+        from host.services.lasting_facts import apply_lasting_facts
+        from host.services.migrations import migrate
+
+        if not self._has_table:
+            await migrate(postgres, SCHEMA, MIGRATIONS, breaking=())
+            await apply_lasting_facts(postgres, SCHEMA, LASTING_FACTS)
+            self._has_table = True
 
     def _path_of(self, ended: Pass) -> Path:
         return self._folder / f"{ended.id}.{ended.ends_at}"
@@ -101,15 +124,6 @@ class EndedPasses:
             pass_id, _, ends_at = path.name.partition(".")
             if ends_at.isdecimal() and Pass(pass_id, int(ends_at)).has_expired:
                 path.unlink(missing_ok=True)
-
-
-async def _is_in_table(postgres: Postgres, wanted: Pass) -> bool:
-    """False also while the server is away. The first pass that ends creates the table."""
-    from psycopg.errors import UndefinedTable
-
-    with suppress(ServiceError, UndefinedTable), trio.move_on_after(_READ_S):
-        return bool(await postgres.fetch_value(_SELECT, [wanted.id]))
-    return False
 
 
 def open_ended_passes(settings: Settings) -> EndedPasses:

@@ -16,7 +16,18 @@ from typing import TYPE_CHECKING, Final
 import httpx
 import trio
 
-from host.api import Belongings, HealthCheck, Mount, PluginContext, PluginInfo, Service, Task, hookimpl, operations_of
+from host.api import (
+    Belongings,
+    HealthCheck,
+    LastingFact,
+    Mount,
+    PluginContext,
+    PluginInfo,
+    Service,
+    Task,
+    hookimpl,
+    operations_of,
+)
 from host.asgi import Router
 from host.config.settings import SignInSettings
 from host.http.client.proxies import open_outbound_client
@@ -30,6 +41,11 @@ if TYPE_CHECKING:
 
 _HEALTH_INTERVAL_S: Final = 30.0
 _PEOPLE_INTERVAL_S: Final = 2.0
+# A sign-out leaves no record, so a restore ends all sessions of the dump.
+_END_SESSIONS: Final = """
+WITH ended AS (DELETE FROM quartet_sign_in.sessions RETURNING true)
+SELECT 'everybody must sign in again' FROM ended LIMIT 1
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,6 +64,7 @@ def quartet_info() -> PluginInfo:
         requires_api="1.7",
         services_of=_services_of,
         migrations=Path(__file__).with_name("migrations"),
+        lasting_facts=(LastingFact("sign-outs", apply=(_END_SESSIONS,)),),
         breaking_migrations=("0003_issuer.sql",),
         workers="every",
     )

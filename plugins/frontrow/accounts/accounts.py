@@ -68,11 +68,14 @@ INSERT INTO frontrow.account_users (person, name, account_id) SELECT %(person)s,
 _FORGET_USERS: Final = "DELETE FROM frontrow.account_users WHERE account_id = %s"
 _END: Final = "DELETE FROM frontrow.sessions WHERE digest = %s"
 _END_ALL: Final = "DELETE FROM frontrow.sessions WHERE account_id = %s"
-_SET_PASSWORD: Final = "UPDATE frontrow.accounts SET password = %s WHERE id = %s"
+_SET_PASSWORD: Final = "UPDATE frontrow.accounts SET password = %s, changed_at = clock_timestamp() WHERE id = %s"
 # One organiser always stays; the lock keeps two from leaving at the same time.
 _LOCK_ORGANISERS: Final = "SELECT id FROM frontrow.accounts WHERE role = 'organiser' ORDER BY id FOR UPDATE"
-_SET_ROLE: Final = "UPDATE frontrow.accounts SET role = %s WHERE id = %s"
-_REMOVE: Final = "DELETE FROM frontrow.accounts WHERE id = %s"
+_SET_ROLE: Final = "UPDATE frontrow.accounts SET role = %s, changed_at = clock_timestamp() WHERE id = %s"
+_REMOVE: Final = """
+WITH removed AS (DELETE FROM frontrow.accounts WHERE id = %s RETURNING created_at)
+INSERT INTO frontrow.removed_accounts TABLE removed ON CONFLICT DO NOTHING
+"""
 
 
 class AccountExists(HostError):

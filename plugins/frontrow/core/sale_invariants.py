@@ -133,10 +133,13 @@ SALE_INVARIANTS: Final = (
     ),
     Statement(
         "numbers_have_no_gaps",
-        "The numbers of invoices and of credit notes have no gaps.",
+        "The numbers of invoices and of credit notes have no gaps, apart from those that a restore has dropped.",
         """SELECT count(*) FROM (
-              SELECT nth - lag(nth, 1, 0::bigint) OVER (PARTITION BY kind, year ORDER BY nth) AS step, is_migrated
-                FROM frontrow.invoices WHERE year > 0) AS numbered WHERE step <> 1 AND NOT is_migrated""",
+              SELECT nth - lag(nth, 1, 0::bigint) OVER (PARTITION BY kind, year, series ORDER BY nth) AS step,
+                     is_migrated
+                FROM (SELECT kind, year, series, nth, is_migrated FROM frontrow.invoices WHERE year > 0
+                      UNION ALL SELECT *, false FROM frontrow.lost_numbers) AS used
+            ) AS numbered WHERE step <> 1 AND NOT is_migrated""",
     ),
     Statement(
         "paid_has_its_seats",

@@ -237,7 +237,8 @@ async def _audit(office: Office, given: Namespace) -> int:
     test_payments = await _test_payments(office)
     doubts = {"doubtful_repeats": doubtful, "doubtful_invoices": invoices, "test_payments": test_payments}
     uneven = await office.orders.invoices.uneven()
-    print_result(audit | doubts | {"uneven_orders": uneven}, summary="verdict invariants name holds found expected")
+    books = {"uneven_orders": uneven, "lost_numbers": await office.orders.invoices.lost_numbers()}
+    print_result(audit | doubts | books, summary="verdict invariants name holds found expected")
     for each in test_payments:
         _complain(
             f"order {each['order']} is a test payment that counts as real money "
@@ -384,7 +385,8 @@ _COMMANDS: Final = (
         note="The command exits with 1 if a check fails.\n"
         "Under `doubtful_invoices`, it also lists the invoices whose tax rate was never entered,\n"
         "or differs from the current rate of their price category.\n"
-        "`uneven_orders` has the sums of each order whose places, invoices and journal differ.",
+        "`uneven_orders` has the sums of each order whose places, invoices and journal differ.\n"
+        "`lost_numbers` has the numbers of the invoices and credit notes that a restore has dropped.",
     ),
     _OfficeCommand(
         "operations",

@@ -3,6 +3,7 @@
 A transaction takes the next number under a lock on the organiser's row, so a rollback leaves no gap. The lock comes
 after the order's and before those of seats. A purchase only notes that its invoice is due. `run` issues the invoice a
 moment later, and so does everything that reads or changes the order first. Rehearsals have a series of their own.
+Only a restore leaves gaps, or begins a new series: see `restoring.numbers`.
 """
 
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
@@ -57,12 +58,22 @@ SELECT known.id::text, jsonb_build_object(
   LEFT JOIN frontrow.performances AS performance ON performance.event_id = known.event_id
  WHERE known.id = ANY(%s::uuid[])
 """
-_LAST: Final = "SELECT coalesce(max(nth), 0) FROM frontrow.invoices WHERE kind = %s AND year = %s"
+_LAST: Final = """
+SELECT present.series, greatest(0,
+       (SELECT max(nth) FROM frontrow.invoices WHERE (kind, year, series) = (%(kind)s, %(year)s, present.series)),
+       (SELECT max(nth) FROM frontrow.lost_numbers WHERE (kind, year, series) = (%(kind)s, %(year)s, present.series)))
+  FROM coalesce((SELECT name FROM frontrow.invoice_series WHERE %(year)s BETWEEN 1 AND last_year
+                  ORDER BY began_at DESC LIMIT 1), '') AS present (series)
+"""
+_LOST: Final = """
+SELECT concat_ws('-', CASE kind WHEN 'credit_note' THEN 'C' END, year, nullif(series, ''), nth)
+  FROM frontrow.lost_numbers ORDER BY kind DESC, year, series, nth
+"""
 _INSERT: Final = """
-INSERT INTO frontrow.invoices (number, kind, year, nth, order_id, issued_at, total, content)
-SELECT number, %s, year, nth, order_id, %s, total, content
+INSERT INTO frontrow.invoices (number, kind, year, series, nth, order_id, issued_at, total, content)
+SELECT number, %s, year, series, nth, order_id, %s, total, content
   FROM jsonb_to_recordset(%s::jsonb)
-       AS new (number text, year int, nth bigint, order_id uuid, total bigint, content jsonb)
+       AS new (number text, year int, series text, nth bigint, order_id uuid, total bigint, content jsonb)
 """
 _SELECT: Final = "SELECT number, kind, order_id::text, issued_at, content FROM frontrow.invoices"
 _OF_ORDER: Final = f"{_SELECT} WHERE order_id = %s ORDER BY position"
@@ -213,6 +224,10 @@ class Invoices:
         names = ("order", "tax_rate", "places", "invoices", "journal")
         return [dict(zip(names, row, strict=True)) for row in await self._postgres.fetch_all(_UNEVEN)]
 
+    async def lost_numbers(self) -> list[str]:
+        """The numbers of the documents that a restore has dropped."""
+        return [number for (number,) in await self._postgres.fetch_all(_LOST)]
+
     async def rate_corrections(self, order_ids: Sequence[str]) -> list[Invoice]:
         """The credit notes and invoices that have changed the tax rates of these orders, the oldest first."""
         return [_invoice(row) for row in await self._postgres.fetch_all(_RATE_CORRECTIONS, [list(order_ids)])]
@@ -314,20 +329,22 @@ async def _issue_due(connection: Any, lines: Mapping[str, Sequence[Line]]) -> No
 async def _insert(connection: Any, kind: Kind, contents: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Store one document per order under the next numbers. The caller holds the lock."""
     (now,) = await (await connection.execute("SELECT clock_timestamp()")).fetchone()
-    last: dict[int, int] = {}
+    last: dict[int, tuple[str, int]] = {}
     rows: list[dict[str, Any]] = []
     for order_id, content in contents.items():
         year = now.astimezone(zone_of(content["time_zone"])).year
-        series = year
-        prefix = _PREFIX[kind]
+        prefix = f"{_PREFIX[kind]}{year}"
         if content.get("is_rehearsal"):
             # The view `real_invoices` leaves negative years out.
-            series = -year
+            year = -year
             prefix = _REHEARSAL_PREFIX + prefix
-        if series not in last:
-            (last[series],) = await (await connection.execute(_LAST, [kind, series])).fetchone()
-        last[series] += 1
-        numbered = {"number": f"{prefix}{year}-{last[series]}", "year": series, "nth": last[series]}
+        if year not in last:
+            last[year] = await (await connection.execute(_LAST, {"kind": kind, "year": year})).fetchone()
+        series, nth = last[year]
+        nth += 1
+        last[year] = series, nth
+        number = f"{prefix}-{series}-{nth}" if series else f"{prefix}-{nth}"
+        numbered = {"number": number, "year": year, "series": series, "nth": nth}
         total = sum(item["amount"] for item in content["items"])
         stored = {**content, "has_local_numbers": True}
         rows.append(numbered | {"order_id": order_id, "total": total, "content": stored})

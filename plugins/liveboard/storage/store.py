@@ -7,6 +7,7 @@ from typing import Final
 from host.api import HttpProblem, Person, Postgres, merge_edit
 from plugins.liveboard.core.opset import Entry
 from plugins.liveboard.storage.history import History
+from plugins.liveboard.storage.lasting_links import LINKS_OF_ROOM
 from plugins.liveboard.storage.uptime import IDLE_S, IDLE_SINCE
 from plugins.liveboard.storage.usage import IMAGE_ROW_BYTES, Usage
 
@@ -168,9 +169,9 @@ class Store:
     async def delete_room(self, room: str) -> None:
         """Delete a room with all that belongs to it, and block its name."""
         await self._postgres.execute(
-            """WITH gone AS (DELETE FROM liveboard.rooms WHERE id = %s RETURNING id)
-               INSERT INTO liveboard.ended_rooms (id, ending) SELECT id, 'deleted' FROM gone WHERE id <> %s AND id !~ %s
-               ON CONFLICT DO NOTHING""",
+            f"""WITH gone AS (DELETE FROM liveboard.rooms WHERE id = %s RETURNING id, {LINKS_OF_ROOM} AS links)
+                INSERT INTO liveboard.ended_rooms (id, ending, links)
+                SELECT id, 'deleted', links FROM gone WHERE id <> %s AND id !~ %s ON CONFLICT DO NOTHING""",
             (room, LOBBY, LANDING),
         )
 
@@ -430,11 +431,11 @@ class Store:
                     DELETE FROM liveboard.rooms WHERE id IN (
                         SELECT id FROM liveboard.rooms WHERE {IDLE_S} > %(ttl_s)s AND NOT kept
                         AND (rev = 0 OR demo OR NOT %(only_disposable)s) ORDER BY id FOR UPDATE)
-                    RETURNING id, owned_by IS NULL AND password IS NULL AS is_reusable,
+                    RETURNING id, owned_by IS NULL AND password IS NULL AS is_reusable, {LINKS_OF_ROOM} AS links,
                         rev > 0 AND NOT demo AND id <> %(lobby)s AND id !~ %(landing)s AS is_missed
                 ), blocked AS (
-                    INSERT INTO liveboard.ended_rooms (id, ending, is_reusable)
-                    SELECT id, 'expired', is_reusable FROM gone WHERE is_missed OR NOT is_reusable
+                    INSERT INTO liveboard.ended_rooms (id, ending, is_reusable, links)
+                    SELECT id, 'expired', is_reusable, links FROM gone WHERE is_missed OR NOT is_reusable
                     ON CONFLICT DO NOTHING
                 ) SELECT id FROM gone""",
             {"ttl_s": ttl_s, "only_disposable": only_disposable, "lobby": LOBBY, "landing": LANDING},

@@ -11,13 +11,13 @@ from zlib import crc32
 import trio
 
 from host.api import Request
+from plugins.raft.process.revision_jump import jump_to_clock, time_of_jump_ms
 from plugins.raft.receipts import ReceiptSessions
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.messages import Entry, Snapshot
 from quartet_raft.core.node import Durable
 from quartet_raft.core.sessions import Sessions
 from quartet_raft.core.store import Store
-from quartet_raft.core.store.history import BUMP
 from quartet_raft.machine import MachineError
 from quartet_raft.network.directory import Address, Directory, Peer, forget_founder, group_of, holds_a_log
 from quartet_raft.snapshot_task import Frozen
@@ -97,6 +97,9 @@ def bumped(sessions: Sessions, store: Store, bump: int, term: int, configuration
     """
     assert bump > 0, "the empty history would claim to hold the events of the last revision"
     sessions.applied_index += bump
+    # A store from before revisions would count from 1 after each restore. All members must take the same time for now.
+    if not store.revision and (now_ms := time_of_jump_ms(bump)):
+        store.upgrade(now_ms)
     if store.revision:
         store.revision += bump
         store.history.clear(store.revision, sessions.applied_index)
@@ -106,11 +109,24 @@ def bumped(sessions: Sessions, store: Store, bump: int, term: int, configuration
     return Snapshot(sessions.applied_index, term, configuration, sessions.snapshot())
 
 
-def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], name: str = "", bump: int = BUMP) -> int:
+class BumpNeeded(Exception):
+    """The members of a group must agree on the jump, so none can choose it alone. `proposal` is a safe one."""
+
+    def __init__(self, proposal: int) -> None:
+        self.proposal = proposal
+
+
+def restore(
+    file: Path, folder: Path, number: int, peers: dict[int, Address], name: str = "", bump: int | None = None
+) -> int:
     """Make the folder of a first member of a new group that begins with a backup. Blocks.
 
-    All first members are made with the same file, peers and `bump`. Returns the index up to which the data goes.
-    Raises StorageError when the file is not whole, or the folder holds a log.
+    All first members are made with the same file, peers and `bump`. Without a `bump`, an only member jumps to the
+    clock. Returns the index up to which the data goes.
+
+    Raises:
+        StorageError: the file is not whole, or the folder holds a log.
+        BumpNeeded: there are several members, and no `bump`.
     """
     require_no_log(folder)
     try:
@@ -119,11 +135,15 @@ def restore(file: Path, folder: Path, number: int, peers: dict[int, Address], na
         raise StorageDamaged(f"{file} cannot be read: {error}") from None
     configuration = encode_configuration(Configuration(tuple(sorted(peers))))
     snapshot = Snapshot(backup.index, backup.term, configuration, backup.data)
-    if bump:
+    if bump != 0:
         try:
-            snapshot = bumped(*load_store(backup), bump, backup.term, configuration)
+            sessions, store = load_store(backup)
         except ValueError as error:
             raise StorageError(f"{file} holds no store ({error}): restore it with --bump-revision 0") from None
+        jump = bump or jump_to_clock(store.revision)
+        if bump is None and len(peers) > 1:
+            raise BumpNeeded(jump)
+        snapshot = bumped(sessions, store, jump, backup.term, configuration)
     make_folder(folder, number, peers, name, snapshot, crc)
     return backup.index
 

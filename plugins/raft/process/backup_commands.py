@@ -122,13 +122,14 @@ def _restore_arguments(parser: ArgumentParser) -> None:
     add_bump_option(parser)
     parser.epilog = (
         "Run it for every member of the new group, with the same file and --bump-revision. Then start the nodes.\n"
+        "A group of several members needs --bump-revision. Without it, the command proposes a number.\n"
         "With --bump-revision 0, the store keeps its revisions and its history, and leases do not start again."
     )
 
 
 async def _restore(ctx: PluginContext, given: Namespace) -> int:
     """Make a node's folder from a backup. Exit code 1 when the file or the folder cannot be used."""
-    from plugins.raft.process.backup import restore  # only this command needs it
+    from plugins.raft.process.backup import BumpNeeded, restore  # only this command needs it
     from plugins.raft.process.starting import start_command
     from quartet_raft.storage import StorageError
 
@@ -142,6 +143,12 @@ async def _restore(ctx: PluginContext, given: Namespace) -> int:
     except StorageError as error:
         sys.stderr.write(f"{error}\n")
         return 1
+    except BumpNeeded as needed:
+        sys.stderr.write(
+            "All members must agree on how far revisions jump. Nothing was changed. Run this command for each member, "
+            f"and add this option, which fits only this restore:\n--bump-revision {needed.proposal}\n"
+        )
+        return 2
     command = start_command(given.id, given.peers, given.data_dir, given.group)
     sys.stderr.write(
         f"A backup holds no secret, certificates or users. Add your options for them, and start the node:\n{command}\n"
@@ -196,7 +203,7 @@ async def _import(ctx: PluginContext, given: Namespace) -> int:
         return 1
     for warning in warnings_of(report):
         sys.stderr.write(f"warning: {warning}\n")
-    if not given.bump_revision:
+    if given.bump_revision == 0:
         sys.stderr.write("--bump-revision 0 counts as 1, because the copy lacks the events of etcd's last revision\n")
     if missed := report["missed"]:
         sys.stderr.write(f"the copy lacks etcd's last {missed:,} revisions: stop its writers, repeat in a new folder\n")

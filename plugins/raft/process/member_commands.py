@@ -15,7 +15,6 @@ import trio
 from host.api import Command, PluginContext, https_context, open_client, print_result, tls_context
 from plugins.raft.process.client_tls import explain_refusal, is_https, show_certificate
 from plugins.raft.process.command import address, secret_of, server_url_of, url_of, users_of
-from quartet_raft.core.store.history import BUMP
 
 URL: Final = "http://127.0.0.1:8101"
 POLL_S: Final = 0.3
@@ -226,8 +225,8 @@ def _bump(text: str) -> int:
 
 def add_bump_option(parser: ArgumentParser) -> None:
     """The option of the commands after which writes may be missing."""
-    text = f"how far revisions jump, so that none comes twice; raise it for each further attempt; default {BUMP:,}"
-    parser.add_argument("--bump-revision", type=_bump, default=BUMP, metavar="N", help=text)
+    text = "how far revisions jump, so that none comes twice; by default they jump to the clock, in microseconds"
+    parser.add_argument("--bump-revision", type=_bump, metavar="N", help=text)
 
 
 def _recover_arguments(parser: ArgumentParser) -> None:

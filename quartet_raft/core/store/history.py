@@ -17,8 +17,6 @@ from quartet_raft.core.store.traces import Trace, Traces, trace_of
 
 CHANGE_OVERHEAD_BYTES: Final = 256
 """An estimate of the memory that a change takes beside its key and values."""
-BUMP: Final = 1_000_000_000
-"""How far revisions and log indexes jump after a loss of entries. It must exceed their number."""
 PASS_MAX: Final = 500
 PASS_BYTES_MAX: Final = 1024 * 1024
 """One look at the history ends after this many changes or bytes, at the next border between two log entries."""

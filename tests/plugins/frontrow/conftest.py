@@ -12,6 +12,7 @@ import trio
 
 from host.api import Extensions, PluginContext, Router, Scope, open_client
 from host.context import Lent
+from host.services.lasting_facts import apply_lasting_facts
 from host.services.metrics import plugin_metrics
 from host.services.migrations import migrate
 from host.services.postgres import Postgres
@@ -46,6 +47,7 @@ async def open_front_row(
         redis = Redis(redis_url, name="frontrow", timeout_s=redis_timeout_s)
         await nursery.start(redis.run)
         await migrate(postgres, "frontrow", info.migrations)
+        await apply_lasting_facts(postgres, "frontrow", info.lasting_facts)
         ctx = PluginContext(
             name="frontrow",
             config=Settings(**({"samples": False} | settings)),

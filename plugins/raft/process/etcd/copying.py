@@ -13,6 +13,7 @@ from host.api import HostError
 from plugins.raft.process.backup import bumped, load_store, make_folder, require_no_log
 from plugins.raft.process.etcd.messages import WRITE_BYTES_MAX
 from plugins.raft.process.etcd.schema import CLASSES, METHODS
+from plugins.raft.process.revision_jump import jump_to_clock
 from quartet_raft.core.configuration import Configuration, encode_configuration
 from quartet_raft.core.store import Limits, Store
 from quartet_raft.core.store.history import STAMP
@@ -36,7 +37,7 @@ def import_etcd(
     folder: Path,
     peers: dict[int, Address],
     name: str,
-    bump: int,
+    bump: int | None,
 ) -> dict[str, Any]:
     """Make a folder below `folder` for each peer, and return a report. Blocks. Raises HostError, httpx.HTTPError."""
     folders = {number: folder / f"n{number}" for number in peers}
@@ -47,7 +48,7 @@ def import_etcd(
     missed = _copy(client, login, store, too_large)
     sessions.applied_index = 1
     # The copy lacks the events of etcd's last revision, so the history must begin after that one.
-    jump = missed + max(bump, 1)
+    jump = jump_to_clock(store.revision) if bump is None else missed + max(bump, 1)
     snapshot = bumped(sessions, store, jump, 1, encode_configuration(Configuration(tuple(sorted(peers)))))
     for number, own in folders.items():
         make_folder(own, number, peers, name, snapshot, crc32(snapshot.data[:]))

@@ -159,7 +159,7 @@ TOPICS = (
         file="postgres.md",
         title="The Postgres client",
         introduction="A plugin that declares the service `postgres` gets its own pool of connections.",
-        names="Postgres",
+        names="Postgres LastingFact",
     ),
     Topic(
         file="redis.md",

@@ -92,7 +92,7 @@ def test_restore_by_the_manual_keeps_the_primary_that_the_backup_does_not_know(t
         for number in group.peers:
             group.kill(number)
             shutil.rmtree(group.data_dir(number))
-            restore(backup, group.data_dir(number), number, group.peers)
+            restore(backup, group.data_dir(number), number, group.peers, bump=10**9)
         for number in group.peers:
             group.start(number)
         url = group.urls[group.leader()]

@@ -152,7 +152,7 @@ async def test_one_backup_restored_twice_makes_two_groups(tmp_path: Path) -> Non
         async def start_restored(*numbers: int) -> None:
             for number in numbers:
                 shutil.rmtree(nodes.data_dir(number), ignore_errors=True)
-                restore(RELEASED / "raft-store.backup", nodes.data_dir(number), number, nodes.peers)
+                restore(RELEASED / "raft-store.backup", nodes.data_dir(number), number, nodes.peers, bump=10**9)
             await nodes.start(*numbers, among=(1, 2, 3))
 
         await start_restored(1, 2, 3)

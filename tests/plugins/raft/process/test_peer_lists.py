@@ -107,7 +107,7 @@ async def test_restored_nodes_found_no_group_beside_one_that_takes_writes(tmp_pa
         await nodes.start(1)
         await nodes.put(1, "colour", "red")
         for number in (2, 3):
-            restore(BACKUP, nodes.data_dir(number), number, nodes.peers)
+            restore(BACKUP, nodes.data_dir(number), number, nodes.peers, bump=10**9)
         await nodes.start(2, 3, among=(1, 2, 3))
         await stays_waiting(nodes, 2, 3)
         await status_with(nodes, 2, "problem", "stop that node")

@@ -95,7 +95,7 @@ async def test_backup_begins_a_new_group(tmp_path: Path) -> None:
             backup.write_bytes((await client.get(f"{nodes.processes[1].http_url}/backup")).content)
     async with nodes_in(tmp_path / "new", 3) as nodes:
         for number in nodes.peers:
-            restore(backup, nodes.data_dir(number), number, nodes.peers)
+            restore(backup, nodes.data_dir(number), number, nodes.peers, bump=10**9)
         await nodes.start(1, 2, 3)
         await nodes.put(1, "shape", "round")
         assert await nodes.get(3, "colour") == "red"

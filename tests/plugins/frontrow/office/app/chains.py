@@ -23,6 +23,12 @@ FLOOR = -1
 PRICES = (4999, 1555, 1555, 1001)
 RATES = ("0", "5.5", "7", "19")
 TO_HAND_BACK = "SELECT id::text FROM frontrow.refunds WHERE state = 'to_hand_back'"
+VOUCHERS = {"F50": (0, 5000), "P33": (33, 0), "": (0, 0), "F7": (0, 701), "F90": (0, 9000), "P100": (100, 0)}
+NEW_VOUCHER = """
+INSERT INTO frontrow.vouchers (code, percent, amount, currency)
+SELECT %(code)s, nullif(%(percent)s, 0), nullif(%(amount)s, 0), CASE WHEN %(amount)s > 0 THEN 'EUR' END
+ WHERE %(code)s <> ''
+"""
 
 
 def seat_name(place):
@@ -82,6 +88,17 @@ class Evening:
         await reduce(self.organiser, self.shop, name, was=self.names.get(first_name, ""), **prices)
         assert has_acted(self.organiser.page), self.organiser.text
         self.names[first_name] = name
+
+
+async def open_evening(organiser, shop, chance):
+    prices = {"gold": 4999, "tin": 1555, "floor": chance.choice([1001, 1555])}
+    rates = {code: chance.choice(RATES) for code in prices}
+    reduced = {"Child": {"gold": 1001, "tin": 633, "floor": 633}, "Senior": {"gold": 1555}}
+    evening = Evening(organiser, shop, prices, rates, reduced)
+    await evening.save_categories()
+    for name in reduced:
+        await evening.save_reduction(name, name)
+    return evening
 
 
 @dataclass(eq=False)

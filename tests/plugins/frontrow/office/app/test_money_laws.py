@@ -7,7 +7,7 @@ import random
 
 import pytest
 
-from tests.plugins.frontrow.office.app.chains import RATES, Evening, Party
+from tests.plugins.frontrow.office.app.chains import NEW_VOUCHER, VOUCHERS, Party, open_evening
 from tests.plugins.frontrow.office.app.kit import holds_all
 from tests.plugins.frontrow.shop import Shop
 from tests.plugins.frontrow.small_venue import open_house
@@ -16,23 +16,6 @@ pytestmark = pytest.mark.usefixtures("real_money")
 
 CHAINS = [pytest.param(seed, marks=pytest.mark.long if seed >= 10 else ()) for seed in range(500)]
 STEPS = 8
-VOUCHERS = {"F50": (0, 5000), "P33": (33, 0), "": (0, 0), "F7": (0, 701), "F90": (0, 9000), "P100": (100, 0)}
-NEW_VOUCHER = """
-INSERT INTO frontrow.vouchers (code, percent, amount, currency)
-SELECT %(code)s, nullif(%(percent)s, 0), nullif(%(amount)s, 0), CASE WHEN %(amount)s > 0 THEN 'EUR' END
- WHERE %(code)s <> ''
-"""
-
-
-async def open_evening(organiser, shop, chance):
-    prices = {"gold": 4999, "tin": 1555, "floor": chance.choice([1001, 1555])}
-    rates = {code: chance.choice(RATES) for code in prices}
-    reduced = {"Child": {"gold": 1001, "tin": 633, "floor": 633}, "Senior": {"gold": 1555}}
-    evening = Evening(organiser, shop, prices, rates, reduced)
-    await evening.save_categories()
-    for name in reduced:
-        await evening.save_reduction(name, name)
-    return evening
 
 
 def direct_price(guests, percent, amount):

@@ -149,12 +149,11 @@ class Operator:
         for machine in self._members.values():
             machine.stop()
         self._set_up_group(range(1, MEMBERS_MIN + 1))
-        # A second restore needs a larger jump than the first.
-        bump = f"--bump-revision={next(self._serials)}000000000"
+        bump: list[str] = []
         for machine in self._members.values():
-            done = machine.run(
-                "restore", backup, f"--id={machine.number}", f"--peers={machine.peers}", "--data-dir=raft", bump
-            )
+            command = ("restore", backup, f"--id={machine.number}", f"--peers={machine.peers}", "--data-dir=raft")
+            bump = bump or machine.run(*command).stderr.splitlines()[-1].split()
+            done = machine.run(*command, *bump)
             if done.returncode:
                 raise Stuck(f"`restore` fails: {done.stderr.strip()}")
             self._restart(machine)
