@@ -10,13 +10,14 @@ CREATE TABLE frontrow.account_users (
     CONSTRAINT account_users_account_id_fkey FOREIGN KEY (account_id) REFERENCES frontrow.accounts(id) ON DELETE CASCADE
 );
 
--- Migrations: 0014_accounts.sql
+-- Migrations: 0014_accounts.sql, 0069_restores.sql
 CREATE TABLE frontrow.accounts (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     name text NOT NULL,
     role text NOT NULL,
     password bytea NOT NULL,
     created_at timestamp with time zone NOT NULL DEFAULT clock_timestamp(),
+    changed_at timestamp with time zone,
     CONSTRAINT accounts_pkey PRIMARY KEY (id),
     CONSTRAINT accounts_role_check CHECK (role = ANY (ARRAY['organiser'::text, 'box-office'::text, 'door'::text]))
 );
@@ -292,7 +293,15 @@ CREATE TABLE frontrow.installation (
     CONSTRAINT installation_is_only_check CHECK (is_only)
 );
 
--- Migrations: 0027_refunds.sql
+-- Migrations: 0069_restores.sql
+CREATE TABLE frontrow.invoice_series (
+    name text NOT NULL,
+    began_at timestamp with time zone NOT NULL,
+    last_year integer NOT NULL,
+    CONSTRAINT invoice_series_pkey PRIMARY KEY (name)
+);
+
+-- Migrations: 0027_refunds.sql, 0069_restores.sql
 CREATE TABLE frontrow.invoices (
     number text NOT NULL,
     position bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
@@ -304,8 +313,9 @@ CREATE TABLE frontrow.invoices (
     total bigint NOT NULL,
     content jsonb NOT NULL,
     is_migrated boolean NOT NULL DEFAULT false,
+    series text NOT NULL DEFAULT ''::text,
     CONSTRAINT invoices_pkey PRIMARY KEY (number),
-    CONSTRAINT invoices_kind_year_nth_key UNIQUE (kind, year, nth),
+    CONSTRAINT invoices_kind_year_series_nth_key UNIQUE (kind, year, series, nth),
     CONSTRAINT invoices_order_id_fkey FOREIGN KEY (order_id) REFERENCES frontrow.orders(id) ON DELETE CASCADE,
     CONSTRAINT invoices_kind_check CHECK (kind = ANY (ARRAY['invoice'::text, 'credit_note'::text])),
     CONSTRAINT invoices_total_check CHECK (total >= 0)
@@ -327,6 +337,15 @@ CREATE TABLE frontrow.last_answers (
     service text NOT NULL,
     problem text NOT NULL,
     CONSTRAINT last_answers_pkey PRIMARY KEY (service)
+);
+
+-- Migrations: 0069_restores.sql
+CREATE TABLE frontrow.lost_numbers (
+    kind text NOT NULL,
+    year integer NOT NULL,
+    series text NOT NULL,
+    nth bigint NOT NULL,
+    CONSTRAINT lost_numbers_pkey PRIMARY KEY (kind, year, series, nth)
 );
 
 -- Migrations: 0020_mails.sql, 0027_refunds.sql, 0042_attention.sql
@@ -661,6 +680,12 @@ CREATE TABLE frontrow.relay_turn (
     problem text NOT NULL DEFAULT ''::text,
     CONSTRAINT relay_turn_pkey PRIMARY KEY (is_only),
     CONSTRAINT relay_turn_is_only_check CHECK (is_only)
+);
+
+-- Migrations: 0069_restores.sql
+CREATE TABLE frontrow.removed_accounts (
+    created_at timestamp with time zone NOT NULL,
+    CONSTRAINT removed_accounts_pkey PRIMARY KEY (created_at)
 );
 
 -- Migrations: 0057_ticket_issues.sql

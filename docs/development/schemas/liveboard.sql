@@ -10,12 +10,13 @@ CREATE TABLE liveboard.archive (
     CONSTRAINT archive_room_fkey FOREIGN KEY (room) REFERENCES liveboard.rooms(id) ON DELETE CASCADE
 );
 
--- Migrations: 0003_owners.sql, 0013_uptime.sql
+-- Migrations: 0003_owners.sql, 0013_uptime.sql, 0016_links_of_ended_boards.sql
 CREATE TABLE liveboard.ended_rooms (
     id text NOT NULL,
     ending text NOT NULL,
     ended_at timestamp with time zone NOT NULL DEFAULT now(),
     is_reusable boolean NOT NULL DEFAULT false,
+    links jsonb,
     CONSTRAINT ended_rooms_pkey PRIMARY KEY (id),
     CONSTRAINT ended_rooms_ending_check CHECK (ending = ANY (ARRAY['deleted'::text, 'expired'::text]))
 );

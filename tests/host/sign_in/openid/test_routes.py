@@ -5,6 +5,7 @@ import json
 import time
 
 import httpx
+import pytest
 import trio
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 from cryptography.hazmat.primitives.hashes import SHA256
@@ -12,6 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from host.descriptors import RateLimit
 from host.sign_in.openid import routes
+from tests.host.commands.kit import Backups
 from tests.host.sign_in.openid.kit import DISCOVERY, Browser, age_sessions, certified_provider, signing_host, sql
 
 HTML = {"accept": "text/html"}
@@ -36,6 +38,19 @@ async def test_a_person_signs_in_and_out_and_the_next_one_must_log_in(provider, 
         browser.cookies.delete("quartet_sign_in_ask")
         assert 'name="username"' in (await browser.get("/-/sign-in")).text
         assert (await browser.sign_in("bob")).json()["id"] == "bob"
+
+
+@pytest.mark.slow
+async def test_a_restore_brings_no_ended_session_back(provider, postgres_url, tmp_path):
+    backups = Backups(tmp_path, postgres_url)
+    async with signing_host(provider, postgres_url, tmp_path) as host, Browser(host.url) as browser:
+        await browser.sign_in("ada")
+        stolen = browser.session_cookie
+        night = backups.dump()
+        await browser.sign_out()
+    backups.restore(night)
+    async with signing_host(provider, postgres_url, tmp_path) as host:
+        assert (await host.http.get("/who", headers=stolen)).status_code == 401
 
 
 async def test_a_sign_out_that_stops_halfway_still_makes_the_provider_ask(provider, postgres_url, tmp_path):

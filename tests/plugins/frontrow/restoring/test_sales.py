@@ -5,6 +5,7 @@ import random
 import pytest
 
 from plugins.frontrow.office.money import journal
+from plugins.frontrow.orders.free_bookings import FreeBookings
 from plugins.frontrow.restoring.sales import MERGED_TABLES, REPLACED_TABLES
 from tests.plugins.frontrow.door.kit import tickets_by_seat
 from tests.plugins.frontrow.office.app.chains import NEW_VOUCHER, VOUCHERS, Party, open_evening
@@ -59,7 +60,7 @@ async def test_refunded_ticket_stays_invalid_and_its_money_stays_refunded(theatr
 
     async with theatre.running() as (organiser, shop):
         assert await books_of(theatre, shop) == before
-        assert [await scan(organiser, shop.event_id, code) for code in codes] == ["invalid"] * 2 + ["admitted"] * 2
+        assert [await scan(organiser, shop.event_id, code) for code in codes] == ["refunded"] * 2 + ["admitted"] * 2
         for order_id in (whole, part):
             assert f"the order {order_id} keeps its ended tickets and its refunds" in theatre.told
         assert not any(kept in line for line in theatre.told)
@@ -157,7 +158,7 @@ async def test_older_database_takes_no_refund_from_a_newer_dump(theatre):
 @pytest.mark.slow
 async def test_cancelled_booking_without_an_order_stays_cancelled(theatre):
     free_plan = {"tiers": [{"code": code, "name": code, "price": 0} for code in ("gold", "tin", "floor")]}
-    async with theatre.running(plan=PLAN | free_plan, most=2) as (organiser, shop):
+    async with theatre.running(plan=PLAN | free_plan, most=2) as (_, shop):
         token = await shop.hold(area=shop.area, quantity=2)
         booked = await shop.client.post(
             "/api/frontrow/bookings", json={"token": token, "buyer": "ann"}, headers={"idempotency-key": "1"}
@@ -165,7 +166,8 @@ async def test_cancelled_booking_without_an_order_stays_cancelled(theatre):
         assert booked.status_code == 201, booked.text
         night = theatre.dump()
         (booking_id,) = {row[0] for row in theatre.rows(TICKETS)}
-        await organiser.send(f"/orders/{booking_id}/refund")
+        await FreeBookings(shop.front_row.ctx.postgres, shop.front_row.sale.hold_service).cancel(booking_id)
+        assert theatre.rows(TICKETS) == []
     theatre.restore(night)
     async with theatre.running() as (_, shop):
         assert (theatre.rows(TICKETS), theatre.rows("SELECT sold FROM frontrow.areas")) == ([], [(0,)])

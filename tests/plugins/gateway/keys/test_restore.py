@@ -145,7 +145,7 @@ async def test_removed_person_stays_removed(backups):
         assert (await chat(host, secret)).status_code == 200
         night = backups.dump()
         (person,) = backups.rows("SELECT id FROM gateway.people")[0]
-        (await host.http.post("/-/people/remove", json={"person": person}, headers=ROOT)).raise_for_status()
+        (await host.http.post("/-/people/remove", json={"id": person}, headers=ROOT)).raise_for_status()
     facts = "SELECT removed_at, groups FROM gateway.people JOIN gateway.memberships ON id = person"
     before = backups.rows(facts)
     backups.restore(night)
