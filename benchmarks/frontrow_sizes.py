@@ -51,7 +51,7 @@ INSERT INTO frontrow.sold_places SELECT made.* FROM frontrow.sold_places AS know
 """
 
 
-class _Office:
+class Office:
     """An organiser with a hall on sale."""
 
     def __init__(self, web: httpx.Client, postgres_url: str, scale: int) -> None:
@@ -61,7 +61,7 @@ class _Office:
         self._take_token("/")
         lines = [{"count": 20 * scale, "start": {"y": y}, "end": {"x": 11 * scale, "y": y}} for y in range(ROWS)]
         venue = self.upload("/plans", _plan(lines)).json()["url"].rpartition("/")[2]
-        self.event = _id_in(
+        self.event = id_in(
             self.send("/performances/new", venue=venue, name="Gala", starts_at="2041-03-14T20:00", time_zone="UTC")
         )
         self.send(f"/performances/{self.event}/sale", state="open", tax="7")
@@ -83,7 +83,7 @@ class _Office:
         self._token = re.findall(r'name="form_token" value="(\w+)"', self.web.get(OFFICE + path).text)[0]
 
 
-def _id_in(redirect: httpx.Response) -> str:
+def id_in(redirect: httpx.Response) -> str:
     return redirect.headers["location"].partition("?")[0].rpartition("/")[2]
 
 
@@ -93,10 +93,10 @@ def _plan(lines: list[dict[str, Any]]) -> str:
     return json.dumps({"name": "Hall", "tiers": tiers, "sections": [{"name": "Stalls", "tier": "all", "rows": rows}]})
 
 
-def _groups(office: _Office) -> Requests:
+def _groups(office: Office) -> Requests:
     get, size, performance = office.web.get, 20 * office.scale, f"{OFFICE}/performances/{office.event}"
     door = f"/frontrow/door/api/events/{office.event}"
-    order, pair = _id_in(office.sell(size)), _id_in(office.sell(2))
+    order, pair = id_in(office.sell(size)), id_in(office.sell(2))
     tickets = [each["place_id"] for each in get(f"{API}/orders/{order}/tickets").json()["tickets"]]
     exchange = {"ticket": tickets, "to": office.event, "seat": office.seats[:size], "quote": "yes"}
     yield "desk", partial(get, f"{performance}/sell")
@@ -126,7 +126,7 @@ def _groups(office: _Office) -> Requests:
     yield "door_search", partial(office.web.post, f"{door}/search", json={"words": "ecole"})
 
 
-def _plans(office: _Office) -> Requests:
+def _plans(office: Office) -> Requests:
     tables = range(250 * office.scale)
 
     def pretix(number_of: Callable[[int, int], object]) -> str:
@@ -147,8 +147,8 @@ def _plans(office: _Office) -> Requests:
     yield "seats_on_one_spot", partial(office.upload, "/plans/check", one_spot)
 
 
-def _money(office: _Office) -> Requests:
-    office.web.get(f"{API}/orders/{_id_in(office.sell(2))}/invoices")
+def _money(office: Office) -> Requests:
+    office.web.get(f"{API}/orders/{id_in(office.sell(2))}/invoices")
     with psycopg.connect(office.postgres_url, autocommit=True) as connection:
         connection.execute(_COPY_ORDER, [10_000 * office.scale])
         with suppress(psycopg.errors.UndefinedTable):  # The last release has no such records.
@@ -183,7 +183,7 @@ def _watch(host: HostProcess, postgres_pid: int, send: Callable[[], httpx.Respon
     }
 
 
-def _measure(part: Callable[[_Office], Requests], scale: int, arguments: argparse.Namespace) -> dict[str, Any]:
+def _measure(part: Callable[[Office], Requests], scale: int, arguments: argparse.Namespace) -> dict[str, Any]:
     start: Any = release.host_process if arguments.release else host_process
     found = {}
     with servers() as urls, tempfile.TemporaryDirectory() as folder:
@@ -192,7 +192,7 @@ def _measure(part: Callable[[_Office], Requests], scale: int, arguments: argpars
             start({"frontrow": {"samples": False}}, **where) as host,
             httpx.Client(base_url=host.url, headers=ADMIN_HEADERS, timeout=300) as web,
         ):
-            for name, send in part(_Office(web, urls["postgres_url"], scale)):
+            for name, send in part(Office(web, urls["postgres_url"], scale)):
                 rounds = [_watch(host, urls["postgres_pid"], send) for _ in range(arguments.rounds)]
                 picks = {"status": max, "cpu_ms": min, "hold_ms": min, "memory_mb": max}
                 found[name] = {key: round(pick(each[key] for each in rounds)) for key, pick in picks.items()}

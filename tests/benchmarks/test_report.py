@@ -20,6 +20,7 @@ ROOT = Path(__file__).parents[2]
 NOT_BENCHMARKS = {
     "best_available",
     "frontrow_sizes",
+    "restore",
     "idle",
     "raft_page",
     "gateway_floors",

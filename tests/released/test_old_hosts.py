@@ -62,10 +62,9 @@ def post(client, path, body, **options):
     return answer.json()
 
 
-def put_on_sale(client, **more):
-    """An event on a host of an earlier release, which needs no tax rate here, and an iterator over its seats."""
-    venue = post(client, f"{API}/venues", PLAN)["id"]
-    event = post(client, f"{API}/events", {"name": "Show", "venue_id": venue, **more})["id"]
+def put_on_sale(client):
+    """An event on a host of an earlier release, which takes no tax rate here, and an iterator over its seats."""
+    event = post(client, f"{API}/events", {"name": "Show", "venue_id": post(client, f"{API}/venues", PLAN)["id"]})["id"]
     return event, (seat["id"] for seat in client.get(f"{API}/events/{event}/seats").json()["seats"])
 
 
@@ -213,7 +212,7 @@ def state_of(client, order):
 def test_rollback_from_the_last_releases_dump_works_and_so_does_the_next_upgrade(hosts, postgres_url, restorer):
     host = hosts("host")
     with serving(host, LAST) as old:
-        event, seats = put_on_sale(old, tax_rate=7)
+        event, seats = put_on_sale(old)
         first, second, both = (buy(old, event, next(seats)) for _ in range(3))
         key = post(old, "/api/gateway/keys", {"name": "leaked"})["key"]
         assert host.run(LAST, "dump", "old.dump").returncode == 0
@@ -242,7 +241,7 @@ def test_rollback_from_the_last_releases_dump_works_and_so_does_the_next_upgrade
 def test_restore_takes_facts_from_a_database_that_only_the_last_release_has_run_on(hosts):
     host = hosts("host")
     with serving(host, LAST) as old:
-        event, seats = put_on_sale(old, tax_rate=7)
+        event, seats = put_on_sale(old)
         order = buy(old, event, next(seats))
         key = post(old, "/api/gateway/keys", {"name": "app", "budget_usd": 5})["key"]
         assert host.run(LAST, "dump", "old.dump").returncode == 0

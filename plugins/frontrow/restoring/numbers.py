@@ -9,18 +9,25 @@ INSERT INTO frontrow.invoice_series
 SELECT series.* FROM facts, jsonb_populate_record(NULL::frontrow.invoice_series, fact) AS series
     ON CONFLICT DO NOTHING"""
 # The name is the second, so that two restores of one dump begin different series. The extra day covers time zones.
-_BEGIN_SERIES: Final = """
+_BEGIN_SERIES_IF: Final = """
 INSERT INTO frontrow.invoice_series
 SELECT upper(to_hex(abs(extract(epoch FROM now() - timestamptz '2026-01-01 UTC'))::bigint)), now(),
        extract(year FROM now() + interval '1 day')
-    ON CONFLICT DO NOTHING
+ WHERE {} ON CONFLICT DO NOTHING
 RETURNING format('the last invoice is unknown, so invoices and credit notes begin the series %s', name)"""
 
+# The series "R" has the documents that `sales` has renumbered.
 _LAST_NUMBERS: Final = """
 SELECT kind, year, series, max(nth) AS nth
   FROM (SELECT kind, year, series, nth FROM frontrow.invoices WHERE year > 0
         UNION ALL TABLE frontrow.lost_numbers) AS used
- GROUP BY kind, year, series"""
+ WHERE series <> 'R' GROUP BY kind, year, series"""
+# A database that lacks some of the dump's numbers is an old copy of the site, and does not know the last one either.
+_WAS_OLD_COPY: Final = f"""EXISTS (
+SELECT FROM ({_LAST_NUMBERS}) AS dumped WHERE NOT EXISTS (
+       SELECT FROM facts, jsonb_populate_record(NULL::frontrow.lost_numbers, fact) AS found
+        WHERE (found.kind, found.year, found.series) = (dumped.kind, dumped.year, dumped.series)
+          AND found.nth >= dumped.nth))"""
 _LOSE_NUMBERS: Final = f"""
 WITH lost AS (
     INSERT INTO frontrow.lost_numbers
@@ -34,6 +41,8 @@ SELECT 'these numbers stay used: ' || concat_ws(' to ', prefix || min(nth), pref
  GROUP BY prefix ORDER BY prefix"""
 
 INVOICE_SERIES: Final = LastingFact(
-    "invoice series", "TABLE frontrow.invoice_series", (_ADD_SERIES,), if_unknown=(_BEGIN_SERIES,)
+    "invoice series", "TABLE frontrow.invoice_series", (_ADD_SERIES,), if_unknown=(_BEGIN_SERIES_IF.format("true"),)
 )
-USED_NUMBERS: Final = LastingFact("used invoice numbers", f"{_LAST_NUMBERS} HAVING series <> 'R'", (_LOSE_NUMBERS,))
+USED_NUMBERS: Final = LastingFact(
+    "used invoice numbers", _LAST_NUMBERS, (_BEGIN_SERIES_IF.format(_WAS_OLD_COPY), _LOSE_NUMBERS)
+)

@@ -48,6 +48,17 @@ async def test_each_restore_into_an_empty_database_begins_its_own_series(theatre
 
 
 @pytest.mark.slow
+async def test_old_copy_of_the_site_does_not_know_the_last_number(theatre):
+    await sell_one(theatre, 0)
+    old_copy = theatre.dump("old copy")
+    await sell_one(theatre, 1)
+    night = theatre.dump()
+    theatre.restore(old_copy, "--moved")
+    theatre.restore(night)
+    assert re.fullmatch(r"[0-9A-F]+-1", await sell_one(theatre, 2))
+
+
+@pytest.mark.slow
 async def test_new_series_works_everywhere_outlasts_a_restore_and_ends_with_its_year(theatre, postgres_server_url):
     await sell_one(theatre, 0)
     night = theatre.dump()
