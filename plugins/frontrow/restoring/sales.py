@@ -85,31 +85,41 @@ SELECT id, event_id, fact,
                        ARRAY(SELECT id FROM frontrow.refunds WHERE order_id = sale.id)
                ) AS compared (is_later, found, dumped)
  WHERE is_later OR sale.changed_at < dumped_at AND NOT dumped @> found"""
-_INDEX: Final = "ALTER TABLE sales ADD PRIMARY KEY (id)"
+_LIST_SEATS: Final = f"""
+CREATE TEMPORARY TABLE sold_seats ON COMMIT DROP AS
+SELECT sale.id, event_id, seat_id, released_at IS NULL AS is_live
+  FROM sales AS sale, {_rows("booking_seats", "sold")}"""
+# An order names its area even if it has never had its places.
+_LIST_AREAS: Final = f"""
+CREATE TEMPORARY TABLE sold_areas ON COMMIT DROP AS
+SELECT sale.id, event_id, area_id, (released_at IS NULL)::int * quantity AS quantity
+  FROM sales AS sale, {_rows("booking_areas", "sold")}
+UNION ALL
+SELECT sale.id, sale.event_id, area_id, 0 FROM sales AS sale, {_rows("orders", "known")} WHERE area_id IS NOT NULL"""
+_PREPARE: Final = ("ALTER TABLE sales ADD PRIMARY KEY (id)", "ANALYZE sales, sold_seats, sold_areas")
 _CARRIED: Final = "(SELECT id FROM sales WHERE why_not = '')"
-_LACKS_PLACES: Final = f"""
-UPDATE sales AS sale SET why_not = 'the dump lacks its performance or one of its places'
- WHERE NOT EXISTS (SELECT FROM frontrow.events
-                    WHERE id = sale.event_id AND created_at = (fact ->> 'event_created_at')::timestamptz)
-    OR EXISTS (SELECT FROM {_rows("booking_seats", "sold")} LEFT JOIN frontrow.seats AS seat ON seat.id = seat_id
-                WHERE seat.id IS NULL OR released_at IS NULL AND seat.event_id IS DISTINCT FROM sale.event_id)
-    OR EXISTS (SELECT FROM {_rows("booking_areas", "sold")} LEFT JOIN frontrow.areas AS area ON area.id = area_id
-                WHERE area.id IS NULL OR released_at IS NULL AND area.event_id IS DISTINCT FROM sale.event_id)
-    OR EXISTS (SELECT FROM {_rows("orders", "known")} LEFT JOIN frontrow.areas AS area ON area.id = area_id
-                WHERE area.id IS NULL AND area_id IS NOT NULL)"""
+_LACKS_PLACES: Final = """
+UPDATE sales SET why_not = 'the dump lacks its performance or one of its places' WHERE id IN (
+    SELECT sale.id FROM sales AS sale LEFT JOIN frontrow.events AS event ON event.id = event_id
+     WHERE event.created_at IS DISTINCT FROM (fact ->> 'event_created_at')::timestamptz
+    UNION ALL
+    SELECT sold.id FROM sold_seats AS sold LEFT JOIN frontrow.seats AS seat ON seat.id = seat_id
+     WHERE seat.id IS NULL OR is_live AND seat.event_id IS DISTINCT FROM sold.event_id
+    UNION ALL
+    SELECT sold.id FROM sold_areas AS sold LEFT JOIN frontrow.areas AS area ON area.id = area_id
+     WHERE area.id IS NULL OR quantity > 0 AND area.event_id IS DISTINCT FROM sold.event_id)"""
 # By how many places each carried sale raises the count of its area.
 _RISES: Final = f"""
 SELECT id, area_id, sum(quantity) AS rise
-  FROM (SELECT sale.id, area_id, quantity FROM sales AS sale, {_rows("booking_areas", "sold")} WHERE released_at IS NULL
-        UNION ALL
+  FROM (SELECT id, area_id, quantity FROM sold_areas UNION ALL
         SELECT booking_id, area_id, -quantity FROM frontrow.booking_areas WHERE released_at IS NULL) AS places
  WHERE id IN {_CARRIED} GROUP BY id, area_id"""
 # A sale that stays as in the dump keeps its places, which can stop the next sale.
 _PLACES_ARE_SOLD: Final = f"""
 DO $$ BEGIN LOOP
     WITH wanted AS (
-        SELECT sale.id, seat_id, count(*) OVER (PARTITION BY seat_id) AS claims
-          FROM sales AS sale, {_rows("booking_seats", "sold")} WHERE why_not = '' AND released_at IS NULL
+        SELECT id, seat_id, count(*) OVER (PARTITION BY seat_id) AS claims FROM sold_seats
+         WHERE is_live AND id IN {_CARRIED}
     ), rises AS (
         SELECT *, sum(rise) OVER (PARTITION BY area_id) AS total FROM ({_RISES}) AS each
     )
@@ -121,10 +131,8 @@ DO $$ BEGIN LOOP
         SELECT rises.id FROM rises JOIN frontrow.areas AS area ON area.id = area_id
          WHERE rise > 0 AND sold + total > capacity);
     CONTINUE WHEN FOUND;
-    UPDATE sales AS sale SET why_not = 'the order that it was exchanged from is not carried over'
-     WHERE why_not = '' AND EXISTS (
-           SELECT FROM {_rows("exchanges", "link")} JOIN sales AS source ON source.id = source_id
-            WHERE source.why_not <> '');
+    UPDATE sales SET why_not = 'the order that it was exchanged from is not carried over'
+     WHERE why_not = '' AND (fact #>> '{{exchanges,0,source_id}}')::uuid IN (SELECT id FROM sales WHERE why_not <> '');
     EXIT WHEN NOT FOUND;
 END LOOP; END $$"""
 # An earlier release that has run on the dump uses the numbers again. Such a document gets "-R" after its number.
@@ -231,8 +239,9 @@ REFUNDED_SALES: Final = LastingFact(
     _FIND,
     (
         _CHOOSE,
-        _INDEX,
-        "ANALYZE sales",
+        _LIST_SEATS,
+        _LIST_AREAS,
+        *_PREPARE,
         _LACKS_PLACES,
         _PLACES_ARE_SOLD,
         _RENUMBER,
