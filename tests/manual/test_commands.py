@@ -100,6 +100,9 @@ def test_raft(reader: Reader, api: httpx.Client) -> None:
             machines.start_group(machines.first_command)
         elif "branch ID" in command:
             reader.values |= {"ID": recording["id"], "STEP": recording["steps"] - 1}
+        elif "JUMP" in command:
+            ask = "quartet raft restore store.backup --id 1 --peers 1=10.0.0.1:7101,2=10.0.0.2:7101 --data-dir unused"
+            reader.values["JUMP"] = reader.run(f"{ask} 2>&1 | tail -n 1").split()[-1]
         elif "PASSWORD" in command:
             reader.values["PASSWORD"] = (reader.folder / "users").read_text().strip().partition(":")[2]
 

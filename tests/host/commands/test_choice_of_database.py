@@ -113,7 +113,7 @@ def test_a_restore_moves_a_site_back_and_says_that_the_database_is_new(folder):
     restored = run_in(folder, "restore", RELEASED, "--replace")
     assert restored.returncode == 0
     assert "was last used with" in restored.stderr
-    assert "revoked after the backup work again" in restored.stderr
+    assert "restore it again with --replace --moved" in restored.stderr
     assert f"Using a new database, because there was none in {folder}/data\n" in restored.stderr
     asked = run_in(folder, "psql", "-c", ORDERS, "--", "-tA")
     assert (asked.stdout, asked.stderr) == ("6\n", f"Using the embedded database in {folder}/data\n")

@@ -47,6 +47,7 @@ class Board:
 async def test_each_link_works_as_before_the_restore_also_on_a_board_that_comes_back(running, backups):
     async with running() as host:
         untouched, viewed, chosen, deleted = boards = [await Board.make(host) for _ in range(4)]
+        backups.rows("INSERT INTO liveboard.owners SELECT 'ada', id, 0 FROM liveboard.rooms WHERE NOT demo")
         night = backups.dump()
         await viewed.renew(host, "view")
         await chosen.renew(host, "owner", **{"x-liveboard-next-key": "ab" * 16})
@@ -55,9 +56,11 @@ async def test_each_link_works_as_before_the_restore_also_on_a_board_that_comes_
         for board in (untouched, deleted):
             (await host.http.delete(board.path, headers=board.owner)).raise_for_status()
     assert before[3] == ["owner", None, None, *LINKS]
+    assert not any("'ada'" in str(row) for row in backups.rows("SELECT links FROM liveboard.ended_rooms"))
     backups.restore(night)
     async with running() as host:
         assert [await board.roles(host) for board in boards] == before
+    assert backups.rows("SELECT count(*) FROM liveboard.owners") == [(4,)]
     assert backups.rows("TABLE quartet.facts") == []
 
 
