@@ -33,6 +33,7 @@ async def books_of(theatre, shop):
     books = {table: theatre.rows(_ROWS.format(table)) for table in COMPARED}
     books["events"] = theatre.rows("SELECT id FROM frontrow.outbox ORDER BY id")
     books["seats"] = theatre.rows("SELECT id, booking_id FROM frontrow.seats WHERE booking_id IS NOT NULL ORDER BY id")
+    books["buyers"] = theatre.rows("SELECT * FROM frontrow.buyer_counts WHERE places > 0 ORDER BY 1, 2")
     books["areas"] = theatre.rows("SELECT id, sold FROM frontrow.areas ORDER BY id")
     rows = [row async for page in journal(shop.front_row.ctx.postgres) for row in page]
     return books | {"journal": [(row.at, row.method, row.document, row.entry) for row in rows]}
@@ -159,18 +160,17 @@ async def test_older_database_takes_no_refund_from_a_newer_dump(theatre):
 async def test_cancelled_booking_without_an_order_stays_cancelled(theatre):
     free_plan = {"tiers": [{"code": code, "name": code, "price": 0} for code in ("gold", "tin", "floor")]}
     async with theatre.running(plan=PLAN | free_plan, most=2) as (_, shop):
-        token = await shop.hold(area=shop.area, quantity=2)
-        booked = await shop.client.post(
-            "/api/frontrow/bookings", json={"token": token, "buyer": "ann"}, headers={"idempotency-key": "1"}
-        )
-        assert booked.status_code == 201, booked.text
+        for buyer, quantity in (("ann", 2), ("bob", 1)):
+            body = {"token": await shop.hold(area=shop.area, quantity=quantity, buyer=buyer), "buyer": buyer}
+            booked = await shop.client.post("/api/frontrow/bookings", json=body, headers={"idempotency-key": buyer})
+            assert booked.status_code == 201, booked.text
         night = theatre.dump()
-        (booking_id,) = {row[0] for row in theatre.rows(TICKETS)}
+        booking_id = await shop.value("SELECT id::text FROM frontrow.bookings WHERE buyer = 'ann'")
         await FreeBookings(shop.front_row.ctx.postgres, shop.front_row.sale.hold_service).cancel(booking_id)
-        assert theatre.rows(TICKETS) == []
     theatre.restore(night)
-    async with theatre.running() as (_, shop):
-        assert (theatre.rows(TICKETS), theatre.rows("SELECT sold FROM frontrow.areas")) == ([], [(0,)])
+    async with theatre.running():
+        assert (len(theatre.rows(TICKETS)), theatre.rows("SELECT sold FROM frontrow.areas")) == (1, [(1,)])
+        assert theatre.rows("SELECT buyer, places FROM frontrow.buyer_counts") == [("bob", 1)]
 
 
 def test_each_table_of_a_sale_is_carried_or_left_on_purpose(theatre):

@@ -12,10 +12,10 @@ from tests.plugins.gateway.kit import open_house
 
 KEYS = f"{API}/keys"
 SPENT = "SELECT * FROM gateway.spent ORDER BY 1, 2, 3"
-# A call of a dollar is under way.
+# A call is under way. The fields are its holder, and its cost in dollars.
 HOLDER = """
 INSERT INTO gateway.holders VALUES ('{}', 'elsewhere', 1, now(), json_build_array(json_build_object(
-    'tenants', ARRAY['app'], 'requests', 1, 'nano_usd', 1000000000, 'line', json_build_object(
+    'tenants', ARRAY['app'], 'requests', 1, 'nano_usd', {} * 1000000000::bigint, 'line', json_build_object(
     'key', 'app', 'team', '', 'model', 'm', 'group', '', 'tier', '', 'customer', '', 'tags', ARRAY[]::text[],
     'input_tokens', 0, 'cached_tokens', 0, 'output_tokens', 0, 'reasoning_tokens', 0, 'cache_write_tokens', 0))))"""
 
@@ -128,10 +128,10 @@ async def test_budgets_and_bills_are_as_before_the_restore(opened, backups):
 async def test_calls_of_the_dump_have_ended_and_those_of_a_killed_host_count(opened, backups):
     async with opened() as house:
         await make(house, "app")
-    backups.rows(HOLDER.format("dumped"))
+    backups.rows(HOLDER.format("dumped", 4))
     night = backups.dump()
     backups.rows("UPDATE gateway.holders SET estimates = NULL")
-    backups.rows(HOLDER.format("killed"))
+    backups.rows(HOLDER.format("killed", 1))
     backups.restore(night)
     async with opened() as house:
         assert [key["spent_usd"] for key in (await house.http.get(KEYS)).json()["keys"]] == [1]

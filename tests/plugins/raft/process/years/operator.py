@@ -149,11 +149,12 @@ class Operator:
         for machine in self._members.values():
             machine.stop()
         self._set_up_group(range(1, MEMBERS_MIN + 1))
-        bump: list[str] = []
+        # A second restore needs a larger jump than the first.
+        bump = f"--bump-revision={next(self._serials)}000000000"
         for machine in self._members.values():
-            command = ("restore", backup, f"--id={machine.number}", f"--peers={machine.peers}", "--data-dir=raft")
-            bump = bump or machine.run(*command).stderr.splitlines()[-1].split()
-            done = machine.run(*command, *bump)
+            done = machine.run(
+                "restore", backup, f"--id={machine.number}", f"--peers={machine.peers}", "--data-dir=raft", bump
+            )
             if done.returncode:
                 raise Stuck(f"`restore` fails: {done.stderr.strip()}")
             self._restart(machine)
