@@ -1,9 +1,9 @@
 """Reads the plugins' lasting facts from the database that a restore replaces, and writes the SQL that stores them."""
 
+import re
 import shutil
 import subprocess
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
@@ -30,6 +30,8 @@ NO_TIMEOUTS: Final = b"""
 """The role's limits are meant for short transactions. Servers before version 17 have no transaction_timeout."""
 _FIND: Final = "COPY (SELECT {}::text, {}::text, to_jsonb(found.*) FROM ({}\n) AS found) TO STDOUT"
 _HAS_ADDITIVE: Final = "SELECT to_regclass('quartet.additive_migrations') IS NOT NULL"
+# A row of `quartet.migrations` after COPY, or in an INSERT if the dump was made with `pg_dump --inserts`.
+_DUMPED_ROW: Final = re.compile(r"(\w+)(?:\t|', )(\d+)(?:\t|, ').*(\d{4}-\d\d-\d\d [\d:.]+[+-][\d:]+)")
 # These parts of the host have a schema, and nothing to find in it.
 _WITHOUT_FACTS: Final = (SIGN_IN_PLUGIN, "quartet_tasks")
 
@@ -73,12 +75,8 @@ def migrations_in_dump(database: Database, file: Path) -> set[Migration]:
     """Empty if the dump has none, or is damaged. The restore itself reports the damage."""
     table = ["--data-only", "--schema=quartet", "--table=migrations", "--file=-"]
     done = subprocess.run([database.programs / "pg_restore", *table, file], capture_output=True, check=False)
-    found = set()
-    for line in done.stdout.decode(errors="replace").splitlines():
-        with suppress(ValueError):
-            plugin, number, _, _, applied_at = line.split("\t")
-            found.add(Migration(plugin, int(number), datetime.fromisoformat(applied_at)))
-    return found
+    rows = _DUMPED_ROW.findall(done.stdout.decode(errors="replace"))
+    return {Migration(plugin, int(number), datetime.fromisoformat(applied_at)) for plugin, number, applied_at in rows}
 
 
 def migrations_in(connection: psycopg.Connection[Any]) -> set[Migration]:

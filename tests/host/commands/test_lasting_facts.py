@@ -11,6 +11,8 @@ import pytest
 from structlog.testing import capture_logs
 
 from host.api import LastingFact, PluginInfo
+from host.services.embedded.binaries import find_postgres
+from host.services.embedded.owner import server_user
 from host.services.postgres import Postgres
 from host.sign_in.admin.ended_passes import EndedPasses
 from host.sign_in.admin.passes import Pass
@@ -174,6 +176,17 @@ def test_facts_outlast_restores_of_the_wrong_dumps(site):
     assert site.count().stdout == "1\n"
     site.restore(night)
     assert site.count().stdout == "2\n"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("option", ["--compress=0", "--column-inserts", "--rows-per-insert=9"])
+def test_dump_of_pg_dump_is_known_as_the_sites_own(site, option):
+    pg_dump = find_postgres(server_user(), None).folder / "pg_dump"
+    command = [pg_dump, "-Fc", option, "-f", site.folder / "theirs", site.url]
+    subprocess.run(command, env=os.environ | {"PGTZ": "Asia/Kathmandu"}, check=True)
+    site.rows(REVOKE.format(1))
+    site.restore(site.folder / "theirs")
+    assert site.count().stdout == "1\n"
 
 
 @pytest.mark.slow
