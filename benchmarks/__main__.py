@@ -17,7 +17,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from benchmarks.catalogue import CATALOGUE, Entry
+from benchmarks.catalogue import CATALOGUE, SYSTEMS, Entry
 from benchmarks.catalogue.entry import headlines_of
 from benchmarks.machine import README, REPORTS, ROOT, SEPARATE_PEERS, machine, versions
 from benchmarks.reading import results_of
@@ -31,7 +31,7 @@ from host.site.measurements import Benchmark, Measurements, figure_text, parse_m
 
 def measure(entries: list[Entry], known: Measurements | None, *, is_quick: bool, folder: Path) -> bool:
     """Run them and write what is found beside what is known; whether all went well."""
-    report = Measurements(machine=machine(), versions=versions(), benchmarks=())
+    report = Measurements(machine=machine(), versions=versions(), systems=SYSTEMS, benchmarks=())
     found = {each.name: each for each in kept(known, report)} if known else {}
     if known:
         report = report.model_copy(update={"versions": known.versions | report.versions})

@@ -8,7 +8,6 @@ from benchmarks.catalogue import CATALOGUE
 from host.site.measurements import (
     DISAGREEMENT_MAX,
     RULES,
-    SYSTEMS,
     TOO_NOISY,
     Benchmark,
     Machine,
@@ -117,7 +116,7 @@ def _judged(targets: list[tuple[Benchmark, Result, Target]]) -> str:
 
 def _systems(found: Measurements) -> Iterator[str]:
     details = [each for each in found.benchmarks if _is_detail(each)]
-    for system, title in SYSTEMS.items():
+    for system, title in found.systems.items():
         if benchmarks := [each for each in found.benchmarks if each.system == system and not _is_detail(each)]:
             yield f"## {title}\n"
             for benchmark in benchmarks:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from benchmarks.catalogue import CATALOGUE
-from host.site.measurements import SYSTEMS, Benchmark, Measurements, Result
+from host.site.measurements import Benchmark, Measurements, Result
 from host.site.standings import amount, losses, standings
 
 SENTENCES: Final = {
@@ -43,7 +43,7 @@ def behind(found: Measurements) -> str:
     for standing in sorted(standings(found), key=lambda each: each.headline.benchmark.system == "host"):
         sentences = [each.sentence for each in losses(found, standing)]
         text = " ".join(sentences) or "No measurement shows it clearly behind."
-        lines.append(f"- **{SYSTEMS[standing.headline.benchmark.system]}:** {text}")
+        lines.append(f"- **{found.systems[standing.headline.benchmark.system]}:** {text}")
     return "\n".join(lines) + "\n"
 
 

@@ -103,6 +103,7 @@ from host.base.units import Retention as Retention
 from host.base.units import Size as Size
 from host.context import Metrics as Metrics
 from host.context import PluginContext as PluginContext
+from host.descriptors import Article as Article
 from host.descriptors import ASGIApp as ASGIApp
 from host.descriptors import Card as Card
 from host.descriptors import Command as Command
@@ -115,7 +116,9 @@ from host.descriptors import Mount as Mount
 from host.descriptors import Operation as Operation
 from host.descriptors import Page as Page
 from host.descriptors import PluginInfo as PluginInfo
+from host.descriptors import Proof as Proof
 from host.descriptors import RateLimit as RateLimit
+from host.descriptors import RealUse as RealUse
 from host.descriptors import Receive as Receive
 from host.descriptors import RedisRights as RedisRights
 from host.descriptors import Scope as Scope

@@ -67,6 +67,7 @@ from host.site.people import People
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
 from host.site.start_proofs import StartProofs
+from host.site.writing import Writing
 from host.system.listeners import bind_configured, policy_of, warn_of_weak_access, with_middleware
 from host.system.process import (
     EXIT_FAILURE,
@@ -243,7 +244,7 @@ class Application:
             nursery=services,
         )
         admin = self._build_admin(services, pages)
-        authorize = admin.guard.authorize
+        authorize = pages.authorize = admin.guard.authorize
         data_dir = settings.data.dir.absolute()
         host_services = HostServices(
             self.dispatcher,
@@ -269,6 +270,7 @@ class Application:
         self._plugins = RunningPlugins(self.site, self.supervisor, self.dispatcher, self._membership)
         routes = system_routes(whole, self._draining, WEB, admin.guard)
         routes += manual_routes(WEB, authorize, is_on=settings.site.manual)
+        routes.append(Writing(whole, WEB, pages, host_services.check_routes).mount())
         sign_out = self._build_sign_in(services, admin, pages)
         self.dispatcher.mount("host", [*routes, admin.mount(), sign_out.mount(), event_sockets(self.dispatcher)])
         tls = server.tls

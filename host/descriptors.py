@@ -10,9 +10,9 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import ModuleType
-from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, cast, get_args
 
-from pydantic import BaseModel
+from pydantic import BaseModel, ConfigDict, Field
 
 from host.base.asgi_types import ASGIApp as ASGIApp
 from host.base.asgi_types import Message as Message
@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from host.context import PluginContext
 
 RestartPolicy = Literal["permanent", "transient", "temporary"]
+Colour = Literal["amber", "violet", "teal", "blue", "pink", "brown", "slate"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,6 +104,48 @@ class LastingFact:
     def __post_init__(self) -> None:
         if any(isinstance(cast(object, statements), str) for statements in (self.apply, self.if_unknown)):
             raise TypeError("apply and if_unknown are tuples of statements; a single one needs a comma after it")
+
+
+@dataclass(frozen=True, slots=True)
+class Article:
+    """An article about the plugin, at `/writing/SLUG`. `PluginInfo.articles` lists it. Since plugin API 1.9.
+
+    The host serves it while the plugin is enabled, also when the plugin is down. The plugin's card links to its first
+    article. This is the template `tides.html` for `Article("tides", "Tides", "Why they turn.", folder)`:
+
+    ```html
+    {% extends "writing/_article.html" %}
+    {% from "writing/_parts.html" import cite with context %}
+    {% from "proof_card.html" import proof_card with context %}
+    {% block body %}
+    <div class="prose">
+      <p>The moon does it. {{ cite("quartet_tide/pulse.py", "Pulse") }} has the code.</p>
+      {{ proof_card("tide") }}
+    </div>
+    {% endblock %}
+    ```
+
+    `cite` links to a source file, **which the host then shows to everybody**. Its path begins with your package's name.
+    `writing/_parts.html` also has macros for code with notes, diagrams and interactive figures, and describes them.
+    """
+
+    slug: str
+    """The last part of the address, in lower case with hyphens. The template is `SLUG.html`."""
+    title: str
+    """The heading."""
+    summary: str
+    """One sentence for the list of articles."""
+    folder: Path
+    """The folder of the template. Its other files are public below `/writing/SLUG/`, like those of a `Page`."""
+
+    def __post_init__(self) -> None:
+        if not re.fullmatch(r"[a-z0-9]+(-[a-z0-9]+)*", self.slug):
+            raise ValueError(f'a slug has lower-case letters, digits and hyphens, as in "a-b"; found {self.slug!r}')
+
+    @property
+    def path(self) -> str:
+        """The article's address."""
+        return f"/writing/{self.slug}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -183,8 +226,19 @@ class PluginInfo:
 
     lasting_facts: tuple[LastingFact, ...] = ()
     """What must stay true after the restore of an older dump, as a tuple of `LastingFact`. Since plugin API 1.9."""
+    articles: tuple[Article, ...] = ()
+    """The plugin's articles, as a tuple of `Article`. Since plugin API 1.9."""
+    sign_out_script: Path | None = None
+    """A JavaScript module that says [what a sign-out clears in the browser](docs/plugins/browser.md#sign-out). Since
+    plugin API 1.9.
+    """
 
     def __post_init__(self) -> None:
+        if isinstance(cast(object, self.articles), Article):
+            raise TypeError("articles is a tuple of Article; a single one needs a comma after it")
+        script = self.sign_out_script
+        if script is not None and not (script.suffix == ".js" and script.is_file()):
+            raise ValueError(f"sign_out_script must be a file whose name ends with .js; found {script}")
         if isinstance(cast(object, self.lasting_facts), LastingFact):
             raise TypeError("lasting_facts is a tuple of LastingFact; a single one needs a comma after it")
         if len({kind.name for kind in self.lasting_facts}) < len(self.lasting_facts):
@@ -375,7 +429,9 @@ class Page:
 
     `layout.html` has the header, the footer and the stylesheets of the site. Its blocks are `title`, `description`,
     `head` (for your own stylesheets and scripts), `header`, `main`, `scripts` and `provenance` (the footer's note on
-    where numbers come from). This is a template for `Page("/weather", "Weather", Path(__file__).parent / "page")`:
+    where numbers come from). The page has the colour of the plugin's card, and may use [the site's classes and
+    components](docs/plugins/browser.md). This is a template for
+    `Page("/weather", "Weather", Path(__file__).parent / "page")`:
 
     ```html
     {% extends "layout.html" %}
@@ -437,6 +493,16 @@ class Page:
     Such a template cannot use `site`, sees only `origin` of `page`, and must show no secret. The host renders the page
     separately for a signed-in person.
     """
+    admin: bool = False
+    """True shows the page, and its entry in the navigation, only to administrators. Since plugin API 1.9.
+
+    Others get 401, and a browser offers them to sign in. The host checks before it calls `context`. The other files of
+    `folder` stay public, and the routes that the page calls need their own `admin=True`.
+    """
+
+    def __post_init__(self) -> None:
+        if self.admin and self.is_shared:
+            raise ValueError(f"page {self.path}: a shared page must show no secret, so it cannot have admin=True")
 
 
 @dataclass(frozen=True, slots=True)
@@ -557,6 +623,44 @@ class Figure:
     """
 
 
+class Proof(BaseModel):
+    """The answer to `Card.proof_url`, which the card shows. Since plugin API 1.9.
+
+    ```python
+    return json_response(Proof(verdict="holds", sentence="Each of 200 jobs ran once.", seed=seed, lost=0))
+    ```
+
+    It is a pydantic model that takes further members, such as `lost`. Subclass it to describe them in `/openapi.json`.
+    """
+
+    model_config = ConfigDict(extra="allow")
+
+    verdict: Literal["holds", "broke", "unknown"]
+    """The card shows "holds" as Passed, and "broke" as Failed. "unknown" means that the proof could not decide."""
+    sentence: str
+    """What happened, with the measured numbers."""
+    seed: int | None = None
+    """The number that decided the proof's random choices. Keep it below 2**53, so that browsers read it exactly."""
+    seed_note: str = ""
+    """What the seed chose, or how to repeat the run. By default the card shows only the seed."""
+    url: str = Field("", pattern=r"^(/([^/\\].*)?)?$")
+    """The path of a page of this site with the evidence. The card links to it."""
+
+
+@dataclass(frozen=True, slots=True)
+class RealUse:
+    """What a plugin is good for, which the home page lists under "Beyond the demos". Since plugin API 1.9."""
+
+    title: str
+    """A short heading."""
+    text: str
+    """One or two sentences."""
+    href: str
+    """The address of the link below the text."""
+    link_text: str
+    """The words of that link."""
+
+
 @dataclass(frozen=True, slots=True)
 class Card:
     """Presents the plugin on the host's home page, with live numbers. The hook `quartet_card` returns it."""
@@ -572,14 +676,47 @@ class Card:
     figures: Callable[[], Awaitable[Sequence[Figure]]]
     """An async function that returns a list of `Figure` objects within a second."""
     proof_url: str = ""
-    """The address to which the card's button posts. It must answer JSON with a `verdict`. A card without this address
-    has no button.
-    """
+    """The address to which the card's button posts. It answers a `Proof`. A card without this address has no button."""
     proof_body: Mapping[str, Any] = field(default_factory=dict)
     """The JSON body that the button posts."""
     proves_at_start: bool = False
     """If true, the host posts to `proof_url` once after its start, as an administrator, and the card shows the result.
     """
+    button: str = "Run the proof"
+    """The label of the button. This and the following attributes exist since plugin API 1.9."""
+    steps: tuple[str, ...] = ()
+    """The steps of the proof as short sentences, which the card shows in place of `promise` and lights one by one. The
+    last one lights only if the proof has passed.
+    """
+    picture_url: str = ""
+    """The address of a JavaScript module that [plays the proof on the card](docs/plugins/browser.md#a-cards-picture).
+    """
+    colour: Colour | None = None
+    """The plugin's colour on the whole site. Each of these has enough contrast in the light and in the dark theme."""
+    emblem: str = ""
+    """An `<svg viewBox="0 0 96 48">` element as text, which the card shows until its picture plays.
+
+    Draw with `currentColor`, and with `var(--voice)` for the plugin's colour. The page takes the text as it is, and
+    its Content-Security-Policy forbids `style`.
+    """
+    summary: str = ""
+    """A few words for the list at the top of the home page. By default that list shows `hard_thing`."""
+    score: tuple[str, str] | None = None
+    """The number that this list shows, as a member of the `Proof` and a label, such as `("lost", "jobs lost")`."""
+    real_use: RealUse | None = None
+    """A `RealUse` for the home page."""
+    extra_html: str = ""
+    """HTML for the end of the card on the home page, while the plugin runs. The page takes the text as it is."""
+
+    def __post_init__(self) -> None:
+        if self.colour not in (None, *get_args(Colour)):
+            raise ValueError(f"colour is one of {', '.join(get_args(Colour))}; found {self.colour!r}")
+        if isinstance(cast(object, self.steps), str):
+            raise TypeError("steps is a tuple of sentences; a single one needs a comma after it")
+        if self.emblem and "<svg" not in str(self.emblem):
+            raise ValueError("emblem is the text of an <svg> element; read a file with Path.read_text")
+        if self.score is not None and len(self.score) != 2:
+            raise ValueError(f'score is a member and a label, such as ("lost", "jobs lost"); found {self.score!r}')
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from pydantic import BaseModel, RootModel, ValidationError
 from pydantic_core import from_json
 
 from host.asgi.body import FAULTS_MAX, LOOP_BYTES_MAX, invalid
+from host.asgi.forms import DECLARE_FORM
 from host.asgi.parameters import Mistake, ValueRule, is_incidental
 from host.base.errors import HostError, HttpProblem
 from host.descriptors import Operation
@@ -147,7 +148,10 @@ class DeclaredInputs:
             shown = name[:_NAME_CHARS_MAX]
             if place == "body":
                 shown = "#/" + shown.replace("~", "~0").replace("/", "~1")
-            faults.append(_Fault(shown, Mistake(_UNKNOWN, f"is unknown in the {place}; {self._advice(name)}")))
+            advice = self._advice(name)
+            if place == "form" and not self._form.rules:
+                advice += f". {DECLARE_FORM}"
+            faults.append(_Fault(shown, Mistake(_UNKNOWN, f"is unknown in the {place}; {advice}")))
         _refuse(place, faults)
 
     def _advice(self, name: str) -> str:

@@ -10,6 +10,7 @@ from host.base.errors import HttpProblem
 
 _URL_ENCODED: Final = "application/x-www-form-urlencoded"
 FORM_TYPES: Final = (_URL_ENCODED, "multipart/form-data")
+DECLARE_FORM: Final = "A route takes a form only if its Operation lists the fields in form="
 _PARTS_MAX: Final = 10_000
 
 

@@ -36,7 +36,7 @@ def _flush_streams() -> None:
 
 
 def _keep_assertions() -> None:
-    """Start again without PYTHONOPTIMIZE. It removes assertions, which Raft's simulations count among their checks."""
+    """Start again without PYTHONOPTIMIZE. It removes assertions, which simulations may count among their checks."""
     if sys.flags.optimize and os.environ.pop("PYTHONOPTIMIZE", ""):
         os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])
 

@@ -1,8 +1,9 @@
 """`quartet new-plugin NAME`: a complete distribution to start from, written from the templates in `host/template`."""
 
 import keyword
+import os
 import re
-import sys
+import shlex
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
 from importlib.metadata import version
@@ -52,7 +53,7 @@ def run(arguments: Namespace, terminal: Terminal) -> int:
     terminal.line(f"""\
 {terminal.style(f"{folder} is a plugin.", "bold")} Try it:
 
-  {Path(sys.executable).name} -m pip install -e {folder}
+  quartet plugins install {shlex.quote(os.path.join(os.curdir, folder))}
   quartet run --set plugins.{name}.enabled=true
 
 and keep it, in config.toml:

@@ -70,7 +70,7 @@ def run(
 
 @contextmanager
 def _hangup_terminates() -> Iterator[None]:
-    """Turn SIGHUP into SIGTERM, at which a command such as `raft node` ends in order. Under nohup it stays ignored."""
+    """Turn SIGHUP into SIGTERM, at which a command that serves ends in order. Under nohup it stays ignored."""
 
     def terminate(*_: object) -> None:
         # A closed terminal may send it several times.

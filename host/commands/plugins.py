@@ -17,7 +17,7 @@ from host.commands import Exit
 from host.commands.dry_run import Offer, offer_of
 from host.commands.of_plugin import parser_of
 from host.commands.options import add_config_options, add_json_option, settings_from
-from host.commands.rehearsal import migration_problems, not_callable, route_problems
+from host.commands.rehearsal import article_problems, migration_problems, not_callable, route_problems
 from host.commands.terminal import Style, Terminal
 from host.config.settings import Settings
 from host.loader.discovery import Candidate, LoadedPlugin, find_candidates, suggestion
@@ -26,7 +26,7 @@ from host.runtime.external_servers import users_of
 from host.runtime.served_folders import refuse_private_folders
 from host.services.migrations import ignored_files
 
-EXAMPLE = "quartet plugins list\nquartet plugins check frontrow\nquartet plugins install ./weather"
+EXAMPLE = "quartet plugins list\nquartet plugins check weather\nquartet plugins install ./weather"
 
 _STYLES: dict[str, Style] = {"enabled": "green", "disabled": "dim", "broken": "red"}
 
@@ -55,7 +55,7 @@ def add_arguments(parser: ArgumentParser) -> None:
         description="Import a plugin, enabled or not, check its configuration, and call each of its hooks once, with "
         "warnings as errors. Its routes, templates and migration files are checked too. "
         "Nothing is started and nothing is written.",
-        epilog="example: quartet plugins check frontrow",
+        epilog="example: quartet plugins check weather",
     )
     check.add_argument("name", metavar="NAME", help="the plugin's name, as `quartet plugins list` shows it")
     for parser_of_action, run_action in ((listing, _list), (check, _check)):
@@ -249,6 +249,7 @@ def check_plugin(settings: Settings, name: str) -> list[Step]:
         refuse_private_folders(offer.routes, settings)
     except HostError as refused:
         steps.append(Step("folders", problem=str(refused)))
+    steps += [Step("articles", problem=problem) for problem in article_problems(plugin, enabled, settings)]
     return [*steps, *_offered(offer, route_problems(name, offer, enabled))]
 
 

@@ -14,7 +14,7 @@ from host.commands.terminal import Terminal
 from host.services.postgres.queries import Statement
 from host.services.postgres.session_needs import session_need
 
-EXAMPLE = 'quartet psql\nquartet psql -c "SELECT count(*) FROM frontrow.orders"\nquartet psql -- --csv -f report.sql'
+EXAMPLE = 'quartet psql\nquartet psql -c "SELECT * FROM quartet.migrations"\nquartet psql -- --csv -f report.sql'
 
 _FORMAT_OPTION: Final = re.compile(r"-[AHXqtxz0]+|--(csv|html|expanded|no-align|no-psqlrc|quiet|tuples-only)")
 

@@ -11,13 +11,16 @@ from typing import Any
 from host.application import WEB
 from host.base.errors import HostError
 from host.commands.dry_run import Offer, host_routes, offer_of
+from host.config.settings import Settings
 from host.descriptors import Mount, Page
 from host.http.mounts import MountTable
 from host.http.pages.rendering import Pages
 from host.http.server.limits import Limits
 from host.loader.discovery import LoadedPlugin
 from host.loader.inventory import Inventory
+from host.runtime.served_folders import refuse_private_folders
 from host.services.migrations import read_migrations, refuse_transaction_end
+from host.site.writing import page_of, refuse_taken_slug, taken_slugs
 
 
 def route_problems(name: str, offer: Offer, enabled: Inventory) -> Iterator[str]:
@@ -49,6 +52,18 @@ def route_problems(name: str, offer: Offer, enabled: Inventory) -> Iterator[str]
                 f"{operation.method} {operation.path} is never reached, because {owner} has {entry.path} — "
                 "choose another path, or mount the app at a longer one"
             )
+
+
+def article_problems(plugin: LoadedPlugin, enabled: Inventory, settings: Settings) -> Iterator[str]:
+    """Check the address, the folder and the template of each article."""
+    taken = taken_slugs([other for other in enabled.ordered if other.name != plugin.name], WEB)
+    for article in plugin.info.articles:
+        try:
+            refuse_taken_slug(article, taken)
+            refuse_private_folders([page_of(article)], settings)
+            Pages(WEB).check_templates(page_of(article))
+        except HostError as error:
+            yield str(error)
 
 
 def migration_problems(plugin: LoadedPlugin) -> Iterator[str]:

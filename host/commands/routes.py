@@ -46,7 +46,8 @@ def _rows(owner: str, routes: Iterable[Mount | Page]) -> Iterator[Row]:
     """A row for each operation and page; a mount that declares no operations is one row."""
     for route in routes:
         if isinstance(route, Page):
-            yield "GET", route.path, owner, f"page: {route.title}"
+            admin = " (admin)" if route.admin else ""
+            yield "GET", route.path, owner, f"page: {route.title}{admin}"
         elif route.operations:
             for operation in route.operations:
                 admin = " (admin)" if operation.admin else ""

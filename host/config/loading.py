@@ -280,7 +280,7 @@ def _fingerprint(value: object, files: dict[str, bytes]) -> str:
         if isinstance(node, Mapping):
             if set(node) == {"file"} and isinstance(node["file"], str):
                 return ["file", node["file"], _digest_of(Path(node["file"]), files)]
-            # The order of named tables can have a meaning, as that of the gateway's filters has.
+            # The order of named tables can have a meaning, as in a chain of filters.
             is_ordered = node is not value and all(isinstance(inner, Mapping) for inner in node.values())
             return [{key: expand(inner) for key, inner in node.items()}, is_ordered and list(node)]
         return [expand(inner) for inner in node] if isinstance(node, list) else node

@@ -225,7 +225,7 @@ def parse_value(text: str) -> Any:
 
 
 def parse_key(text: str) -> Keys:
-    """The parts of a dotted TOML key (`plugins.gateway."gpt-4o".weight`); empty when it is not one."""
+    """The parts of a dotted TOML key (`plugins.tide."St Malo".depth`); empty when it is not one."""
     match = _KEY.fullmatch(text)
     if not match or "\n" in text:
         return ()

@@ -10,7 +10,7 @@ from host.base.text_files import made_visible
 
 
 def dotted(keys: Sequence[str | int]) -> str:
-    """`keys` as one would write them: `plugins.gateway."gpt-4o".models[2]`."""
+    """`keys` as one would write them: `plugins.tide."St Malo".gauges[2]`."""
     text = ""
     for key in keys:
         if isinstance(key, int):

@@ -1,4 +1,4 @@
-"""Event streams over WebSockets, for pages: `/-/live/api/raft/events` carries the answer to `GET /api/raft/events`.
+"""Event streams over WebSockets, for pages: `/-/live/api/tide/events` carries the answer to `GET /api/tide/events`.
 
 A browser opens at most six HTTP/1.1 connections to a host, for all its tabs together, and each event stream keeps one
 of them. WebSockets do not count, so any number of pages can stay live.

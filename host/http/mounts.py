@@ -325,7 +325,7 @@ class MountTable:
             return []
         if self._pages is None:
             raise HostError(f"{owner.name} has pages, but no folder of pages was given to the dispatcher")
-        apps = self._pages.apps(pages)
+        apps = self._pages.apps(pages, owner.name)
         limits = self._limits
         return [
             Entry(owner, _checked(path), app, limits.body_bytes_max, limits.request_s) for path, app in apps.items()

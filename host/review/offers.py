@@ -25,6 +25,7 @@ from host.site.admin_sign_in import AdminSignIn
 from host.site.manual.routes import manual_routes
 from host.site.routes import system_routes
 from host.site.sign_out import SignOut
+from host.site.writing import Writing
 from host.workers.whole_host import WholeHost
 
 # Nothing is there: a hook that does I/O against the rules fails at once instead of waiting.
@@ -51,6 +52,7 @@ def host_routes(web: Path) -> list[Mount | Page]:
     nothing: Any = None
     routes = system_routes(WholeHost(nothing, MetricsPage()), trio.Event(), web, AdminGuard("none", "none"))
     routes += manual_routes(web, lambda scope: None)
+    routes.append(Writing(nothing, web, nothing, nothing).mount())
     routes.append(AdminSignIn(nothing, nothing, nothing).mount())
     return [*routes, SignOut(nothing, None, nothing, nothing, nothing).mount(), event_sockets(nothing)]
 

@@ -6,6 +6,7 @@ Everything here is read off the running supervisor at the moment of asking.
 import os
 import time
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 from typing import Any
 
 import structlog
@@ -14,7 +15,7 @@ import trio
 from host.base.crashes import crash_in, first_line
 from host.base.errors import PluginError
 from host.descriptors import Card, Figure, Mount
-from host.loader.discovery import Candidate
+from host.loader.discovery import Candidate, LoadedPlugin
 from host.runtime.supervisor import UP, PluginState, Supervised, Supervisor
 
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.site")
@@ -37,8 +38,8 @@ class Site:
         self.not_loaded: dict[str, PluginError] = {}
         self.disabled: dict[str, Candidate] = {}
         self.required: set[str] = set()
-        self.order: list[str] = []
-        """The names of the plugins in start order, wherever they run."""
+        self.enabled: dict[str, LoadedPlugin] = {}
+        """The plugins in start order, wherever they run."""
         self.elsewhere: dict[str, dict[str, Any]] = {}
         """The `record` and `pages` of each plugin that another worker runs."""
         self.moving: set[str] = set()
@@ -94,6 +95,7 @@ class Site:
         records = [self._running(unit) for unit in self.supervisor.units.values()]
         records += [
             {"name": name, "state": PluginState.FAILED, "reason": str(error), "origin": error.origin, "enabled": True}
+            | {"awaits_card": True}
             for name, error in sorted(self.not_loaded.items())
         ]
         records += [
@@ -109,7 +111,7 @@ class Site:
         plugins = self.plugins()
         if self.elsewhere:
             # The navigation is the same whichever worker answers.
-            places = {name: place for place, name in enumerate(self.order)}
+            places = {name: place for place, name in enumerate(self.enabled)}
             pages += [page for plugin in self.elsewhere.values() for page in plugin["pages"]]
             pages.sort(key=lambda page: places.get(page["plugin"], len(places)))
             plugins += [plugin["record"] for plugin in self.elsewhere.values()]
@@ -176,6 +178,7 @@ class Site:
             "state": unit.state,
             "reason": unit.reason,
             "since_s": round(trio.current_time() - unit.since_s, 3),
+            **unit.appearance,
             "summary": plugin.info.summary,
             "version": plugin.version,
             "origin": plugin.candidate.origin,
@@ -233,7 +236,30 @@ def _card(unit: Supervised, card: Card, figures: Sequence[Figure], for_merging: 
         "proof_url": card.proof_url,
         "proof_body": dict(card.proof_body),
         "figures": values,
+        "looks": _looks(card, unit.plugin),
     }
+
+
+def _looks(card: Card, plugin: LoadedPlugin) -> dict[str, Any]:
+    """What only the card's template needs."""
+    articles = plugin.info.articles
+    return {
+        "button": card.button,
+        "steps": card.steps,
+        "picture_url": card.picture_url,
+        "emblem": card.emblem,
+        "summary": card.summary or card.hard_thing,
+        "score": card.score,
+        "real_use": card.real_use and asdict(card.real_use),
+        "extra_html": card.extra_html,
+        "article_url": articles[0].path if articles else "",
+    }
+
+
+def without_looks(overview: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The overview for programs, and for the stream that sends it each second."""
+    cards = [{name: value for name, value in card.items() if name != "looks"} for card in overview["cards"]]
+    return {**overview, "cards": cards}
 
 
 def _age_s(checked_at_s: float | None) -> float | None:

@@ -95,10 +95,18 @@ class Supervised:
         return self.plugin.name
 
     @property
-    def navigation(self) -> list[dict[str, str]]:
+    def navigation(self) -> list[dict[str, Any]]:
         """Its entries in the site's navigation."""
         pages = (route for route in self.routes if isinstance(route, Page) and route.nav)
-        return [{"path": page.path, "title": page.title, "plugin": self.name} for page in pages]
+        return [{"path": page.path, "title": page.title, "plugin": self.name, "admin": page.admin} for page in pages]
+
+    @property
+    def appearance(self) -> dict[str, Any]:
+        """How pages show the plugin. It has its card only from its first start on, so the card may be awaited."""
+        if self.card is not None:
+            return {"title": self.card.title, "colour": self.card.colour or "", "awaits_card": False}
+        is_awaited = self.state not in UP and "quartet_card" in self.plugin.hooks
+        return {"title": self.name, "colour": "", "awaits_card": is_awaited}
 
     @property
     def awaited(self) -> str:

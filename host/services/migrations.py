@@ -10,7 +10,7 @@ A host refuses a database that has a row in `quartet.migrations` which it does n
 after the last of them only add, and are recorded in `quartet.additive_migrations`. A host ignores the rows of that
 table that are newer than its files. A later version may list such a file as breaking, and then moves its row.
 
-The SQL names its tables in full (`frontrow.seats`); the schema with the plugin's name exists when the first file runs.
+The SQL names its tables in full (`tide.marks`); the schema with the plugin's name exists when the first file runs.
 What cannot run inside a transaction (CREATE INDEX CONCURRENTLY) cannot be a migration.
 """
 

@@ -15,7 +15,6 @@ from host.descriptors import Page
 from host.site.measurements import (
     PLACE,
     RULES,
-    SYSTEMS,
     TOO_NOISY,
     Against,
     Benchmark,
@@ -82,18 +81,18 @@ def _miss(benchmark: Benchmark, result: Result, target: Target) -> dict[str, str
 
 def _card(found: Measurements, standing: Standing) -> dict[str, Any]:
     benchmark, result, against = standing.headline
-    headline = _comparison(benchmark, result.model_copy(update={"against": standing.rivals}), against)
+    headline = _comparison(found, benchmark, result.model_copy(update={"against": standing.rivals}), against)
     for bar, value in zip(headline["bars"], (result.value, *(each.value for each in standing.rivals)), strict=True):
         bar["text"] = amount(value, result.unit).removesuffix(" of a core")
     words = {"figure": amount(result.value, result.unit), "speed": standing.speed, "weakness": standing.weakness}
     counts = {"targets": standing.targets, "missed": standing.missed}
     lost = [{"text": each.sentence, "anchor": _anchor(each.benchmark, each.result)} for each in losses(found, standing)]
-    return headline | words | counts | {"weakest": _comparison(*standing.weakest), "losses": lost}
+    return headline | words | counts | {"weakest": _comparison(found, *standing.weakest), "losses": lost}
 
 
 def _chart(found: Measurements) -> Iterator[dict[str, Any]]:
     """A row per system, with a dot for each speed target. `x` is 50 at the target, on a logarithmic scale to 100."""
-    for system, title in SYSTEMS.items():
+    for system, title in found.systems.items():
         dots = [
             {
                 "x": round(50 + 50 * max(-1, min(1, math.log2(target.margin) / _CHART_DOUBLINGS)), 1),
@@ -112,13 +111,13 @@ def _comparisons(found: Measurements) -> Iterator[dict[str, Any]]:
     for benchmark in found.benchmarks:
         for result in benchmark.results:
             if peers := [each for each in result.against if not each.is_floor and each.ratio]:
-                yield _comparison(benchmark, result, min(peers, key=lambda each: each.ratio or 0))
+                yield _comparison(found, benchmark, result, min(peers, key=lambda each: each.ratio or 0))
 
 
-def _comparison(benchmark: Benchmark, result: Result, nearest: Against) -> dict[str, Any]:
+def _comparison(found: Measurements, benchmark: Benchmark, result: Result, nearest: Against) -> dict[str, Any]:
     return {
         "system": benchmark.system,
-        "system_title": SYSTEMS[benchmark.system],
+        "system_title": found.systems[benchmark.system],
         "title": benchmark.title,
         "label": result.label,
         "unit": result.unit,
@@ -143,7 +142,7 @@ def _bars(result: Result) -> list[dict[str, Any]]:
 
 
 def _systems(found: Measurements) -> Iterator[dict[str, Any]]:
-    for system, title in SYSTEMS.items():
+    for system, title in found.systems.items():
         benchmarks = [_benchmark(each) for each in found.benchmarks if each.system == system]
         if benchmarks:
             yield {"name": system, "title": title, "benchmarks": benchmarks}

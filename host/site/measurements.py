@@ -15,14 +15,6 @@ from host.base.validation_messages import complaint
 
 PLACE: Final = Path("benchmarks") / "latest.json"
 """The file's path, relative to the folder of the site's pages."""
-SYSTEMS: Final = {
-    "host": "The host",
-    "frontrow": "FrontRow",
-    "raft": "Raft lab",
-    "liveboard": "Liveboard",
-    "gateway": "LLM gateway",
-}
-"""The measured systems and their titles, in display order."""
 BUSY_SHARE_MAX: Final = 0.1
 """Results count as noisy if other processes used more than this share of all cores beforehand."""
 DISAGREEMENT_MAX: Final = 1.15
@@ -154,7 +146,7 @@ class Benchmark(_Record):
     """
 
     name: str
-    system: Literal["host", "frontrow", "raft", "liveboard", "gateway"]
+    system: str
     title: str
     how: str
     command: str
@@ -190,6 +182,8 @@ class Measurements(_Record):
     format: Literal[1] = 1
     machine: Machine
     versions: dict[str, str]
+    systems: dict[str, str]
+    """The measured systems and their titles, in display order."""
     benchmarks: tuple[Benchmark, ...]
 
     @property
@@ -216,7 +210,7 @@ class Measurements(_Record):
         compared = [(each, row) for each in self.benchmarks for row in each.results if row.is_fit_for_summary]
         compared.sort(key=lambda pair: not pair[1].is_headline)
         first = {each.system: (each, result) for each, result in reversed(compared)}
-        return [first[system] for system in SYSTEMS if system in first]
+        return [first[system] for system in self.systems if system in first]
 
 
 async def read_measurements(path: Path) -> Measurements | None:

@@ -17,7 +17,7 @@ from host.descriptors import Mount, Operation, Page
 from host.http.guards.administrator import AdminGuard
 from host.http.pages.cached_document import CachedDocument
 from host.http.pages.static import StaticFolder
-from host.runtime.status import REFUSED_RELOAD, as_seen
+from host.runtime.status import REFUSED_RELOAD, as_seen, without_looks
 from host.services.metrics import CONTENT_TYPE
 from host.sign_in.paths import METRICS
 from host.site.admin_sign_in import AdminSignIn
@@ -28,7 +28,6 @@ from host.site.people import People
 from host.site.people_routes import PeopleRoutes
 from host.site.sign_out import SignOut
 from host.site.start_page import overview_or_redirect
-from host.site.writing import writing_pages
 from host.workers.whole_host import WholeHost
 
 OVERVIEW_INTERVAL_S = 1.0
@@ -78,7 +77,7 @@ class _SystemRoutes:
     )
     async def readyz(self, request: Request) -> Response:
         plugin, site = request.query.get("plugin"), self._site
-        if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.order}:
+        if plugin is not None and plugin not in {*site.supervisor.units, *site.not_loaded, *site.enabled}:
             raise HttpProblem(404, f"no plugin {plugin!r} is enabled")
         if plugin is None and read_flag(request.query, "host"):
             is_ready = await self._whole.is_open()
@@ -130,7 +129,7 @@ class _SystemRoutes:
 
     @Operation("GET", "/-/overview.json", "Live figures of every plugin", responses={200: "the overview"})
     async def overview(self, request: Request) -> Response:
-        return json_response(as_seen(await self._whole.overview(), self._is_admin(request)))
+        return json_response(await self._overview(self._is_admin(request)))
 
     @Operation("GET", "/-/events", "The overview as server-sent events", responses={200: "event stream"})
     async def events(self, request: Request) -> None:
@@ -138,7 +137,7 @@ class _SystemRoutes:
         async with EventStream(request.scope, request.receive, request.send, self._draining) as stream:
             while True:
                 changed = self._site.supervisor.next_change()
-                await stream.send(as_seen(await self._whole.overview(), is_admin), event="overview")
+                await stream.send(await self._overview(is_admin), event="overview")
                 await trio.sleep(OVERVIEW_PAUSE_S)
                 with trio.move_on_after(OVERVIEW_INTERVAL_S - OVERVIEW_PAUSE_S):
                     await changed.wait()
@@ -169,6 +168,10 @@ class _SystemRoutes:
         has_sign_in = PERSON in request.scope
         return as_seen({"host": await self._whole.host(), "is_admin": is_admin, "has_sign_in": has_sign_in}, is_admin)
 
+    async def _overview(self, is_admin: bool) -> Mapping[str, Any]:
+        overview = await self._whole.overview()
+        return as_seen(without_looks(overview), is_admin)
+
     def _is_admin(self, request: Request) -> bool:
         return is_authorized(self._guard.authorize, request.scope)
 
@@ -187,7 +190,6 @@ def system_routes(whole: WholeHost, draining: trio.Event, web: Path, guard: Admi
         *(Mount(path, router) for path in (*(each.path for each in operations_of(routes, people)), *undocumented)),
         Mount("/assets", StaticFolder(web / "assets", "/assets")),
         Page("/", "Overview", web / "home", request_context=routes.overview_page),
-        *writing_pages(whole, web),
         benchmarks_page(web),
         Page("/-/plugins", "Plugins", web / "plugins", request_context=routes.plugins_page),
         Page("/-/people", "People", web / "people", request_context=people.page),

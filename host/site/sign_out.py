@@ -1,18 +1,20 @@
 """Sign out, for every kind of sign-in: it ends the session and the sockets, and then leads to the provider."""
 
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Final
 
 import structlog
 
-from host.asgi import RawHeaders, Request, Response, Router, empty_response, html_response
+from host.asgi import RawHeaders, Request, Response, Router, empty_response, html_response, json_response
 from host.asgi.router import operations_of
 from host.base.authorization import ADMIN_SESSION
-from host.base.errors import HostError
+from host.base.errors import HostError, HttpProblem
 from host.base.person import PERSON
 from host.config.settings import SignInSettings
 from host.descriptors import Mount, Operation
 from host.http.pages.rendering import Pages
+from host.http.pages.static import StaticFolder
 from host.sign_in.admin.sessions import AdminSessions
 from host.sign_in.cookies import SESSION, cookies_of, sign_browser_out
 from host.sign_in.paths import SIGN_OUT
@@ -22,6 +24,7 @@ from host.workers.whole_host import WholeHost
 log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.sign_in")
 
 _NO_STORE: Final = (b"cache-control", b"no-store")
+_SCRIPTS: Final = f"{SIGN_OUT}/scripts"
 _CONTENT_TYPES: Final = ("application/x-www-form-urlencoded", "application/json")
 
 
@@ -81,6 +84,27 @@ class SignOut:
         html = self.pages.render("sign_in/signing_out.html", request, context)
         cookies = [] if sessions is None else sign_browser_out(scope)
         return html_response(html, headers=[_NO_STORE, *cookies, *admin_cookies])
+
+    @Operation("GET", _SCRIPTS, "The plugins that clear the browser at a sign-out", responses={200: "their scripts"})
+    async def scripts(self, request: Request) -> Response:
+        scripts = [{"plugin": name, "url": f"{_SCRIPTS}/{name}"} for name in self._script_files()]
+        return json_response({"scripts": scripts}, headers=[_NO_STORE])
+
+    @Operation(
+        "GET",
+        f"{_SCRIPTS}/{{plugin}}",
+        "A plugin's script for a sign-out, also while the plugin is down",
+        responses={200: "a JavaScript module", 404: "no such plugin has one"},
+    )
+    async def script(self, request: Request) -> Response | None:
+        file = self._script_files().get(request.params["plugin"])
+        if file is None:
+            raise HttpProblem(404, "no such plugin has a script for a sign-out")
+        return await StaticFolder(file.parent, _SCRIPTS).serve(request, file.name)
+
+    def _script_files(self) -> dict[str, Path]:
+        plugins = self.whole.site.enabled.items()
+        return {name: plugin.info.sign_out_script for name, plugin in plugins if plugin.info.sign_out_script}
 
     async def _end_admin_session(self, request: Request) -> RawHeaders:
         """Returns the header that removes its cookie, if the browser has such a session."""

@@ -34,7 +34,7 @@ def only_system(
     """
     systems = {each["plugin"] for each in (*cards, *pages)}
     systems |= {plugin["name"] for plugin in plugins if plugin["enabled"] and plugin["state"] not in UP}
-    paths: list[str] = [page["path"] for page in pages if "{" not in page["path"]]
+    paths: list[str] = [page["path"] for page in pages if "{" not in page["path"] and not page["admin"]]
     if len(systems) != 1 or not paths or any(card["proof_url"] for card in cards):
         return None
     # A card may also link to an API, to another site or to `/` itself.

@@ -1,179 +1,170 @@
-"""The articles under `/writing`, and the sources and tests that they cite, line by line.
+"""Serves `/writing`: the articles of the enabled plugins and of the host, and the files that they cite."""
 
-Only those files of the program are shown that an article names with `cite("path")` or `code("path", "name")`;
-an installed wheel has no tests, so its articles name those files without a link.
-"""
-
-import json
-import re
-from collections.abc import Mapping
-from dataclasses import dataclass
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+import structlog
 import trio
 
-from host.base.errors import HttpProblem
-from host.descriptors import Page
+from host.base.errors import HostError, HttpProblem
+from host.descriptors import Article, ASGIApp, Mount, Page, Receive, Scope, Send
+from host.http.pages.rendering import Pages
+from host.loader.discovery import LoadedPlugin
 from host.runtime.status import as_seen
-from host.site.excerpts import excerpt
-from host.site.listings import Line, Listing, coloured, is_sql, language_of
+from host.site.article_parts import Material, Published, source_lines
+from host.site.listings import Listing
 from host.workers.whole_host import WholeHost
 
-CITATION: Final = re.compile(r"""\bcite\("([^"]+)"(?:, "([^"]+)")?""")
-"""A file that a template cites, and the function or class in it, if any."""
-EXCERPT: Final = re.compile(r"""\bcode\("([^"]+)", "([^"]+)"(?:, "([^"]+)")?\)""")
-"""Code that a template shows: its file, its name, and how its first line begins, if not with the definition."""
-RECORDING: Final = re.compile(r'\b(?:figure\(|recordings\[)"([\w-]+)"')
-"""A recorded run that a template shows, in a figure or by itself."""
-_DEFINITION: Final = re.compile(r"\s*(?:async def|def|class|export (?:async )?(?:function|class)) (\w+)")
+log: structlog.stdlib.BoundLogger = structlog.get_logger("quartet.site")
+
+WRITING: Final = "/writing"
 
 
-@dataclass(frozen=True, slots=True)
-class Article:
-    """An article: a template of its own in the folder, served at its slug. `voice` is the system it is about."""
-
-    slug: str
-    title: str
-    summary: str
-    voice: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class _Material:
-    """What an article shows from other files. The key of `code` is the file, the name and the start, with spaces."""
-
-    code: Mapping[str, tuple[Line, ...]]
-    recordings: Mapping[str, Any]
-
-
-ARTICLES: Final = (
-    Article(
-        "frontrow-no-double-booking",
-        "One seat, a thousand buyers",
-        "How FrontRow never sells a seat twice: Redis decides who waits, and one Postgres statement decides who owns.",
-        "frontrow",
-    ),
-    Article(
-        "raft-from-scratch",
-        "Raft from scratch",
-        "How five nodes keep one log while some of them fail, and what each rule of the algorithm is for.",
-        "raft",
-    ),
-    Article(
-        "liveboard-realtime-crdt",
-        "A board that converges",
-        "How every screen of a shared whiteboard ends with the same picture, and can check that it did.",
-        "liveboard",
-    ),
-    Article(
-        "llm-gateway",
-        "A gateway that keeps working",
-        "How another provider answers when one fails, and why a stream that was cut is never continued.",
-        "gateway",
-    ),
-    Article(
-        "four-systems",
-        "Four systems, one process",
-        "Four habits that make the promises of four very different systems testable.",
-    ),
-    Article(
-        "trio-host",
-        "A plugin host on Trio",
-        "How structured concurrency isolates and restarts plugins in one process, and what it costs.",
-    ),
-)
-
-
-def writing_pages(whole: WholeHost, web: Path) -> list[Page]:
-    """The index, the articles, and the files they cite. `web` is the folder of the site's pages."""
+def own_articles(web: Path) -> list[Published]:
+    """The host's articles. `web` is the folder of the site's pages."""
     folder = web / "writing"
-    root = web.parent
-    shown = frozenset(path for path, *_ in (*citations(folder), *excerpts(folder)))
-    sources: dict[str, list[dict[str, Any]]] = {}
-    materials: dict[str, _Material] = {}
-    # Files are read and coloured once, in one thread at a time. Requests for the same file wait for that result.
-    preparing = trio.Lock()
+    articles = (
+        Article(
+            "four-systems",
+            "Four systems, one process",
+            "Four habits that make the promises of four very different systems testable.",
+            folder,
+        ),
+        Article(
+            "trio-host",
+            "A plugin host on Trio",
+            "How structured concurrency isolates and restarts plugins in one process, and what it costs.",
+            folder,
+        ),
+    )
+    return [Published(article, "", _own_roots(web)) for article in articles]
 
-    def file_of(path: str) -> Path | None:
-        # An installed distribution has `quartet_raft` beside the package that holds the rest.
-        return next((place / path for place in (root, root.parent) if (place / path).is_file()), None)
 
-    absent = sorted(path for path in shown if file_of(path) is None)
+def _own_roots(web: Path) -> tuple[Path, ...]:
+    """An installed distribution has further packages beside the one that holds `web`."""
+    return web.parent, web.parent.parent
 
-    def code(path: str, name: str, start: str) -> tuple[Line, ...]:
-        """The code to show; empty when this installation has it not."""
-        file = file_of(path)
-        if file is None:
-            return ()
-        try:
-            text = excerpt(file.read_text(encoding="utf-8"), name, start)
-        except LookupError:
-            return ()
-        return coloured(text, "postgresql" if is_sql(text) else "python")
 
-    def prepare(slug: str) -> None:
-        template = (folder / f"{slug}.html").read_text(encoding="utf-8")
-        files = {name: folder / "recordings" / f"{name}.json" for name in RECORDING.findall(template)}
-        materials[slug] = _Material(
-            {" ".join(each): code(*each) for each in EXCERPT.findall(template)},
-            {name: json.loads(file.read_text(encoding="utf-8")) for name, file in files.items()},
-        )
+def articles_of(plugin: LoadedPlugin, web: Path) -> list[Published]:
+    """A plugin's articles. They cite the plugin's files, and those of the host."""
+    package = sys.modules.get(getattr(plugin.module, "__name__", "").partition(".")[0])
+    roots = [Path(folder).parent for folder in getattr(package, "__path__", ())]
+    return [Published(article, plugin.name, (*roots, *_own_roots(web))) for article in plugin.info.articles]
 
-    async def index(params: Mapping[str, str]) -> Mapping[str, Any]:
-        return {"articles": ARTICLES}
 
-    async def source(params: Mapping[str, str]) -> Mapping[str, Any]:
+def page_of(article: Article) -> Page:
+    """The article as a page without a context."""
+    return Page(article.path, article.title, article.folder, f"{article.slug}.html")
+
+
+def taken_slugs(plugins: Iterable[LoadedPlugin], web: Path) -> set[str]:
+    """The names below `/writing` that the host and these plugins use."""
+    own = {entry.stem for entry in (web / "writing").iterdir()}
+    return own | {article.slug for plugin in plugins for article in plugin.info.articles}
+
+
+def refuse_taken_slug(article: Article, taken: set[str]) -> None:
+    """Raise `HostError` if the article's address is taken. Otherwise add its slug to `taken`."""
+    if article.slug in taken:
+        raise HostError(f"{article.path} is taken — give the article another slug")
+    taken.add(article.slug)
+
+
+class Writing:
+    """The ASGI app. `check_routes` raises `HostError` for a page whose folder must stay private."""
+
+    def __init__(
+        self, whole: WholeHost, web: Path, pages: Pages, check_routes: Callable[[list[Mount | Page]], None]
+    ) -> None:
+        self._whole = whole
+        self._web = web
+        self._pages = pages
+        self._check_routes = check_routes
+        self._plugins: Mapping[str, LoadedPlugin] | None = None
+        self._published: dict[str, Published] = {}
+        self._cited: dict[str, Path | None] = {}
+        self._apps: dict[str, ASGIApp] = {}
+        self._materials: dict[Published, Material] = {}
+        self._sources: dict[Path, list[dict[str, Any]]] = {}
+        # Files are read and coloured once, in one thread at a time. Requests for the same file wait for that result.
+        self._preparing = trio.Lock()
+
+    def mount(self) -> Mount:
+        return Mount(WRITING, self)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        if self._plugins is not self._whole.site.enabled:
+            self._follow_reload()
+        name = scope["path"].removeprefix(f"{WRITING}/").partition("/")[0]
+        slug = name if name in self._published else ""
+        if slug not in self._apps:
+            self._apps[slug] = self._article_app(self._published[slug]) if slug else self._index_app()
+        await self._apps[slug](scope, receive, send)
+
+    def _follow_reload(self) -> None:
+        self._plugins = self._whole.site.enabled
+        published = [*self._servable(self._plugins.values()), *own_articles(self._web)]
+        self._published = {each.article.slug: each for each in published}
+        self._cited = {path: file for each in published for path, file in each.cited_files().items()}
+        self._apps = {}
+        self._materials = {}
+
+    def _servable(self, plugins: Iterable[LoadedPlugin]) -> Iterator[Published]:
+        taken = taken_slugs((), self._web)
+        for published in (each for plugin in plugins for each in articles_of(plugin, self._web)):
+            try:
+                refuse_taken_slug(published.article, taken)
+                self._check_routes([page_of(published.article)])
+            except HostError as error:
+                log.error("an article is not served", plugin=published.plugin, reason=str(error))
+            else:
+                yield published
+
+    def _index_app(self) -> ASGIApp:
+        folder = self._web / "writing"
+        index = Page(WRITING, "Writing", folder, context=self._index)
+        source = Page(f"{WRITING}/source/{{path:path}}", "Source", folder, "source.html", self._source)
+        return self._pages.apps([index, source])[WRITING]
+
+    def _article_app(self, published: Published) -> ASGIApp:
+        page = replace(page_of(published.article), context=partial(self._article, published))
+        return self._pages.apps([page], published.plugin)[page.path]
+
+    async def _index(self, params: Mapping[str, str]) -> Mapping[str, Any]:
+        return {"articles": [_listed(each) for each in self._published.values()]}
+
+    async def _source(self, params: Mapping[str, str]) -> Mapping[str, Any]:
         path = params["path"]
-        if path not in shown:
+        if path not in self._cited:
             raise HttpProblem(404, "no article cites this file")
-        file = file_of(path)
+        file = self._cited[path]
         if file is None:
             raise HttpProblem(404, f"{path} is in the repository, and not part of this installation")
-        if path not in sources:
-            async with preparing:
-                if path not in sources:
-                    await trio.to_thread.run_sync(lambda: sources.setdefault(path, _lines(file)))
-        return {"path": path, "lines": sources[path]}
+        return {"path": path, "lines": await self._prepared(self._sources, file, source_lines)}
 
-    def page_of(number: int, article: Article) -> Page:
-        async def context(params: Mapping[str, str]) -> Mapping[str, Any]:
-            following = ARTICLES[(number + 1) % len(ARTICLES)]
-            if article.slug not in materials:
-                async with preparing:
-                    if article.slug not in materials:
-                        await trio.to_thread.run_sync(prepare, article.slug)
-            material = materials[article.slug]
-            listings = {key: Listing(f"code{at}", lines) for at, (key, lines) in enumerate(material.code.items(), 1)}
-            parts = {"listings": listings, "recordings": material.recordings, "absent_files": absent}
-            return {"article": article, "following": following, **parts, **as_seen(await whole.overview(), False)}
+    async def _article(self, published: Published, params: Mapping[str, str]) -> Mapping[str, Any]:
+        articles = list(self._published.values())
+        following = articles[(articles.index(published) + 1) % len(articles)]
+        material = await self._prepared(self._materials, published, Published.material)
+        listings = {key: Listing(f"code{at}", lines) for at, (key, lines) in enumerate(material.code.items(), 1)}
+        absent = sorted(path for path, file in self._cited.items() if file is None)
+        parts = {"listings": listings, "recordings": material.recordings, "absent_files": absent}
+        overview = as_seen(await self._whole.overview(), False)
+        return {"article": _listed(published), "following": _listed(following), **parts, **overview}
 
-        return Page(f"/writing/{article.slug}", article.title, folder, template=f"{article.slug}.html", context=context)
-
-    return [
-        Page("/writing", "Writing", folder, context=index),
-        *(page_of(number, article) for number, article in enumerate(ARTICLES)),
-        Page("/writing/source/{path:path}", "Source", folder, template="source.html", context=source),
-    ]
+    async def _prepared[K, V](self, known: dict[K, V], key: K, prepare: Callable[[K], V]) -> V:
+        if key not in known:
+            async with self._preparing:
+                if key not in known:
+                    await trio.to_thread.run_sync(lambda: known.setdefault(key, prepare(key)))
+        return known[key]
 
 
-def citations(folder: Path) -> list[tuple[str, str]]:
-    """The files that the templates of a folder cite, each with the name looked for in it, "" for none."""
-    return [found for each in sorted(folder.glob("*.html")) for found in CITATION.findall(each.read_text("utf-8"))]
-
-
-def excerpts(folder: Path) -> list[tuple[str, str, str]]:
-    """The code that the templates of a folder show: the file, the name in it, and how its first line begins."""
-    return [found for each in sorted(folder.glob("*.html")) for found in EXCERPT.findall(each.read_text("utf-8"))]
-
-
-def _lines(file: Path) -> list[dict[str, Any]]:
-    """A file's coloured lines. The first line that defines a name uses that name as its anchor."""
-    lines: list[dict[str, Any]] = []
-    anchors: set[str] = set()
-    for line in coloured(file.read_text(encoding="utf-8"), language_of(file.name)):
-        name = _DEFINITION.match(line.text)
-        anchor = name[1] if name and name[1] not in anchors else ""
-        anchors.add(anchor)
-        lines.append({"text": line.text, "anchor": anchor, "html": line.html, "depth": line.depth})
-    return lines
+def _listed(published: Published) -> dict[str, str]:
+    """An article for templates. A page also answers with its context, so the folder is left out."""
+    article = published.article
+    return {"slug": article.slug, "title": article.title, "summary": article.summary, "plugin": published.plugin}

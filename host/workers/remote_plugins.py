@@ -96,6 +96,7 @@ class RemotePlugins:
                 "summary": unit.plugin.info.summary,
                 "version": unit.plugin.version,
                 "origin": unit.plugin.candidate.origin,
+                **unit.appearance,
             },
             "moves": starts or (unit.state in _STOPPING and not self._link.leads),
             "pages": unit.navigation,

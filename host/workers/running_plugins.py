@@ -160,7 +160,7 @@ class RunningPlugins:
         installed = [plugin.candidate for plugin in inventory.loaded if plugin.candidate.distribution]
         self._versions = {each.name: each.version for each in installed} | self._versions
         self._site.required = inventory.required
-        self._site.order = [plugin.name for plugin in inventory.ordered]
+        self._site.enabled = {plugin.name: plugin for plugin in inventory.ordered}
 
     def _placed(self, inventory: Inventory) -> list[LoadedPlugin]:
         return inventory.ordered if self._membership is None else self._membership.placed_here(inventory.ordered)

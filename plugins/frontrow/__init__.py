@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from host.api import (
+    Article,
     Belongings,
     Card,
     Command,
@@ -22,6 +23,7 @@ from host.api import (
     Page,
     PluginContext,
     PluginInfo,
+    RealUse,
     RedisRights,
     Router,
     Task,
@@ -63,6 +65,13 @@ from plugins.frontrow.tickets.lost_tickets import LostTickets
 WEB: Final = Path(__file__).parents[2] / "web" / "frontrow"
 BODY_BYTES_MAX: Final = 16 * 1024
 """The largest request is a hold of ten seats: some hundred bytes."""
+EMBLEM: Final = (WEB / "card" / "emblem.svg").read_text(encoding="utf-8")
+ARTICLE: Final = Article(
+    "frontrow-no-double-booking",
+    "One seat, a thousand buyers",
+    "How FrontRow never sells a seat twice: Redis decides who waits, and one Postgres statement decides who owns.",
+    WEB / "article",
+)
 
 
 @hookimpl
@@ -89,6 +98,8 @@ def quartet_info() -> PluginInfo:
         lasting_facts=LASTING_FACTS,
         workers="every",
         hookspecs=Hooks,
+        articles=(ARTICLE,),
+        sign_out_script=WEB / "door" / "sign-out.js",
     )
 
 
@@ -222,6 +233,24 @@ def quartet_card(ctx: PluginContext, state: Plugin) -> Card:
         proof_url=run_routes.STAMPEDE,
         proof_body={"buyers": 1000, "seats": 1},
         proves_at_start=True,
+        button="Send 1,000 buyers",
+        steps=(
+            "1,000 buyers want one seat at once.",
+            "One of them books it. 999 are rejected.",
+            "The seat was sold once.",
+        ),
+        picture_url="/frontrow/card/picture.js",
+        colour="amber",
+        emblem=EMBLEM,
+        summary="Sells seats in a rush, each one once",
+        score=("oversold", "seats sold twice"),
+        real_use=RealUse(
+            "A ticket shop",
+            "FrontRow sells a venue’s tickets. Buyers choose their seats and pay, and staff scan the tickets at the "
+            "door.",
+            "/frontrow/programme",
+            "Open the ticket shop",
+        ),
     )
     if state.settings.demo:
         return card

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Final
 
 from host.api import (
+    Article,
     Belongings,
     Card,
     Command,
@@ -58,6 +59,17 @@ from plugins.gateway.shared_redis import CHECK_INTERVAL_S
 from plugins.gateway.telemetry.counters import metrics
 
 WEB: Final = Path(__file__).parents[2] / "web" / "gateway"
+EMBLEM: Final = (WEB / "card" / "emblem.svg").read_text(encoding="utf-8")
+CACHE_PROOF: Final = (
+    '<link rel="stylesheet" href="/gateway/proof/cache-proof.css">'
+    '<script type="module" src="/gateway/proof/cache-proof.js"></script>'
+) + (WEB / "proof" / "cache_proof.html").read_text(encoding="utf-8")
+ARTICLE: Final = Article(
+    "llm-gateway",
+    "A gateway that keeps working",
+    "How another provider answers when one fails, and why a stream that was cut is never continued.",
+    WEB / "article",
+)
 BATCHES_STOP_S: Final = 20.0
 """How long a stop waits for the requests of batches that are under way: what they cost would be paid again."""
 _OBSERVERS_STOP_S: Final = 15.0
@@ -86,6 +98,7 @@ def quartet_info() -> PluginInfo:
         requires_api="1.9",
         services_of=_services,
         review=review_settings,
+        articles=(ARTICLE,),
         reads_files=lambda config: bool(config.price_updates.file),
         redis_rights=(
             RedisRights(
@@ -265,6 +278,18 @@ def quartet_card(ctx: PluginContext, state: Gateway) -> Card:
         proof_url="/api/gateway/proof" if state.settings.has_demo else "",
         proof_body={"rate": 200, "seconds": 3, "with_cache": True},
         proves_at_start=state.settings.has_demo,
+        button="Kill the primary",
+        steps=(
+            "A simulated AI provider dies under load.",
+            "A second one answers instead.",
+            "No request failed before its first token.",
+        ),
+        picture_url="/gateway/card/picture.js",
+        colour="blue",
+        emblem=EMBLEM,
+        summary="Switches between AI providers",
+        score=("failed_before_first_token", "requests failed before the first token"),
+        extra_html=CACHE_PROOF if state.settings.has_demo else "",
     )
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Final
 
 from host.api import (
+    Article,
     Belongings,
     Card,
     Command,
@@ -30,6 +31,7 @@ from plugins.liveboard import commands
 from plugins.liveboard.api import fault_routes, room_routes
 from plugins.liveboard.api.admin_routes import Administration
 from plugins.liveboard.api.demo_routes import DemoRoutes
+from plugins.liveboard.api.pages import WEB
 from plugins.liveboard.api.pages import pages as board_pages
 from plugins.liveboard.api.pdf_routes import PdfRoutes
 from plugins.liveboard.api.revival_routes import REVIVAL_BYTES_MAX, RevivalRoutes
@@ -68,6 +70,14 @@ _COUNTERS: Final = {
     "checks_failed": "Client digests that differed from the board's; should stay 0",
 }
 
+EMBLEM: Final = (WEB / "card" / "emblem.svg").read_text(encoding="utf-8")
+ARTICLE: Final = Article(
+    "liveboard-realtime-crdt",
+    "A board that converges",
+    "How every screen of a shared whiteboard ends with the same picture, and can check that it did.",
+    WEB / "article",
+)
+
 
 @hookimpl
 def quartet_info() -> PluginInfo:
@@ -87,6 +97,8 @@ def quartet_info() -> PluginInfo:
         review=review_settings,
         migrations=Path(__file__).parent / "migrations",
         breaking_migrations=("0014_owners_sites.sql",),
+        articles=(ARTICLE,),
+        sign_out_script=WEB / "sign-out.js",
         lasting_facts=(RENEWED_LINKS,),
         workers="every",
     )
@@ -181,6 +193,17 @@ def quartet_card(ctx: PluginContext, state: Liveboard) -> Card:
         proof_url="/api/liveboard/proof" if state.settings.demo else "",
         proof_body={"seeds": 50},
         proves_at_start=state.settings.demo,
+        button="Shuffle the arrivals",
+        steps=(
+            "Simulated changes arrive late, twice and out of order.",
+            "Each screen merges them by itself.",
+            "Both show the same picture.",
+        ),
+        picture_url="/liveboard/card/picture.js",
+        colour="teal",
+        emblem=EMBLEM,
+        summary="Keeps a whiteboard in sync",
+        score=("converged", "runs ended equal"),
     )
 
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from host.api import (
+    Article,
     Card,
     Command,
     HealthCheck,
@@ -20,6 +21,7 @@ from host.api import (
     Page,
     PluginContext,
     PluginInfo,
+    RealUse,
     Task,
     hookimpl,
     operations_of,
@@ -33,6 +35,13 @@ from plugins.raft.service import RaftLab
 from plugins.raft.settings import Settings, review_settings
 
 WEB: Final = Path(__file__).parents[2] / "web" / "raft-lab"
+EMBLEM: Final = (WEB / "card" / "emblem.svg").read_text(encoding="utf-8")
+ARTICLE: Final = Article(
+    "raft-from-scratch",
+    "Raft from scratch",
+    "How five nodes keep one log while some of them fail, and what each rule of the algorithm is for.",
+    WEB / "article",
+)
 BODY_BYTES_MAX: Final = 16 * 1024
 
 
@@ -41,9 +50,10 @@ def quartet_info() -> PluginInfo:
     """The plugin's description."""
     return PluginInfo(
         summary="Consensus under failure: Raft that one can break and replay bit for bit.",
-        requires_api="1.7",
+        requires_api="1.9",
         config=Settings,
         review=review_settings,
+        articles=(ARTICLE,),
     )
 
 
@@ -85,8 +95,7 @@ def quartet_routes(ctx: PluginContext, state: RaftLab) -> Iterable[Mount | Page]
         content_types=("application/octet-stream",),
         body_bytes_max=FILE_BYTES_MAX,
     )
-    if (WEB / "index.html").is_file():
-        yield Page("/raft-lab", "Raft lab", WEB, request_context=state.routes.page_for, nav=True)
+    yield Page("/raft-lab", "Raft lab", WEB, request_context=state.routes.page_for, nav=True)
 
 
 @hookimpl
@@ -115,6 +124,24 @@ def quartet_card(ctx: PluginContext, state: RaftLab) -> Card:
         proof_url=routes.FAILOVER,
         proof_body={},
         proves_at_start=True,
+        button="Kill the leader",
+        steps=(
+            "The leader is killed amid 300 writes.",
+            "The other four elect a new leader.",
+            "Every acknowledged write is still there.",
+        ),
+        picture_url="/raft-lab/card/picture.js",
+        colour="violet",
+        emblem=EMBLEM,
+        summary="Keeps data through crashes",
+        score=("lost", "acknowledged writes lost"),
+        real_use=RealUse(
+            "An etcd store",
+            "The lab’s Raft also runs as a replicated key-value store that etcd’s clients can use. The command "
+            "“quartet raft node” starts one node.",
+            "/-/manual/raft/etcd",
+            "Read about the etcd store",
+        ),
     )
 
 

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 from typing import Any
 
-from benchmarks.catalogue import Beside, Entry, Measure
+from benchmarks.catalogue import SYSTEMS, Beside, Entry, Measure
 from benchmarks.machine import REPORTS, ROOT
 from benchmarks.reading import results_of
 from host.site.measurements import Benchmark, Machine, Measurements, parse_measurements
@@ -71,4 +71,4 @@ def measured(output: dict[str, Any], *, error: str = "", busy_share: float = 0.0
         output=output,
     )
     machine = Machine(cpu="A processor", cores=2, memory_gib=23.5, kernel="Linux 6")
-    return Measurements(machine=machine, versions={"Python": "3.11.7"}, benchmarks=(benchmark,))
+    return Measurements(machine=machine, versions={"Python": "3.11.7"}, systems=SYSTEMS, benchmarks=(benchmark,))

@@ -5,13 +5,12 @@ from pathlib import Path
 
 import pytest
 
-from benchmarks.catalogue import CATALOGUE, Entry
+from benchmarks.catalogue import CATALOGUE, SYSTEMS, Entry
 from benchmarks.machine import REPORTS
 from benchmarks.reading import results_of
 from benchmarks.report import markdown
 from benchmarks.rounds import Rounds
 from benchmarks.summary import SENTENCES, behind, table, with_speed
-from host.site.measurements import SYSTEMS
 from host.site.standings import standings
 from tests.benchmarks.cases import measured, printed, recorded
 

@@ -5,11 +5,10 @@ import sys
 
 import pytest
 
-from benchmarks.catalogue import CATALOGUE, Beside, Entry, Measure
+from benchmarks.catalogue import CATALOGUE, SYSTEMS, Beside, Entry, Measure
 from benchmarks.reading import results_of
 from benchmarks.rounds import Rounds, paired_ratio
 from benchmarks.servers import tree, tree_cpu_seconds
-from host.site.measurements import SYSTEMS
 
 
 def rounds_of(**figures):

@@ -111,6 +111,7 @@ def test_what_is_not_measured_again_keeps_its_figures_date_commit_and_machine(
     known = Measurements(
         machine=Machine(cpu="other", cores=64, memory_gib=1, kernel="x"),
         versions=here.versions | {"a peer that is gone": "1"},
+        systems=here.systems,
         benchmarks=(old,),
     )
     assert command.measure([second], known, is_quick=False, folder=tmp_path) is True

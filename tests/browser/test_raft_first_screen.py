@@ -35,9 +35,9 @@ SLOW_FRAMES = """() => {
 def check_that_the_ring_agrees_with_the_verdict(card: Locator) -> None:
     card.evaluate(RING_AT_THE_VERDICT)
     prove(card)
-    told = re.search(r"(n\d) took over from .*, in term (\d+)", card.locator("[data-outcome]").inner_text())
+    told = re.search(r"In term (\d+), (n\d) took over from", card.locator("[data-outcome]").inner_text())
     assert told is not None
-    expect(card).to_have_attribute("data-ring", re.compile(rf"^{told[1]} leads term {told[2]}\."))
+    expect(card).to_have_attribute("data-ring", re.compile(rf"^{told[2]} leads term {told[1]}\."))
 
 
 @contextmanager

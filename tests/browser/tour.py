@@ -23,7 +23,7 @@ THEATRE = "The Late Show"
 ARENA = "Harbour Lights Tour"
 OUTCOMES = {
     "frontrow": r"^1 booked, 999 rejected, 0 oversold, in .*\.$",
-    "raft": r"^n\d took over from n\d in .*, in term [\d,]+\. 0 of \d+ acknowledged writes lost; \d+ more unans",
+    "raft": r"^In term \d+, n\d took over from n\d in .* ms\. Acknowledged writes lost: 0 of \d+\. The kill left \d+",
     "liveboard": r"^50 of 50 runs on a bad network ended equal, with [\d,]+ operations saved",
     "gateway": r"^\d+ of 600 requests answered, 0 failed before the first token",
 }

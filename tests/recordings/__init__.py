@@ -11,7 +11,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-FOLDER = Path(__file__).parents[2] / "web" / "writing" / "recordings"
+WEB = Path(__file__).parents[2] / "web"
+ARTICLE_FOLDERS = {
+    "frontrow": "frontrow/article",
+    "raft": "raft-lab/article",
+    "liveboard": "liveboard/article",
+    "gateway": "gateway/article",
+}
 
 
 @dataclass(frozen=True)
@@ -26,7 +32,8 @@ class Recording:
 
     @property
     def file(self) -> Path:
-        return FOLDER / f"{self.name}.json"
+        folder = ARTICLE_FOLDERS.get(self.name.partition("-")[0], "writing")
+        return WEB / folder / "recordings" / f"{self.name}.json"
 
     def stored(self) -> Any:
         return json.loads(self.file.read_text(encoding="utf-8"))

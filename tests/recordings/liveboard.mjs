@@ -1,8 +1,8 @@
 // Prints the recorded run of one of Liveboard's figures: node liveboard.mjs order
 
-import { arrivalsOf, orderFigure } from "../../web/writing/figures/liveboard-order-run.js";
-import { treeFigure } from "../../web/writing/figures/liveboard-tree-run.js";
-import { typeExample, typingFigure } from "../../web/writing/figures/liveboard-typing-run.js";
+import { arrivalsOf, orderFigure } from "../../web/liveboard/article/figures/liveboard-order-run.js";
+import { treeFigure } from "../../web/liveboard/article/figures/liveboard-tree-run.js";
+import { typeExample, typingFigure } from "../../web/liveboard/article/figures/liveboard-typing-run.js";
 
 const load = (path) => import(`../../web${path}`);
 const RUNS = {

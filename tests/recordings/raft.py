@@ -66,9 +66,16 @@ async def rules() -> Any:
     return rows
 
 
+async def searches() -> list[dict[str, object]]:
+    """How long each search of the recording `raft-rules` took."""
+    recorded = Recording("raft-rules", rules).stored()
+    return [{"name": rule["name"], "seeds": rule["seeds"]} for rule in recorded]
+
+
 RECORDINGS = [
     Recording("raft-vote", vote),
     Recording("raft-commit", write),
     Recording("raft-partition", two_leaders),
     Recording("raft-rules", rules),
+    Recording("rule-searches", searches),
 ]

@@ -94,8 +94,8 @@ test("the contrast computed here is that of WCAG", () => {
 });
 
 const GROUNDS = ["paper", "surface", "sunken"];
-const WORDS = ["ink", "ink-soft", "ink-faint", "frontrow-ink", "raft-ink", "liveboard-ink", "gateway-ink", "holds", "broke"];
-const SHAPES = ["frontrow", "raft", "liveboard", "gateway", "hairline-strong"];
+const WORDS = ["ink", "ink-soft", "ink-faint", "amber-ink", "violet-ink", "teal-ink", "blue-ink", "pink", "brown", "slate", "holds", "broke"];
+const SHAPES = ["amber", "violet", "teal", "blue", "hairline-strong"];
 
 for (const [kind, names, least] of /** @type {const} */ ([["words", WORDS, 4.5], ["shapes", SHAPES, 3]])) {
   test(`${kind} stand out from every ground in both themes by at least ${least}:1`, () => {

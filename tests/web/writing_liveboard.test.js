@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { arrivalsOf, orderFigure } from "../../web/writing/figures/liveboard-order-run.js";
-import { treeFigure } from "../../web/writing/figures/liveboard-tree-run.js";
-import { typeExample, typingFigure } from "../../web/writing/figures/liveboard-typing-run.js";
+import { arrivalsOf, orderFigure } from "../../web/liveboard/article/figures/liveboard-order-run.js";
+import { treeFigure } from "../../web/liveboard/article/figures/liveboard-tree-run.js";
+import { typeExample, typingFigure } from "../../web/liveboard/article/figures/liveboard-typing-run.js";
 
 const load = (path) => import(`../../web${path}`);
 const MESSAGES = [0, 1, 2, 3, 4];

@@ -1,7 +1,7 @@
 // Scripts and looks of a plugin: they are served only while it runs, so nothing outside of it imports them.
 
 /**
- * @param {string} path of a module, such as "/raft-lab/model.js"
+ * @param {string} path of a module, such as "/tide/gauge.js"
  * @returns {Promise<any>}
  */
 export function fromPlugin(path) {

@@ -33,6 +33,7 @@ import { notify, Stream } from "./stream.js";
  * @property {string} name
  * @property {string} state
  * @property {boolean} [enabled]
+ * @property {string} [colour] of its card
  * @property {number} [restarts]
  * @property {string | null} [reason]
  * @property {number} [since_s] seconds in this state

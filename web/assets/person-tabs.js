@@ -19,13 +19,13 @@ tabs.onmessage = ({ data }) => {
 export async function submitSignOut(form) {
   const checks = await import("./sign-out.js").catch(() => null);
   if (checks && !(await checks.prepareSignOut(form, tabs))) return;
-  dropBoardKey();
+  dropKey();
   form.submit();
 }
 
-/** A board takes its key out of the address. A problem page in its place leaves the key there, for Try again. */
-function dropBoardKey() {
-  const hasKey = location.href.includes("/liveboard/") && /[?&#]key=/.test(location.href);
+/** A page takes a secret key out of its address. A problem page in its place leaves the key there, for Try again. */
+function dropKey() {
+  const hasKey = /[?&#]key=/.test(location.href);
   if (hasKey) history.replaceState(history.state, "", location.pathname);
 }
 
@@ -34,7 +34,7 @@ async function endPage() {
   signOut.abort();
   tabs.close();
   keepInTabOnly("");
-  dropBoardKey();
+  dropKey();
   document.title = "";
   document.documentElement.hidden = true;
   (await import("./signed-out-notice.js")).showOnlyNotice();

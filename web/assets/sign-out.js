@@ -1,21 +1,22 @@
 // What a sign-out does in the browser: it looks for unsent work, ends the person's tabs, and removes their data.
-// The names below are those of Liveboard's and the door's storage. Pages of earlier releases wrote the same ones.
+// Each plugin's `sign_out_script` says what that means for the plugin's own data.
 
 import { reach } from "./fetch.js";
 import { keepInTabOnly, LAST_PERSON, prefixOf, signedIn } from "./person.js";
-import { local } from "./storage.js";
+import { local, namesIn } from "./storage.js";
 
 /** How long the other tabs get to answer, or to stop writing. */
 const TABS_MS = 300;
 const ANSWER_MS = 3000;
-const DRAFTS = "liveboard-unapplied-";
-const UNCLAIMED = "liveboard-unclaimed-";
-/** These items open no board. Without them, the person would lose unsent texts, and their own drawings and votes. */
-const STAYING = [DRAFTS, "liveboard-author", "liveboard-person"];
-const COPIES = "liveboard-copies";
-const OUTBOX = "liveboard";
-const DOOR = "frontrow:door:";
-const PAGE_CACHES = ["liveboard-page", "liveboard-page-2", "frontrow-door"];
+const SCRIPTS_MS = 15_000;
+
+/**
+ * @typedef {object} Script
+ * @property {string[]} [KEPT] the beginnings of the names of the person's items that stay
+ * @property {string[]} [CACHES] the caches that hold pages
+ * @property {(id: string) => boolean | Promise<boolean>} [hasUnsentWork]
+ * @property {(id: string) => void | Promise<void>} [clear]
+ */
 
 /**
  * Asks first if work is unsent, then ends a plugin's own session.
@@ -49,94 +50,69 @@ async function hasUnsentWork(id, tabs) {
   tabs.addEventListener("message", hear);
   await tellTabs(tabs, { type: "asking", id });
   tabs.removeEventListener("message", hear);
-  const waiting = [DRAFTS, UNCLAIMED].flatMap((start) => namesIn(local, prefixOf(id) + start));
-  if (isInTab || waiting.some((name) => local.getItem(name)) || namesIn(local, DOOR).some(hasUnsentScans)) return true;
-  let hasStrokes = false;
-  await visitRows(OUTBOX, ({ value }) => {
-    hasStrokes ||= value.person === id;
-  });
-  return hasStrokes;
+  if (isInTab) return true;
+  const scripts = await loadScripts();
+  const answers = await Promise.all(scripts.map((script) => script.hasUnsentWork?.(id)));
+  return answers.some(Boolean);
 }
 
-/** Unsent strokes, texts and scans stay. A buyer's data and the keys from before any sign-in stay too. @param {string} id */
+/**
+ * Items from before any sign-in stay. If a plugin fails, the others are cleared before this throws.
+ * @param {string} id
+ */
 export async function clearBrowser(id) {
   const tabs = new BroadcastChannel(LAST_PERSON);
-  await tellTabs(tabs, { type: "signed-out", id });
+  const [scripts] = await Promise.all([loadScripts(), tellTabs(tabs, { type: "signed-out", id })]);
   tabs.close();
   keepInTabOnly("");
   const own = prefixOf(id);
-  // Copies are named by their keys. Their list goes last, so that the next sign-out can finish an interrupted one.
-  const copies = listIn(own + COPIES).filter((name) => !listIn(COPIES).includes(name));
+  const kept = scripts.flatMap((script) => script.KEPT ?? []);
   for (const name of namesIn(local, own)) {
-    if (![COPIES, ...STAYING].some((start) => name.startsWith(own + start))) local.removeItem(name);
+    if (!kept.some((start) => name.startsWith(own + start))) local.removeItem(name);
   }
-  // The door's lists hold the guests' names and ticket codes.
-  for (const name of namesIn(local, DOOR)) if (!hasUnsentScans(name)) local.removeItem(name);
   if (local.getItem(LAST_PERSON) === id) local.removeItem(LAST_PERSON);
-  await dropCachedPages();
-  await visitRows(COPIES, (row) => copies.includes(row.value.room) && row.delete());
-  local.removeItem(own + COPIES);
+  await dropCaches(scripts);
+  const outcomes = await Promise.allSettled(scripts.map(async (script) => script.clear?.(id)));
+  for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
 }
 
 /** The service workers keep pages that name their person. The next visit with a network keeps them again. */
 export async function dropCachedPages() {
-  await Promise.allSettled(PAGE_CACHES.map((name) => globalThis.caches?.delete(name)));
+  await dropCaches(await loadScripts());
+}
+
+/** @param {Script[]} scripts */
+async function dropCaches(scripts) {
+  const names = scripts.flatMap((script) => script.CACHES ?? []);
+  await Promise.allSettled(names.map((name) => globalThis.caches?.delete(name)));
+}
+
+/** @returns {Promise<Script[]>} */
+async function loadScripts() {
+  /** @type {{plugin: string, url: string}[]} */
+  let listed;
+  try {
+    const answer = await fetch("/-/sign-out/scripts", { signal: AbortSignal.timeout(SCRIPTS_MS) });
+    listed = (await answer.json()).scripts;
+  } catch (error) {
+    return [failed("", error)];
+  }
+  return Promise.all(listed.map(({ plugin, url }) => import(url).catch((error) => failed(plugin, error))));
+}
+
+/**
+ * Stands for a script that did not load. The plugin's items may hold unsent work, so they stay, and the user is told.
+ * @param {string} plugin
+ * @param {unknown} error
+ * @returns {Script}
+ */
+function failed(plugin, error) {
+  const fail = () => Promise.reject(error);
+  return { KEPT: [plugin], hasUnsentWork: fail, clear: fail };
 }
 
 /** @param {BroadcastChannel} tabs @param {{type: string, id: string}} message */
 async function tellTabs(tabs, message) {
   tabs.postMessage(message);
   await new Promise((resolve) => setTimeout(resolve, TABS_MS));
-}
-
-/** @param {Storage} storage @param {string} start */
-const namesIn = (storage, start) => Object.keys(storage).filter((name) => name.startsWith(start));
-
-/** @param {string} name of an item with a JSON value @returns {any} null for a missing or damaged one */
-function valueIn(name) {
-  try {
-    return JSON.parse(local.getItem(name) ?? "null");
-  } catch {
-    return null;
-  }
-}
-
-/** @param {string} name @returns {string[]} */
-const listIn = (name) => valueIn(name) ?? [];
-
-/** @param {string} name */
-const hasUnsentScans = (name) => valueIn(name)?.untold?.length > 0;
-
-/**
- * Walks one of Liveboard's databases, if the browser has it.
- * @param {string} name
- * @param {(row: IDBCursorWithValue) => unknown} visit
- */
-async function visitRows(name, visit) {
-  const database = await openExisting(name);
-  if (!database) return;
-  const transaction = database.transaction("unsaved", "readwrite");
-  const walk = transaction.objectStore("unsaved").openCursor();
-  walk.onsuccess = () => {
-    if (!walk.result) return;
-    visit(walk.result);
-    walk.result.continue();
-  };
-  await new Promise((resolve, reject) => {
-    transaction.oncomplete = resolve;
-    transaction.onabort = () => reject(transaction.error);
-  }).finally(() => database.close());
-}
-
-/** @param {string} name @returns {Promise<IDBDatabase | null>} */
-function openExisting(name) {
-  return new Promise((resolve, reject) => {
-    const opening = indexedDB.open(name);
-    opening.onupgradeneeded = () => opening.transaction?.abort();
-    opening.onsuccess = () => resolve(opening.result);
-    opening.onerror = (event) => {
-      event.preventDefault();
-      reject(opening.error);
-    };
-  }).catch(() => null);
 }

@@ -43,3 +43,15 @@ function open(name) {
 export const local = open("localStorage");
 export const session = open("sessionStorage");
 export const isStorageBlocked = local instanceof Memory;
+
+/** The names of the items that begin with `start`. @param {Storage} storage @param {string} start */
+export const namesIn = (storage, start) => Object.keys(storage).filter((name) => name.startsWith(start));
+
+/** @param {string} name of an item of `local` with a JSON value @returns {any} null for a missing or damaged one */
+export function valueIn(name) {
+  try {
+    return JSON.parse(local.getItem(name) ?? "null");
+  } catch {
+    return null;
+  }
+}

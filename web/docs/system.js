@@ -13,11 +13,11 @@ export class System {
 
   /**
    * @param {any} api
-   * @param {{name: string, title: string, summary: string}} about
+   * @param {{name: string, title: string, summary: string, colour?: string}} about
    * @param {import("./openapi.js").ApiOperation[]} operations
    * @param {import("./access.js").Caller} caller
    */
-  constructor(api, { name, title, summary }, operations, caller) {
+  constructor(api, { name, title, summary, colour }, operations, caller) {
     this.name = name;
     this.#names = `${name} ${title}`;
     this.#rows = operations.map((operation) => ({ operation, element: renderOperation(api, operation, caller) }));
@@ -26,7 +26,7 @@ export class System {
     this.#toggle.addEventListener("click", () => this.expand(Boolean(this.#list.hidden)));
     const words = html("p", { class: "small soft" }, ...prose(summary));
     const head = html("div", { class: "system-head" }, html("h2", {}, this.#toggle), words);
-    this.element = html("section", { class: "api-group", id: name, "data-voice": name }, head, this.#list);
+    this.element = html("section", { class: "api-group", id: name, "data-voice": colour }, head, this.#list);
   }
 
   get size() {

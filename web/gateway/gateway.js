@@ -1,6 +1,6 @@
 // The page /gateway: one stream, from the real or the demo gateway, feeds lanes, figures, lists and the proof.
 
-import "/assets/components/cache-proof.js";
+import "./proof/cache-proof.js";
 import { EventLog } from "/assets/components/event-log.js";
 import { LiveNumber } from "/assets/components/live-number.js";
 import { PercentileStrip } from "/assets/components/percentile-strip.js";
@@ -174,7 +174,7 @@ function noteBreaker({ id, breaker, last_failure }) {
   breakers.set(id, breaker);
   if (before === undefined || before === breaker) return;
   const why = breaker === "open" && last_failure !== "" ? ` (${last_failure.replaceAll("_", " ")})` : "";
-  moves.add({ text: `${id}: ${STATE_WORDS[before]} → ${STATE_WORDS[breaker]}${why}`, voice: "gateway" });
+  moves.add({ text: `${id}: ${STATE_WORDS[before]} → ${STATE_WORDS[breaker]}${why}` });
 }
 
 /** @param {import("/assets/stream.js").StreamState} state */

@@ -59,5 +59,5 @@ function record(plugin) {
   if (known === undefined || known.state === plugin.state || !(log instanceof EventLog)) return;
   const restarts = (plugin.restarts ?? 0) > (known.restarts ?? 0) ? `, ${counted(plugin.restarts ?? 0, "restart")}` : "";
   const reason = plugin.reason ? `: ${plugin.reason}` : "";
-  log.add({ text: `${plugin.name}: ${known.state} → ${plugin.state}${restarts}${reason}`, voice: plugin.name });
+  log.add({ text: `${plugin.name}: ${known.state} → ${plugin.state}${restarts}${reason}`, voice: plugin.colour });
 }

@@ -7,26 +7,6 @@ import { inWords } from "/assets/fetch.js";
 import { follow, RUNNING } from "/assets/overview.js";
 import { retryImport, wanted } from "/assets/wanted.js";
 
-/**
- * A part of a page, set up once its plugin runs and somebody is about to look.
- * @typedef {(section: HTMLElement, say: (words: string) => void) => Promise<void>} Demo
- */
-
-/** @type {Record<string, Demo>} */
-const DEMOS = {
-  cache: async (section, say) => (await import("./ask.js")).ask(section, say),
-  crash: async (section, say) => (await import("./crash.js")).crash(section, say),
-};
-
-/** The script and the route of each figure that has no script of its own. @type {Record<string, [string, string]>} */
-const SHARED_SCRIPTS = {
-  "frontrow-race": ["frontrow-steps", "/api/frontrow/figures/sale"],
-  "frontrow-flush": ["frontrow-steps", "/api/frontrow/figures/sale"],
-  "frontrow-lost-answer": ["frontrow-steps", "/api/frontrow/figures/claim"],
-  "raft-commit": ["raft-logs", "/api/raft/figures/commit"],
-  "raft-partition": ["raft-logs", "/api/raft/figures/partition"],
-};
-
 if (document.querySelector("host-score") !== null) void retryImport(() => import("/assets/components/host-score.js"));
 
 /** Those that are wanted and not set up yet. @type {Set<HTMLElement>} */
@@ -66,9 +46,10 @@ function beginWaiting() {
 async function begin(section) {
   const said = saidIn(section);
   write(said, "");
-  const demo = section.dataset.figure === undefined ? DEMOS[section.dataset.demo ?? ""] : setUpFigure;
   try {
-    await demo?.(section, (words) => write(said, words));
+    const script = await retryImport(() => import(section.dataset.scriptUrl ?? ""));
+    if (section.dataset.figure === undefined) await script.default(section, (/** @type {string} */ words) => write(said, words));
+    else await setUpFigure(section, script.default);
     section.dataset.is = "ready";
   } catch (error) {
     write(said, `The demonstration could not be set up. ${inWords(error)}`);
@@ -78,14 +59,11 @@ async function begin(section) {
 /**
  * Runs the default export of the figure's script, then enables its controls.
  * @param {HTMLElement} root
+ * @param {(figure: import("./figures/figure.js").Figure, url?: string) => unknown} setUp
  */
-async function setUpFigure(root) {
-  const [name, url] = SHARED_SCRIPTS[root.dataset.figure ?? ""] ?? [root.dataset.figure];
-  const [{ Figure }, script] = await Promise.all([
-    retryImport(() => import("./figures/figure.js")),
-    retryImport(() => import(`./figures/${name}.js`)),
-  ]);
-  await script.default(new Figure(root), url);
+async function setUpFigure(root, setUp) {
+  const { Figure } = await retryImport(() => import("./figures/figure.js"));
+  await setUp(new Figure(root), root.dataset.url);
   one("fieldset", HTMLFieldSetElement, root).disabled = false;
 }
 

@@ -13,6 +13,7 @@ from functools import lru_cache
 from urllib.parse import urlsplit
 
 from host.asgi import RawHeaders, Response, header
+from host.asgi.forms import DECLARE_FORM, is_form
 from host.base.errors import HttpProblem
 from host.base.header_values import media_type
 from host.descriptors import Scope
@@ -219,7 +220,8 @@ def check_content_type(headers: Mapping[bytes, bytes], accepted: frozenset[bytes
             return
         shown = found.decode("latin-1")[:100]
     takes = ", ".join(sorted(kind.decode() for kind in accepted))
-    raise HttpProblem(415, f"{shown} is not taken here, send {takes}", headers={"Accept": takes})
+    advice = f". {DECLARE_FORM}" if is_form(shown) else ""
+    raise HttpProblem(415, f"{shown} is not taken here, send {takes}{advice}", headers={"Accept": takes})
 
 
 def cors_headers(policy: Policy, origin: bytes | None, *, cross_origin: bool) -> RawHeaders:

@@ -2,8 +2,8 @@
 
 A template finds others first in its page's folder, then in the site's own (`web/`). What it sees: what the page's
 `context` returned, `site` (name, version, pages, plugins, and the keys of `[site]`) and `page` (path, title, its whole
-`url`, the site's `origin`, such as `http://127.0.0.1:8000`, the signed-in `person` or None, and
-`has_admin_session`). Values are escaped.
+`url`, the site's `origin`, such as `http://127.0.0.1:8000`, the signed-in `person` or None,
+`has_admin_session`, `is_admin`, and the `plugin` that has the page). Values are escaped.
 
 A problem page or a sign-in page can stand at any address, such as a board's with its key. Its `page.is_address_secret`
 makes the layout keep that address out of Referer and link previews.
@@ -19,8 +19,8 @@ from jinja2 import ChoiceLoader, Environment, FileSystemLoader, nodes
 from jinja2.exceptions import TemplateError, TemplateNotFound
 
 from host.asgi import Handler, Request, Response, Router, empty_response, html_response, json_response
-from host.base.authorization import ADMIN_SESSION
-from host.base.errors import HostError
+from host.base.authorization import ADMIN_SESSION, is_authorized
+from host.base.errors import HostError, HttpProblem
 from host.base.header_values import preferred_type
 from host.base.person import Person
 from host.descriptors import ASGIApp, Page, Receive, Scope, Send
@@ -45,19 +45,25 @@ _HEADERS = [_NO_CACHE, (b"vary", b"accept")]
 _PERSON_HEADERS = [(b"cache-control", b"no-store"), (b"vary", b"accept")]
 
 
+def _refuse_everybody(scope: Scope) -> None:
+    raise HttpProblem(403, "this host has no administrator")
+
+
 class Pages:
     """Makes apps out of page descriptors. One per host; environments and compiled templates are kept per folder."""
 
     def __init__(self, web: Path, site: SiteContext = dict) -> None:
         self._web = web
         self._site = site
+        self.authorize: Callable[[Scope], None] = _refuse_everybody
+        """Raises `HttpProblem` for anybody but an administrator."""
         self._environments: dict[Path, Environment] = {}
         self._problem_pages: dict[str, Page] = {}
 
-    def apps(self, pages: Iterable[Page]) -> dict[str, ASGIApp]:
+    def apps(self, pages: Iterable[Page], plugin: str = "") -> dict[str, ASGIApp]:
         """One app for each literal path prefix of the pages.
 
-        A page has its folder's other files beside it: `/frontrow` serves `/frontrow/seats.js`, and `/runs/{run_id}`
+        A page has its folder's other files beside it: `/tide` serves `/tide/gauge.js`, and `/runs/{run_id}`
         serves `/runs/chart.js`. Such a file wins over a page's parameter.
 
         Raises:
@@ -66,7 +72,7 @@ class Pages:
         app = _PagesApp()
         for page in pages:
             try:
-                app.add(page, self._handler(page))
+                app.add(page, self._handler(page, plugin))
             except ValueError as error:
                 raise HostError(f"page {page.path}: {error}") from error
             self._problem_pages |= dict.fromkeys(page.problem_paths, page)
@@ -97,7 +103,7 @@ class Pages:
 
     def render(self, template: str, request: Request, context: Mapping[str, Any]) -> str:
         """Render one of the site's own templates, with the `site` and `page` that every page gets."""
-        about = {**_about_page(request, title=""), "is_address_secret": True}
+        about = {**self._about_page(request, title=""), "is_address_secret": True}
         seen = {"site": self._site(), "page": about}
         return self._environment(self._web).get_template(template).render({**context, **seen})
 
@@ -133,7 +139,7 @@ class Pages:
             self._environments[folder] = environment
         return environment
 
-    def _handler(self, page: Page) -> Handler:
+    def _handler(self, page: Page, plugin: str) -> Handler:
         environment = self._environment(page.folder)
         try:
             environment.get_template(page.template)
@@ -145,24 +151,43 @@ class Pages:
         shared = _Renderings(environment, page.template)
 
         async def show(request: Request) -> Response:
+            if page.admin:
+                self._require_admin(request.scope)
             context = await page.context(request.params) if page.context is not None else {}
             if page.request_context is not None:
                 context = await page.request_context(request)
             accept = request.headers.get("accept", "")
             is_signed_in = request.person is not None or ADMIN_SESSION in request.scope
-            headers = _PERSON_HEADERS if is_signed_in else _HEADERS
+            headers = _PERSON_HEADERS if is_signed_in or page.admin else _HEADERS
             if preferred_type(accept, ("text/html", "application/json")) == "application/json":
                 return compressed(json_response(context, headers=headers), request)
             if page.is_shared and request.person is None:
                 answer = shared.of(context, _origin(request)).answer(request, [_NO_CACHE])
                 answer.headers[answer.headers.index(VARY)] = (b"vary", b"accept, accept-encoding")
                 return answer
-            seen = {"site": self._site(), "page": _about_page(request, page.title)}
+            seen = {"site": self._site(), "page": self._about_page(request, page.title) | {"plugin": plugin}}
             # Fetched anew each time: Jinja compiles again only when the file has changed.
             html = environment.get_template(page.template).render({**context, **seen})
             return compressed(html_response(html, headers=headers), request)
 
         return show
+
+    def _require_admin(self, scope: Scope) -> None:
+        """The problem's type makes its page offer the sign-in."""
+        try:
+            self.authorize(scope)
+        except HttpProblem as problem:
+            if problem.status != 401:
+                raise
+            raise HttpProblem(401, problem.detail, headers=problem.headers, type="admin-needed") from None
+
+    def _about_page(self, request: Request, title: str) -> dict[str, Any]:
+        origin = _origin(request)
+        url = origin + _target(request)
+        has_session = ADMIN_SESSION in request.scope
+        is_admin = has_session or (request.person is not None and is_authorized(self.authorize, request.scope))
+        who = {"person": request.person, "has_admin_session": has_session, "is_admin": is_admin}
+        return {"path": request.path, "title": title, "origin": origin, "url": url, **who}
 
 
 class _PagesApp:
@@ -242,13 +267,6 @@ def _beside(files: StaticFolder, page: Page) -> Handler:
         return await files.serve(request, request.params["file"])
 
     return serve
-
-
-def _about_page(request: Request, title: str) -> dict[str, Any]:
-    origin = _origin(request)
-    url = origin + _target(request)
-    who = {"person": request.person, "has_admin_session": ADMIN_SESSION in request.scope}
-    return {"path": request.path, "title": title, "origin": origin, "url": url, **who}
 
 
 def _origin(request: Request) -> str:

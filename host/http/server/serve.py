@@ -1,4 +1,4 @@
-"""Serves an ASGI app with the host's engine, for commands such as `quartet raft node`."""
+"""Serves an ASGI app with the host's engine, for a plugin's command that is a server itself."""
 
 import os
 import socket

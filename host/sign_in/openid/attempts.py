@@ -92,7 +92,7 @@ def _own_address(address: str) -> str:
     # A browser reads `//` and `/\` as the beginning of another host's name. `..` would leave the path prefix.
     is_elsewhere = not address.startswith("/") or path.startswith("//") or "\\" in path or ".." in path.split("/")
     if is_elsewhere or not address.isprintable():
-        raise HttpProblem(422, "next must be a path of this site, such as /liveboard")
+        raise HttpProblem(422, "next must be a path of this site, such as /writing")
     if path.endswith((SIGN_IN, SIGN_OUT)) or f"{SIGN_IN}/" in path:
         return "/"
     address = quote(address, safe=_URL_MARKS)

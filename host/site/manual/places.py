@@ -1,6 +1,6 @@
 """Says which of the project's files belong to the manual, and at which address the site serves each.
 
-A *path* is a file's path in the repository, such as `docs/raft/etcd.md`. The wheel keeps these paths below `quartet/`.
+A *path* is a file's path in the repository, such as `docs/README.md`. The wheel keeps these paths below `quartet/`.
 """
 
 from pathlib import Path, PurePosixPath

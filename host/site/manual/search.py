@@ -44,7 +44,7 @@ _BACKGROUND_WEIGHT: Final = 0.5
 _REFERENCE_WEIGHT: Final = 0.75
 """A guide answers a question in words better than a reference does. An exact name still finds the reference first."""
 _HOST_WEIGHT: Final = 1.15
-"""Raft's nodes have backups and certificates too, but more people look for those of the host."""
+"""A system may have backups and certificates too, but more people look for those of the host."""
 _SECTION_WEIGHTS: Final = {"title": 0.8, "heading": 0.7, "names": 0.0, "text": 1.0}
 _ROW_WEIGHTS: Final = {"title": 0.4, "heading": 0.3, "names": 0.5, "text": 0.7}
 """What a term counts in each column. A row says less about its heading's topic than the text below that heading."""

@@ -21,6 +21,7 @@ from host.api import (
 from plugins.frontrow.stampede import check_run
 from plugins.frontrow.stampede.demo.service import Demos
 from plugins.frontrow.stampede.models import RunResult, RunsQuery, RunStarted, StampedeRequest
+from plugins.frontrow.stampede.proof import StampedeResult, proof_of
 from plugins.frontrow.stampede.run_store import RunStore
 from plugins.frontrow.stampede.runs import LiveRun, RunService, document_of
 
@@ -74,7 +75,7 @@ class RunRoutes:
         request=StampedeRequest,
         parameters=(_PREFER,),
         responses={
-            200: RunResult,
+            200: StampedeResult,
             202: RunStarted,
             403: "Type “too-large”: this size needs the admin token",
             422: "Not a stampede that this host runs",
@@ -93,7 +94,7 @@ class RunRoutes:
         if "respond-async" in (parse_options_header(preference)[0] for preference in preferences):
             started = {key: live.head[key] for key in ("run_id", "url", "api_url")} | {"events_url": f"{url}/events"}
             return json_response(started, 202, {"Location": url, "Preference-Applied": "respond-async"})
-        return json_response(await _result_of(live), 200, {"Content-Location": url})
+        return json_response(proof_of(await _result_of(live)), 200, {"Content-Location": url})
 
     @Operation("GET", FAULTS, "The faults that anybody may add to a stampede", responses={200: "Faults"})
     async def faults(self, request: Request) -> Response:

@@ -11,6 +11,7 @@ from host.api import (
     HttpProblem,
     Operation,
     PluginContext,
+    Proof,
     RateLimit,
     Request,
     Response,
@@ -29,6 +30,7 @@ from plugins.gateway.config.settings import Settings
 from plugins.gateway.demo.budget_proof import PATH as BUDGET_PROOF
 from plugins.gateway.demo.budget_proof import BudgetProofRequest, prove_budget
 from plugins.gateway.demo.cache_proof import prove_cache
+from plugins.gateway.demo.proof_words import proof_of
 from plugins.gateway.demo.shares import Shares
 from plugins.gateway.demo.visits import Visit, Visits
 from plugins.gateway.keys.administrator import Administrator
@@ -77,7 +79,7 @@ class DemoRoutes:
         PROOF,
         "Kill a provider in the middle of traffic and count the errors that clients see",
         request=FailoverRequest,
-        responses={200: "The result, with its verdict", 403: "This size needs the admin token", **_REFUSALS},
+        responses={200: Proof, 403: "This size needs the admin token", **_REFUSALS},
     )
     async def prove_failover(self, request: Request) -> Response:
         """Run the failover proof in the caller's demo gateway."""
@@ -90,7 +92,7 @@ class DemoRoutes:
             if wanted.with_cache:
                 cache = await prove_cache(visit.api_for_proofs(), ROUTE)
                 result = cache | result | {"cache_verdict": cache["verdict"]}
-        return json_response(result)
+        return json_response(proof_of(result))
 
     @Operation(
         "POST",

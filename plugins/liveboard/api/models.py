@@ -1,9 +1,11 @@
 """The bodies of Liveboard's HTTP API."""
 
+from collections.abc import Mapping
 from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, field_validator, model_validator
 
+from host.api import Proof
 from plugins.liveboard.core.operations import COORDINATE_MAX
 
 PROOF_SEEDS_MAX = 500
@@ -92,10 +94,9 @@ class ProofRequest(RequestBody):
     _only_numbers = field_validator("seed", "seeds", mode="before")(_refuse_boolean)
 
 
-class ProofAnswer(BaseModel):
+class ProofAnswer(Proof):
     """The result: `holds` if all replicas converged for every seed and nothing acknowledged was lost."""
 
-    verdict: Literal["holds", "broke"]
     seed: int
     seeds: int
     converged: int
@@ -105,3 +106,15 @@ class ProofAnswer(BaseModel):
     faults: list[Any]
     digest: str
     elapsed_ms: float
+
+    @classmethod
+    def of(cls, played: Mapping[str, Any]) -> Self:
+        """The simulation's result, with its words."""
+        seed, seeds = played["seed"], played["seeds"]
+        sentence = (
+            f"{played['converged']} of {seeds} runs on a bad network ended equal, with {played['operations']:,} "
+            f"operations saved and {played['counts'].get('lost', 0):,} messages lost on the way, "
+            f"in {played['elapsed_ms']:,.0f} ms."
+        )
+        seed_note = f"To repeat: quartet liveboard soak --seed {seed} --seeds {seeds}"
+        return cls(**played, sentence=sentence, seed_note=seed_note)

@@ -363,7 +363,7 @@ class RoomRoutes:
         async with self._proofs.take(request.scope):
             answer = await self.simulator.call(play, seed, wish.seeds)
         self.simulated.update(answer["counts"], saved=answer["operations"], converged=answer["converged"])
-        return json_response(answer)
+        return json_response(ProofAnswer.of(answer))
 
     async def admit_editor(self, request: Request) -> RoomRow:
         """The current row of a request that may draw in its room now. Raises `HttpProblem`."""

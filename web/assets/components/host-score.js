@@ -69,7 +69,7 @@ export class HostScore extends HTMLElement {
             .join(" · ");
     const words = html("span", { class: "score-words" }, text);
     const picture = draw(stretchesSeen(life, now_s, WINDOW_S));
-    return html("li", { "data-voice": plugin.name, "data-state": plugin.state }, name, picture, words);
+    return html("li", { "data-plugin": plugin.name, "data-voice": plugin.colour, "data-state": plugin.state }, name, picture, words);
   }
 }
 

@@ -3,9 +3,9 @@
 import { askForToken } from "../admin-token.js";
 import { html, setDisabled, write, writeIn } from "../dom.js";
 import { explain, Problem, reach, requestJson } from "../fetch.js";
-import { OUTCOMES, seedWords } from "../outcomes.js";
 import { writeWithManualLinks } from "../manual-links.js";
 import { follow, RUNNING } from "../overview.js";
+import { Stage } from "../stage.js";
 import { LiveNumber } from "./live-number.js";
 import "./verdict-mark.js";
 
@@ -18,6 +18,7 @@ const USUAL_MS = 5000;
 const WAITING = "This takes longer than usual. Visitors take turns, so your proof may be waiting in line. The result will appear here.";
 /** The statuses with which the host declines to start a proof. */
 const REFUSALS = new Set([401, 403, 404, 429]);
+const VERDICTS = ["holds", "broke", "unknown"];
 
 /** The server renders the card's words; this fills its figures, runs its proof, and follows its plugin's state. */
 export class ProofCard extends HTMLElement {
@@ -27,44 +28,66 @@ export class ProofCard extends HTMLElement {
   #wasPressed = false;
   /** When the host measured the result that is shown. It repeats a proof that could not decide. */
   #measuredAt = 0;
-  /**
-   * What shows the proof while it runs, where the page has something.
-   * @type {{begin: () => Promise<void>, show: (result: any) => Promise<void>, clear: () => void} | null}
-   */
-  stage = null;
+  #isRedrawing = false;
+  #stage = this.querySelector("[data-stage]") ? new Stage(this) : null;
+  #stopFollowing = () => {};
+  /** The answer of the proof that is shown. @type {any} */
+  result = null;
 
   connectedCallback() {
     this.#button?.addEventListener("click", () => void this.#prove());
     this.querySelector("[data-sign-in]")?.addEventListener("click", async () => (await askForToken()) && this.#prove());
     this.#enable();
-    follow({
-      onOverview: (overview) => {
-        const plugin = this.getAttribute("plugin");
-        const found = overview.host.plugins.find(({ name }) => name === plugin);
-        this.#card = overview.cards.find((card) => card.plugin === plugin) ?? this.#card;
-        if (this.#card !== null && !this.#card.proof_url) this.#removeProof();
-        this.#showState(found?.state ?? this.#card?.state ?? "off", found?.reason ?? "");
-        if (this.#card !== null) this.#showFigures(this.#card);
-        const proof = this.#card?.proof;
-        this.dispatchEvent(new CustomEvent("proving", { detail: this.#isBusy ? "running" : (this.#card?.proof_state ?? "") }));
-        if (this.stage && this.hasProof && !this.#wasPressed && proof && proof.measured_at > this.#measuredAt) {
-          this.#measuredAt = proof.measured_at;
-          this.#showResult(proof.result, "At the host’s start: ");
-        }
-      },
-    });
+    this.#stopFollowing = follow({ onOverview: (overview) => this.#update(overview) });
   }
 
-  get hasProof() {
-    return this.#button !== null;
+  disconnectedCallback() {
+    this.#stopFollowing();
   }
 
-  /** The page was rendered before its system had a card, or before its demo was switched off. */
-  #removeProof() {
-    if (!this.hasProof) return;
-    for (const part of this.querySelectorAll("[data-of-proof]")) part.remove();
-    this.#reveal(".card-promise", true);
-    this.dispatchEvent(new CustomEvent("proofless"));
+  /** @param {import("../overview.js").Overview} overview */
+  #update(overview) {
+    const plugin = this.getAttribute("plugin");
+    const found = overview.host.plugins.find(({ name }) => name === plugin);
+    this.#card = overview.cards.find((card) => card.plugin === plugin) ?? this.#card;
+    this.#showState(found?.state ?? this.#card?.state ?? "off", found?.reason ?? "");
+    if (this.#isOutdated) void this.#redraw();
+    if (this.#card !== null) this.#showFigures(this.#card);
+    const proof = this.#card?.proof;
+    const detail = this.#isBusy ? "running" : (this.#card?.proof_state ?? "");
+    this.dispatchEvent(new CustomEvent("proving", { bubbles: true, detail }));
+    if (this.#stage && this.#button && !this.#wasPressed && proof && proof.measured_at > this.#measuredAt) {
+      this.#measuredAt = proof.measured_at;
+      this.#showResult(proof.result, "At the host’s start: ");
+    }
+  }
+
+  /** The page was rendered while the plugin was down, or before its proof was switched on or off. */
+  get #isOutdated() {
+    if (!RUNNING.has(this.dataset.state ?? "") || this.#isBusy) return false;
+    return this.hasAttribute("data-partial") || Boolean(this.#card?.proof_url) !== Boolean(this.#button);
+  }
+
+  /** Gets the page again, and takes from it the parts that depend on this card, or on all cards. */
+  async #redraw() {
+    if (this.#isRedrawing) return;
+    this.#isRedrawing = true;
+    try {
+      const answer = await reach(this.dataset.pageUrl ?? "", { headers: { accept: "text/html" } });
+      if (!answer.ok) return;
+      // Unlike a parser's document, this fragment runs the scripts of the parts that enter the page.
+      const fresh = document.createRange().createContextualFragment(await answer.text());
+      for (const name of ["", this.getAttribute("plugin")]) {
+        const selector = `[data-of-card="${name}"]`;
+        const parts = fresh.querySelectorAll(selector);
+        for (const [at, old] of document.querySelectorAll(selector).entries()) old.replaceWith(parts[at] ?? "");
+      }
+    } catch (error) {
+      // The next overview tries again.
+      if (!(error instanceof Problem)) throw error;
+    } finally {
+      this.#isRedrawing = false;
+    }
   }
 
   /**
@@ -122,7 +145,7 @@ export class ProofCard extends HTMLElement {
   }
 
   async #prove() {
-    const url = this.dataset.proofUrl ?? this.#card?.proof_url ?? "";
+    const url = this.dataset.proofUrl ?? "";
     if (url === "" || this.#isBusy) return;
     const body = this.#card?.proof_body ?? JSON.parse(this.dataset.proofBody ?? "{}");
     this.#isBusy = true;
@@ -135,14 +158,14 @@ export class ProofCard extends HTMLElement {
     this.querySelector(".card-outcome")?.scrollIntoView({ block: "nearest", behavior });
     const waiting = setTimeout(() => this.#say("running", WAITING), USUAL_MS);
     try {
-      await this.stage?.begin();
+      await this.#stage?.begin();
       const { data } = await requestJson(url, { method: "POST", body, timeout_ms: PROOF_TIMEOUT_MS, asksForToken: false });
       clearTimeout(waiting);
-      await this.stage?.show(data);
+      await this.#stage?.show(data);
       this.#showResult(data);
     } catch (error) {
       this.#showProblem(error);
-      this.stage?.clear();
+      this.#stage?.clear();
     } finally {
       clearTimeout(waiting);
       this.#isBusy = false;
@@ -160,10 +183,11 @@ export class ProofCard extends HTMLElement {
 
   /** @param {any} result */
   #showResult(result, prefix = "") {
-    const plugin = this.getAttribute("plugin") ?? "";
-    const outcome = OUTCOMES[plugin]?.(result);
-    this.#say(String(result?.verdict ?? "unknown"), outcome ? prefix + outcome : "");
-    writeIn(this, "[data-seed]", seedWords(plugin, result));
+    this.result = result;
+    const verdict = result?.verdict ?? null;
+    if (VERDICTS.includes(verdict)) this.#say(verdict, result.sentence ? prefix + result.sentence : "");
+    else this.#say("unknown", `The proof’s verdict is ${JSON.stringify(verdict)}. It must be one of: ${VERDICTS.join(", ")}.`);
+    if (Number.isInteger(result?.seed)) writeIn(this, "[data-seed]", result.seed_note || `Seed ${result.seed}.`);
     void this.#showEvidence(result?.url, prefix !== "");
     this.dispatchEvent(new CustomEvent("proved", { bubbles: true, detail: result }));
   }

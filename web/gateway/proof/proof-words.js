@@ -1,7 +1,6 @@
 // The proof in sentences, while it runs and when it is over. Pure.
 
 import { count, counted, span } from "../../assets/format.js";
-import { seedWords } from "../../assets/outcomes.js";
 
 /**
  * @param {any} result
@@ -21,7 +20,7 @@ export function proofWords(result) {
     ...(result?.failed > early ? [`${counted(result.failed - early, "stream")} broke off without a proper error.`] : []),
     `${count(early)} failed before the first token.`,
     ...(times.length > 0 ? [`${times.join(", ")}.`] : []),
-    seedWords("gateway", result),
+    result?.seed_note ?? "",
   ].join(" ").trimEnd();
 }
 

@@ -4,7 +4,6 @@ import "/assets/components/verdict-mark.js";
 import { one, whileDisabled, write } from "/assets/dom.js";
 import { requestJson } from "/assets/fetch.js";
 import { span } from "/assets/format.js";
-import { OUTCOMES, seedWords } from "/assets/outcomes.js";
 import { newSeed } from "/assets/random.js";
 import { may } from "../live/access.js";
 import { API, act, tellFailure } from "../lab.js";
@@ -122,7 +121,7 @@ export class Deck {
   async #prove() {
     const press = this.#presses;
     const { data } = await requestJson(`${API}/failover`, { method: "POST", body: {}, timeout_ms: PROOF_TIMEOUT_MS });
-    const result = { text: `${OUTCOMES.raft?.(data)} ${seedWords("raft", data)}`, verdict: data.verdict };
+    const result = { text: `${data.sentence} ${data.seed_note}`, verdict: data.verdict };
     if (press !== this.#presses || data.term === null) return result;
     const shown =
       data.cluster === "own" ? this.#rewind.ownFailover(data.replay, data.term) : this.#rewind.failover(data.term);

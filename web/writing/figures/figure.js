@@ -24,7 +24,7 @@ export class Figure {
    * @returns {Promise<any>}
    */
   async recording() {
-    return (await requestJson(`/writing/recordings/${this.root.dataset.figure}.json`)).data;
+    return (await requestJson(this.root.dataset.recordingUrl ?? "")).data;
   }
 
   /**

@@ -12,6 +12,7 @@ from host.api import (
     HttpProblem,
     Operation,
     PluginContext,
+    Proof,
     RateLimit,
     Request,
     Response,
@@ -21,6 +22,7 @@ from host.api import (
 )
 from plugins.raft.lab import actions
 from plugins.raft.lab.api import jobs
+from plugins.raft.lab.api.proof import proof_of
 from plugins.raft.lab.api.recording_service import RecordingService
 from plugins.raft.lab.branch.request import BranchRequest
 from plugins.raft.lab.live.clients import LabStore
@@ -74,10 +76,9 @@ class _FailoverQuery(BaseModel):
     seed: int | None = Field(None, ge=0, lt=1 << 53)
 
 
-class FailoverResult(BaseModel):
+class FailoverResult(Proof):
     """The result of killing the leader. A cluster of the proof's own is gone by then, so it comes with its replay."""
 
-    verdict: str
     cluster: Literal["shared", "own"] = "shared"
     replay: dict[str, Any] | None = None
     failover_ms: float
@@ -222,7 +223,7 @@ class LabRoutes:
     async def failover(self, request: Request) -> Response:
         self.shares.take(request.scope)
         query = request.query_as(_FailoverQuery)
-        return json_response(await self.visitors.prove(request.scope, query.seed))
+        return json_response(proof_of(await self.visitors.prove(request.scope, query.seed)))
 
     @Operation(
         "POST",

@@ -106,9 +106,9 @@ TOPICS = (
     ),
     Topic(
         file="pages.md",
-        title="Web pages and cards",
-        introduction="A plugin can add web pages to the site, and a card to the host's home page.",
-        names="Page TemplateCache Card Figure",
+        title="Web pages, cards and articles",
+        introduction="A plugin can add web pages and articles to the site, and a card to the host's home page.",
+        names="Page TemplateCache Card Figure Proof RealUse Article",
     ),
     Topic(
         file="asgi.md",
