@@ -55,10 +55,10 @@ class Scratch:
         subprocess.run([*pip, "install", *options, "-e", str(distribution)], check=True, timeout=100)
 
     @contextmanager
-    def host(self) -> Iterator[HostProcess]:
+    def host(self, *sets: str) -> Iterator[HostProcess]:
         """Run `quartet run` in the environment for the block."""
         give_token(Path(tomllib.loads(self.config.read_text())["data"]["dir"]))
-        with started_host(self.config, python=str(self.python)) as host:
+        with started_host(self.config, sets=sets, python=str(self.python)) as host:
             yield host
 
 

@@ -11,7 +11,7 @@ from host.testing import ADMIN_HEADERS
 from tests.host.scratch import Scratch, make_scratch
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
-NAMES = ("guestbook", "webhook-inbox", "scheduler")
+NAMES = ("guestbook", "webhook-inbox", "scheduler", "job-queue")
 
 CONFIG = """\
 [server]
